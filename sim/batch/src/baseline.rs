@@ -80,12 +80,15 @@ impl FindingsOfReport {
             return self;
         };
         self.findings
-            .retain(|same, _| same.signature.check != CheckId::ServerCrash);
+            .retain(|identity, _| identity.signature.check != CheckId::ServerCrash);
         for (site, crash) in &servers.crashes {
-            let (runs, of, seed) = (crash.runs, self.runs, crash.first_seed.clone());
             self.findings.insert(
                 FindingIdentity::of_crash(site),
-                FindingFrequency { runs, of, seed },
+                FindingFrequency {
+                    runs: crash.runs,
+                    of: self.runs,
+                    seed: crash.first_seed.clone(),
+                },
             );
         }
         self
@@ -145,6 +148,8 @@ impl From<&SweepReport> for FindingsOfReport {
                 }
             }
         }
+
+        // A check for which the report has no causes is identified by its name alone.
         for (name, &runs) in &report.finding_seeds {
             if let Some(check) = CheckId::named(name)
                 && !report.causes.contains_key(name)
@@ -156,6 +161,7 @@ impl From<&SweepReport> for FindingsOfReport {
                 );
             }
         }
+
         FindingsOfReport::new(&report.scenario, &report.model, of, found)
             .with_crashes(report.real_servers.as_ref())
     }

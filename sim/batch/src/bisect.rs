@@ -130,22 +130,25 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         try_run(&options.plan, options.behaviour, runner, seed).into()
     };
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (mut same, mut under) = (None, BehaviourFindingRate::without_runs(options.behaviour));
+
+    let mut identity = None;
+    let mut under = BehaviourFindingRate::without_runs(options.behaviour);
     // Runs arrive in seed order, so the first finding does not depend on the threads.
     let mut count = |_: usize, report: RunReport| {
-        if same.is_none() {
+        if identity.is_none() {
             let finding = select_finding(&report, options.check).ok();
-            same = finding.map(FindingIdentity::of);
+            identity = finding.map(FindingIdentity::of);
         }
-        under.add(&report, same.as_ref());
+        under.add(&report, identity.as_ref());
     };
     pool.run(options.seeds.0.clone(), runner, work, &mut count)?;
+
     let bisection = Bisection {
         options,
         pool,
-        finding: same.as_ref(),
+        finding: identity.as_ref(),
     };
-    let (versions, turns, remedies) = match same {
+    let (versions, turns, remedies) = match identity {
         None => Default::default(),
         Some(_) => {
             let all: Vec<&Behaviour> = (options.behaviour.base.lineage())
@@ -156,12 +159,13 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
             (versions, turns, bisection.try_remedies()?)
         }
     };
+
     Ok(BisectReport {
         schema: BisectReport::SCHEMA.to_owned(),
         scenario: options.plan.name.clone(),
         under,
         seeds: options.seeds.count(),
-        same: same.map(|finding| finding.signature),
+        same: identity.map(|finding| finding.signature),
         versions,
         turns,
         remedies,
@@ -206,12 +210,15 @@ impl Bisection<'_> {
                 (_, 0) => (pair[0], pair[1]),
                 (_, _) => continue,
             };
+
+            // For each rule: the version with the finding and the other's rule, then the reverse.
             let rules: Vec<&BehaviourRuleAccessor> =
                 BehaviourRuleAccessor::between(with, without).collect();
             let swapped: Vec<&Behaviour> = (rules.iter())
                 .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
                 .collect();
             let tried = self.try_all(&swapped)?;
+
             let rules = rules.iter().zip(tried.chunks_exact(2));
             turns.push(BisectedVersionPair {
                 with: with.name.to_owned(),

@@ -35,6 +35,7 @@ mod compat;
 mod error;
 pub mod explain;
 pub mod files;
+mod finding_name;
 mod merge;
 pub mod mutate;
 mod observer;

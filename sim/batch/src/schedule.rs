@@ -58,9 +58,12 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
         }
         Err(error) => error,
     };
-    // A pipe cannot be read a second time.
-    let format = path.is_file().then(|| files::read_json(path, EXPECTED));
-    let Some(Ok(ScheduleFileHeader { schema, streams })) = format else {
+
+    // The other formats need a second read, which a pipe does not allow.
+    if !path.is_file() {
+        return Err(error.into());
+    }
+    let Ok(ScheduleFileHeader { schema, streams }) = files::read_json(path, EXPECTED) else {
         return Err(error.into());
     };
     let (choices, unconverted) = match (schema.as_deref(), streams) {
@@ -68,6 +71,7 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
         (None, Some(_)) => convert(path, files::read_json(path, EXPECTED)?, case)?,
         (_, _) => return Err(error.into()),
     };
+
     let choices = RecordedRandomChoices {
         schema: RecordedRandomChoices::SCHEMA.to_owned(),
         scenario: case.plan.name.clone(),
@@ -117,8 +121,11 @@ fn convert(
             })
         };
         let values = texts.iter().map(parse).collect::<Result<_, Error>>()?;
-        streams.extend(interpret(name, values).map(|values| (name.clone(), values)));
+        if let Some(values) = interpret(name, values) {
+            streams.insert(name.clone(), values);
+        }
     }
+
     let (schedule, used) = case.with_runner(|runner| runner.import(case.seed, streams))?;
     let has_values = positional.streams.values().any(|texts| !texts.is_empty());
     if has_values && used.values().all(|used| *used == 0) {
@@ -128,8 +135,10 @@ fn convert(
             case.plan.path
         )));
     }
+
     let unconverted = positional.streams.iter().filter_map(|(name, texts)| {
-        let (first, last) = (used.get(name).unwrap_or(&0) + 1, texts.len());
+        let first = used.get(name).unwrap_or(&0) + 1;
+        let last = texts.len();
         (first <= last).then(|| format!("{} (choices {first} to {last})", quoted(name)))
     });
     Ok((schedule, unconverted.collect()))

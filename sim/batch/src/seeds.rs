@@ -21,8 +21,11 @@ impl Seeds {
 
     /// Returns the range as reports store it, with `done` of its seeds finished.
     pub(crate) fn to_coverage(&self, done: u64) -> SweepSeedCoverage {
-        let (from, to) = (self.0.start.to_string(), self.0.end.to_string());
-        SweepSeedCoverage { from, to, done }
+        SweepSeedCoverage {
+            from: self.0.start.to_string(),
+            to: self.0.end.to_string(),
+            done,
+        }
     }
 }
 
@@ -39,13 +42,16 @@ impl FromStr for Seeds {
                 ),
             };
         };
+
         let number = |text: &str| {
             text.parse::<u64>().map_err(|_| {
                 let found = quoted(text);
                 format!("{found} is not a seed: a seed is a whole number from 0 to 2^64-1")
             })
         };
-        let (from, to) = (number(from)?, number(to)?);
+        let from = number(from)?;
+        let to = number(to)?;
+
         if from > to {
             return Err(format!("the range is reversed: did you mean {to}..{from}?"));
         }

@@ -136,7 +136,8 @@ fn report_sweep(
     saved: &Checkpoint<SweepCheckpointState>,
     find: ScenarioLookup<'_>,
 ) -> Result<ReportFromCheckpoints, Error> {
-    let (file, state) = (&saved.file, &saved.state);
+    let file = &saved.file;
+    let state = &saved.state;
     let behaviour = Behaviour::of_results(&state.behaviour).map_err(|why| file.refusal(&why))?;
     let plan = find(state.scenario()).map_err(|error| file.refusal(&error.to_string()))?;
     Ok(ReportFromCheckpoints::Sweep(Box::new(
@@ -156,16 +157,22 @@ fn report_comparison(
     saved: &Checkpoint<CompareCheckpointState>,
     find: ScenarioLookup<'_>,
 ) -> Result<ReportFromCheckpoints, Error> {
-    let (file, state) = (&saved.file, &saved.state);
+    let file = &saved.file;
+    let state = &saved.state;
     let behaviours = state
         .behaviours
         .iter()
         .map(|name| Behaviour::of_results(name));
     let behaviours = behaviours.collect::<Result<Vec<_>, _>>();
     let behaviours = behaviours.map_err(|why| file.refusal(&why))?;
-    let plans = state.scenarios.iter().map(|one| find(one.reference()));
+
+    let plans = state
+        .scenarios
+        .iter()
+        .map(|scenario| find(scenario.reference()));
     let plans = plans.collect::<Result<Vec<_>, _>>();
     let plans = plans.map_err(|error| file.refusal(&error.to_string()))?;
+
     let plans = plans.iter().map(Option::as_deref);
     let report = state.report(&saved.origin.model, &behaviours, plans);
     Ok(ReportFromCheckpoints::Comparison(Box::new(report)))

@@ -24,10 +24,11 @@ pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>,
 /// It drops the nodes' start-up before the first step, keeps only a node's longest line per
 /// instant, and finally cuts out the middle.
 pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
-    const MOST: usize = 10;
-    const LAST: usize = 4;
+    const MAX_LINES: usize = 10;
+    const LAST_LINES: usize = 4;
+
     let is_step = |line: &StoryLine| matches!(line.kind, StoryKind::Operator | StoryKind::Fault);
-    let described = |line: &StoryLine| {
+    let is_relevant = |line: &StoryLine| {
         is_step(line) || matches!(line.kind, StoryKind::Node | StoryKind::Command)
     };
     let begins = story
@@ -35,24 +36,27 @@ pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
         .find(|line| is_step(line))
         .map_or(0, |line| line.at_ns);
     let is_start = |line: &StoryLine| line.kind == StoryKind::Node && line.at_ns < begins;
+
     let mut brief: Vec<StoryLine> = Vec::new();
     for line in story
         .into_iter()
-        .filter(|line| described(line) && !is_start(line))
+        .filter(|line| is_relevant(line) && !is_start(line))
     {
-        let alike = |described: &&mut StoryLine| {
+        let is_same_node_and_instant = |earlier: &&mut StoryLine| {
             line.kind == StoryKind::Node
-                && (described.at_ns, described.kind, &described.who)
-                    == (line.at_ns, line.kind, &line.who)
+                && earlier.kind == line.kind
+                && earlier.at_ns == line.at_ns
+                && earlier.who == line.who
         };
-        match brief.iter_mut().find(alike) {
-            Some(described) if described.words.len() < line.words.len() => *described = line,
+        match brief.iter_mut().find(is_same_node_and_instant) {
+            Some(earlier) if earlier.words.len() < line.words.len() => *earlier = line,
             Some(_) => {}
             None => brief.push(line),
         }
     }
-    if brief.len() > MOST {
-        brief.drain(MOST - LAST..brief.len() - LAST);
+
+    if brief.len() > MAX_LINES {
+        brief.drain(MAX_LINES - LAST_LINES..brief.len() - LAST_LINES);
     }
     brief
 }

@@ -72,7 +72,9 @@ impl RunSpec {
 
     pub(crate) fn try_recorded(&self) -> Result<RunSpec, RunError> {
         let mut case = self.clone();
-        if let Some(programs) = self.plan.programs().filter(|it| it.unrecorded.is_none()) {
+        if let Some(programs) = self.plan.programs()
+            && programs.unrecorded.is_none()
+        {
             let mut choices = RunChoices::of(&self.plan, self.seed);
             if let Some(schedule) = &self.schedule {
                 choices.schedule = Some((&schedule.choices, ReplayFallback::Calm));
@@ -90,7 +92,10 @@ impl RunSpec {
 
     /// Undoes [`recorded`](Self::recorded), so that each run executes the programs again.
     pub fn unrecorded(&self) -> RunSpec {
-        let original = self.plan.programs().and_then(|it| it.unrecorded.as_ref());
+        let original = self
+            .plan
+            .programs()
+            .and_then(|programs| programs.unrecorded.as_ref());
         RunSpec {
             plan: Arc::clone(original.unwrap_or(&self.plan)),
             ..self.clone()

@@ -95,12 +95,14 @@ impl AuditCorpus {
             folder: folder.to_owned(),
             ..AuditCorpus::default()
         };
-        let (paths, mut runs) = (files::list(folder, &["json"])?, Vec::new());
+
+        let paths = files::list(folder, &["json"])?;
         let name_of = |path: &PathBuf| {
             let name = path.file_name().unwrap_or_default();
             name.to_string_lossy().into_owned()
         };
         let names: BTreeSet<String> = paths.iter().map(name_of).collect();
+
         let inputs = inputs.get_or_insert_with(|| names.clone());
         if let Some(missing) = inputs.difference(&names).next() {
             warn(&format!(
@@ -109,6 +111,8 @@ impl AuditCorpus {
                 folder.join(missing).display()
             ));
         }
+
+        let mut runs = Vec::new();
         for path in &paths {
             let is_input = inputs.contains(&name_of(path));
             match read(path) {
@@ -125,21 +129,23 @@ impl AuditCorpus {
                     corpus.features.extend(run.features);
                 }
                 Ok(CorpusFile::Tests { tests }) => {
-                    corpus
-                        .sequences
-                        .extend(tests.into_iter().map(|mut commands| {
-                            commands.retain(|command| {
-                                can_send(&Vec::from_iter(command.words.iter().map(String::as_str)))
-                            });
-                            LearnedSequence {
-                                commands,
-                                lines: BTreeSet::new(),
-                            }
-                        }))
+                    for mut commands in tests {
+                        commands.retain(|command| {
+                            let words: Vec<&str> =
+                                command.words.iter().map(String::as_str).collect();
+                            can_send(&words)
+                        });
+                        corpus.sequences.push(LearnedSequence {
+                            commands,
+                            lines: BTreeSet::new(),
+                        });
+                    }
                 }
                 Err(error) => warn(&format!("{error}; the audit skips this file")),
             }
         }
+
+        // Runs that reached a changed file come first.
         runs.compact_sort_by_key(|(order, _)| *order);
         corpus.runs = runs.into_iter().map(|(_, path)| path).collect();
         Ok(corpus)

@@ -28,11 +28,10 @@ impl WatchedSourceFile {
 
     /// Returns the kind of deployment that alone runs this file, if the patch changes it.
     pub(super) fn changed_deployment(&self) -> Option<&'static str> {
-        let name = self
-            .path
-            .rsplit('/')
-            .next()
-            .filter(|_| self.changed && !self.lines.is_empty())?;
+        if !self.changed || self.lines.is_empty() {
+            return None;
+        }
+        let name = self.path.rsplit('/').next()?;
         ["cluster", "sentinel"]
             .into_iter()
             .find(|kind| name.starts_with(kind))
@@ -61,9 +60,14 @@ impl WatchedSourceFile {
         &self,
         hits: &BTreeMap<u32, T>,
     ) -> Vec<(T, String)> {
-        let lines = Vec::from_iter(self.lines.iter().map(|(line, id)| (*line, hits.get(id))));
+        let lines: Vec<_> = self
+            .lines
+            .iter()
+            .map(|(line, id)| (*line, hits.get(id)))
+            .collect();
         let describe = |stretch: &[(u32, Option<&T>)]| {
-            let ((first, hit), (last, _)) = (stretch[0], stretch[stretch.len() - 1]);
+            let (first, hit) = stretch[0];
+            let (last, _) = stretch[stretch.len() - 1];
             let end = if first == last {
                 String::new()
             } else {
@@ -71,8 +75,11 @@ impl WatchedSourceFile {
             };
             Some((*hit?, format!("{}:{first}{end}", self.path)))
         };
+
         // A few lines without code may lie between two neighbours.
-        let stretches = lines.chunk_by(|one, next| one.1 == next.1 && next.0 - one.0 <= 5);
+        let stretches = lines.chunk_by(|(line, hit), (next_line, next_hit)| {
+            hit == next_hit && next_line - line <= 5
+        });
         stretches.filter_map(describe).collect()
     }
 
@@ -80,13 +87,15 @@ impl WatchedSourceFile {
     pub(super) fn summarize(&self, reached: &BTreeSet<u32>) -> SourceFileCoverage {
         let lines = self.lines.iter();
         let lines: Vec<(u32, bool)> = lines.map(|(at, id)| (*at, reached.contains(id))).collect();
-        let stretches = lines.chunk_by(|one, next| one.1 == next.1);
+        let stretches = lines.chunk_by(|line, next| line.1 == next.1);
         let missed = stretches.filter(|stretch| !stretch[0].1);
         SourceFileCoverage {
             path: self.path.clone(),
             lines: lines.len() as u64,
             reached: lines.iter().filter(|(_, reached)| *reached).count() as u64,
-            not_reached: missed.map(|it| [it[0].0, it[it.len() - 1].0]).collect(),
+            not_reached: missed
+                .map(|stretch| [stretch[0].0, stretch[stretch.len() - 1].0])
+                .collect(),
         }
     }
 }

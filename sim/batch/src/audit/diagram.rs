@@ -78,12 +78,13 @@ impl ProcessStateLog {
     }
 
     fn changes_of(&self, process: InstanceId) -> Vec<(u64, DiagramProcessState)> {
+        let mut changes = Vec::new();
         // Unlike a node, a Sentinel does not announce its state at time zero.
-        let start = matches!(process, InstanceId::Sentinel(_))
-            .then_some((0, DiagramProcessState::Sentinel));
-        let mut changes = Vec::from_iter(start);
-        let own = self.0.iter().filter(|(changed, ..)| *changed == process);
-        changes.extend(own.map(|(_, at, state)| (at.nanos(), *state)));
+        if matches!(process, InstanceId::Sentinel(_)) {
+            changes.push((0, DiagramProcessState::Sentinel));
+        }
+        let logged = self.0.iter().filter(|(changed, ..)| *changed == process);
+        changes.extend(logged.map(|(_, at, state)| (at.nanos(), *state)));
         changes.dedup_by_key(|(_, state)| *state);
         changes
     }

@@ -263,26 +263,29 @@ impl BuildPair<'_> {
         stop: &StopFlag,
     ) -> Result<Option<AuditEvidence>, Error> {
         let mut scenario = suspect.scenario.clone();
-        let mut showing = vec![suspect.seed];
+        let mut showing_seeds = vec![suspect.seed];
         let seeds = match self.other {
             Some(other) if scope.confirms => {
-                self.confirm(other, suspect, symptom, &mut showing, stop)?
+                self.confirm(other, suspect, symptom, &mut showing_seeds, stop)?
             }
             Some(_) | None => SeedComparison::default(),
         };
+        // Without a second build there is no difference to confirm.
         let confirmed = self.other.is_none() || seeds.is_significant(symptom.is_severe());
         if !confirmed && !scope.keeps_unconfirmed {
             return Ok(None);
         }
+
         // The findings page already has a small example of each known hazard.
         let is_known = self.other.is_none() && symptom.known_hazard().is_some();
         let mut unshrunk = true;
         if confirmed && !is_known && self.direction == AuditDirection::Worse {
             // With one seed, the shrinker could drift to a scenario that differs only by chance.
-            showing.truncate(if symptom.is_severe() { 1 } else { 2 });
-            scenario = self.shrink(scenario, symptom, &showing, stop)?;
+            showing_seeds.truncate(if symptom.is_severe() { 1 } else { 2 });
+            scenario = self.shrink(scenario, symptom, &showing_seeds, stop)?;
             unshrunk = stop.is_set();
         }
+
         let Some(SymptomExplanation {
             why,
             diagram,
@@ -293,7 +296,9 @@ impl BuildPair<'_> {
         else {
             return Ok(None);
         };
-        let (seed, build) = (suspect.seed, self.suspected.name);
+
+        let seed = suspect.seed;
+        let build = self.suspected.name;
         saved_seed::write(&mut scenario, seed, &symptom.name(), symptom.name());
         scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
         Ok(Some(AuditEvidence {
@@ -328,13 +333,17 @@ impl BuildPair<'_> {
         let compare = |plan: &Arc<Plan>, seed| -> Result<_, Error> {
             let ours = execute(plan, self.suspected, seed)?;
             let theirs = execute(plan, other, seed)?;
-            let worse = ours
-                .is_worse(symptom, &theirs)
-                .then_some(AuditDirection::Worse);
-            Ok(worse.or(theirs
-                .is_worse(symptom, &ours)
-                .then_some(AuditDirection::Better)))
+            let is_worse = ours.is_worse(symptom, &theirs);
+            let is_better = theirs.is_worse(symptom, &ours);
+            Ok(if is_worse {
+                Some(AuditDirection::Worse)
+            } else if is_better {
+                Some(AuditDirection::Better)
+            } else {
+                None
+            })
         };
+
         let is_severe = symptom.is_severe();
         let mut seeds = SeedComparison::default();
         while !(seeds.is_significant(is_severe)
@@ -348,6 +357,8 @@ impl BuildPair<'_> {
                 showing.push(seed);
             }
         }
+
+        // A severe regression is also tried on variants of its scenario.
         if is_severe && self.direction == AuditDirection::Worse {
             variants::search_around(suspect, &mut seeds, |variant, seed| {
                 if stop.is_set() {
@@ -370,8 +381,9 @@ impl BuildPair<'_> {
         stop: &StopFlag,
     ) -> Result<Value, Error> {
         // Without these, the defaults would make the runs longer and heavier.
-        let limits = |it: &Value| [it["phases"].clone(), it["budget"].clone()];
+        let limits = |scenario: &Value| [scenario["phases"].clone(), scenario["budget"].clone()];
         let original = limits(&scenario);
+
         let reproduces = |smaller: &Value| -> Result<bool, Error> {
             if stop.is_set() || limits(smaller) != original {
                 return Ok(false);
@@ -384,6 +396,7 @@ impl BuildPair<'_> {
             }
             Ok(true)
         };
+
         // The workload of all commands is most of a run's cost, so it goes first.
         let scenario = match setup::without_workload(&scenario) {
             Some(lighter) if reproduces(&lighter)? => lighter,
@@ -423,15 +436,20 @@ impl BuildPair<'_> {
             Some(theirs) => ours.is_worse(symptom, theirs),
             None => ours.may_be_worse(symptom),
         };
+
         let until = ours
             .finding_with_symptom(symptom)
             .map(|finding| Time(finding.at_ns));
         let quote = |(at, host, text): &TimedLogLine| {
             let seconds = at.nanos() as f64 / 1e9;
-            let (process, text) = (plan.names().host(*host), truncate(text, 200));
+            let process = plan.names().host(*host);
+            let text = truncate(text, 200);
             format!("{seconds:.3}s {process}: {text}")
         };
         let why = ours.describe(&plan, symptom, theirs.as_ref());
+
+        // The diagram and the stories show the audited build first. For an improvement, `ours` is
+        // the baseline's run.
         let diagram = theirs.as_ref().and_then(|theirs| {
             let mut runs = [
                 (&ours.history.states, ours.end()?),
@@ -443,11 +461,12 @@ impl BuildPair<'_> {
             let diverged_at = ours.history.logs.divergence_time(&theirs.history.logs);
             Some(BuildDiagram::new(&plan, runs, diverged_at, until))
         });
-        let own_logs = ours.history.logs;
+
+        let suspected_logs = ours.history.logs;
         let other_logs = theirs.map(|theirs| theirs.history.logs);
         let divergence = other_logs
             .as_ref()
-            .and_then(|logs| own_logs.divergence(logs));
+            .and_then(|logs| suspected_logs.divergence(logs));
         let stories = divergence.map(|mut sides| {
             if self.direction == AuditDirection::Better {
                 sides.reverse();
@@ -455,15 +474,21 @@ impl BuildPair<'_> {
             let [server, baseline] = sides.map(|lines| lines.into_iter().map(quote).collect());
             BuildStories { server, baseline }
         });
+
+        // The lines of the patch that ran just before the logs diverged, or before the finding.
         let diverged_at = other_logs
             .as_ref()
-            .and_then(|logs| own_logs.divergence_time(logs));
+            .and_then(|logs| suspected_logs.divergence_time(logs));
         let recent_lines = match diverged_at.into_iter().chain(until).min() {
             Some(at) => recent_lines::describe(self.options, &plan, seed, at)?,
             None => Vec::new(),
         };
+
         let other_logs = other_logs.unwrap_or_default();
-        let log = own_logs.excerpt(&other_logs, until).map(quote).collect();
+        let log = suspected_logs
+            .excerpt(&other_logs, until)
+            .map(quote)
+            .collect();
         Ok(repeats.then_some(SymptomExplanation {
             why,
             diagram,

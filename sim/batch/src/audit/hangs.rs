@@ -30,14 +30,16 @@ fn hanging_command(
     let loops = crashes
         .filter_map(|crash| run.finding_with_symptom(crash)?.data.as_ref())
         .any(|data| data.details.contains(&FindingDetail::EndlessLoop));
+    if !loops {
+        return Ok(None);
+    }
+
     let unanswered = run
         .history
         .exchanges
         .iter()
         .find(|exchange| !matches!(exchange.outcome, ExchangeOutcome::Answered(_)));
-    Ok(unanswered
-        .filter(|_| loops)
-        .map(|exchange| exchange.name.clone()))
+    Ok(unanswered.map(|exchange| exchange.name.clone()))
 }
 
 /// Removes those commands from `inputs`, and returns their names. Without a baseline, a hang is a
@@ -48,9 +50,9 @@ pub(super) fn remove_shared(
     options: &AuditOptions,
 ) -> Result<Vec<String>, Error> {
     let mut removed = Vec::new();
-    while let Some(baseline) = options
-        .baseline
-        .filter(|_| options.scenarios.is_empty() && removed.len() < MAX_REMOVED)
+    while let Some(baseline) = options.baseline
+        && options.scenarios.is_empty()
+        && removed.len() < MAX_REMOVED
         && let Some(name) = hanging_command(inputs, release, options.server)?
         && hanging_command(inputs, release, baseline)?.as_ref() == Some(&name)
     {

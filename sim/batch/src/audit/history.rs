@@ -67,6 +67,7 @@ impl Sink for RunHistory {
         };
         state.observe(record);
         self.states.record(state, record);
+
         if let Event::Sentinel {
             what: SentinelEvent::Promoted,
             ..
@@ -77,13 +78,15 @@ impl Sink for RunHistory {
             if state.node(node).promoted_at > Time::ZERO {
                 self.promoted.insert(node);
             }
+            // The replica's latest full resync has succeeded once its link is up.
             let mut resyncs = self.full_resyncs.iter_mut();
             if let Some(latest) = resyncs.rfind(|resync| resync.replica == node) {
                 latest.succeeded |= link == LinkState::Up;
             }
         } else if let Event::Node(source, ServerEvent::Resync { peer, how }) = record.event {
             // The nodes are the first hosts.
-            let (at, replica) = (record.at, NodeId(peer.0 as u16));
+            let replica = NodeId(peer.0 as u16);
+            let at = record.at;
             if how == Resync::Partial {
                 self.partial_resyncs.push(PartialResync {
                     at,

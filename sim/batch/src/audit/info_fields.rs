@@ -40,17 +40,24 @@ pub(super) struct FieldDifference {
 impl<'a> InfoFields<'a> {
     /// Returns `None` for another command, and for an error.
     pub(super) fn parse(command: &str, lines: Option<&'a str>) -> Option<Self> {
-        let lines = lines.filter(|_| command == INFO)?;
-        let (mut fields, mut section) = (BTreeMap::new(), "");
+        if command != INFO {
+            return None;
+        }
+        let lines = lines?;
+
+        let mut fields = BTreeMap::new();
+        let mut section = "";
         // RESP3 puts the format before the text.
         for line in lines.trim_start_matches("txt:").lines() {
             section = line.strip_prefix("# ").unwrap_or(section);
-            let Some((name, value)) = line
-                .split_once(':')
-                .filter(|_| !BUILD_SECTIONS.contains(&section))
-            else {
+            if BUILD_SECTIONS.contains(&section) {
+                continue;
+            }
+            let Some((name, value)) = line.split_once(':') else {
                 continue;
             };
+
+            // A value such as `keys=1,expires=0` becomes one field for each of its keys.
             let items: Option<Vec<_>> = value.split(',').map(|item| item.split_once('=')).collect();
             match items {
                 Some(items) => fields.extend(
@@ -61,6 +68,7 @@ impl<'a> InfoFields<'a> {
                 None => _ = fields.insert(name.to_owned(), value),
             }
         }
+
         fields.retain(|name, _| !BUILD_FIELDS.iter().any(|part| name.contains(part)));
         Some(InfoFields(fields))
     }
@@ -71,16 +79,18 @@ impl<'a> InfoFields<'a> {
         own: Option<&'a str>,
         other: Option<&'a str>,
     ) -> Option<Vec<FieldDifference>> {
-        let (own, other) = (Self::parse(command, own)?.0, Self::parse(command, other)?.0);
-        let names = BTreeSet::from_iter(own.keys().chain(other.keys()));
+        let own = Self::parse(command, own)?.0;
+        let other = Self::parse(command, other)?.0;
+        let names: BTreeSet<_> = own.keys().chain(other.keys()).collect();
         let changed = names
             .into_iter()
             .filter(|name| own.get(*name) != other.get(*name));
-        Some(Vec::from_iter(changed.map(|name| FieldDifference {
+        let differences = changed.map(|name| FieldDifference {
             name: name.clone(),
             own: own.get(name).map(ToString::to_string),
             other: other.get(name).map(ToString::to_string),
-        })))
+        });
+        Some(differences.collect())
     }
 
     /// Returns whether this reply has the value that the other build had.
@@ -99,7 +109,7 @@ impl fmt::Display for FieldDifference {
 
 /// Joins the first sentences about single fields, and counts the others.
 pub(super) fn summarize(mut sentences: impl ExactSizeIterator<Item = String>) -> Option<String> {
-    let mut shown = Vec::from_iter(sentences.by_ref().take(QUOTED_FIELDS));
+    let mut shown: Vec<String> = sentences.by_ref().take(QUOTED_FIELDS).collect();
     if sentences.len() > 0 {
         shown.push(format!(
             "The replies also differ in {}.",

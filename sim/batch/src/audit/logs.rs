@@ -72,7 +72,8 @@ impl ServerLogs {
 
     /// Returns the indices of the lines that have no counterpart, apart from banners.
     fn extra_lines(&self, other: &ServerLogs) -> impl Iterator<Item = usize> {
-        let (counterparts, banners) = (self.counterparts(other), self.banner_lines());
+        let counterparts = self.counterparts(other);
+        let banners = self.banner_lines();
         (0..self.0.len())
             .filter(move |index| counterparts[*index].is_none() && !banners.contains(index))
     }
@@ -124,21 +125,27 @@ impl ServerLogs {
         let theirs: BTreeSet<_> = other.0.iter().map(wording).collect();
         let before = (self.0).partition_point(|(at, ..)| until.is_none_or(|until| *at <= until));
         let mut lines = &self.0[..before];
+
         // The rest of a crash report is a dump of the server's state.
         let crash = lines
             .iter()
-            .position(|it| it.2.contains("BUG REPORT START"));
+            .position(|(_, _, text)| text.contains("BUG REPORT START"));
         if let Some(start) = crash {
             lines = &lines[..lines.len().min(start + LOG_LINES / 2 + 1)];
         }
+
         let banners = self.banner_lines();
-        let is_own =
+        let is_unmatched =
             |index: &usize| !banners.contains(index) && !theirs.contains(&wording(&lines[*index]));
-        let first_own = (crash.is_none() && !other.0.is_empty())
-            .then(|| (0..lines.len()).find(is_own))
-            .flatten();
+        let first_unmatched = if crash.is_none() && !other.0.is_empty() {
+            (0..lines.len()).find(is_unmatched)
+        } else {
+            None
+        };
+
+        // One line of context precedes the first unmatched line.
         let last = lines.len().saturating_sub(LOG_LINES);
-        let start = first_own.map_or(last, |index| index.saturating_sub(1).min(last));
+        let start = first_unmatched.map_or(last, |index| index.saturating_sub(1).min(last));
         lines[start..].iter().take(LOG_LINES)
     }
 }

@@ -187,6 +187,8 @@ pub fn audit(
         })
     });
     let mut corpus = corpus.transpose()?;
+
+    // The test suite runs before the seeds, because their setups replay its commands.
     if !options.suite.is_empty() {
         let began = Instant::now();
         let tick = &mut || {
@@ -209,15 +211,17 @@ pub fn audit(
             }
             result => result?,
         };
-        corpus
-            .iter()
-            .try_for_each(|corpus| corpus.add_tests(&options.suite, &sequences))?;
-        (checkpointer.state.suite, setups.inputs.sequences) = (Some(result), sequences);
+        if let Some(corpus) = &corpus {
+            corpus.add_tests(&options.suite, &sequences)?;
+        }
+        checkpointer.state.suite = Some(result);
+        setups.inputs.sequences = sequences;
     }
     if let Some(corpus) = &mut corpus {
         setups.kept_runs.append(&mut corpus.runs);
         setups.inputs.sequences.append(&mut corpus.sequences);
     }
+
     let state = &checkpointer.state;
     let seeds = state.remaining_seeds();
     let context = AuditContext {
@@ -245,12 +249,15 @@ pub fn audit(
         began: Instant::now(),
         interrupted: false,
     };
+
+    // A resumed checkpoint may already hold the answer.
     let mut outcome = Ok(());
     if !collector.has_answer() {
         let work = |(): &mut (), seed, stop: &StopFlag| context.search(seed, stop).into();
         let pool = Pool::new(options.threads, ResultOrder::OfJobs);
         outcome = pool.run(seeds, || (), work, &mut collector);
     }
+
     let (report, saved) = collector.finish(outcome.is_ok());
     let error = outcome.and(saved).err();
     Ok(AuditResult { report, error })
@@ -346,10 +353,10 @@ impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
         self.update_progress();
         self.progress.elapsed = self.began.elapsed();
         self.interrupted |= self.observer.progress(&self.progress).is_break();
-        let (elapsed, limit) = (
-            self.progress.elapsed,
-            self.options.max_time.unwrap_or(Duration::MAX),
-        );
+
+        // The search has a limit of its own, after which differences can still be examined.
+        let elapsed = self.progress.elapsed;
+        let limit = self.options.max_time.unwrap_or(Duration::MAX);
         if elapsed >= limit || self.interrupted || self.has_answer() {
             self.stop_examining.set();
         }

@@ -11,7 +11,7 @@ pub(super) fn steps(scenario: &Value) -> Vec<String> {
         .as_array()
         .map_or(&[][..], Vec::as_slice);
     let sequences = steps.chunk_by(|_, next| next["then"] == true);
-    let mut sequences = Vec::from_iter(sequences.enumerate());
+    let mut sequences: Vec<_> = sequences.enumerate().collect();
     sequences.compact_sort_by_key(|(index, sequence)| {
         let first = &sequence[0];
         let nanos = |field: &str| duration(&first[field]).map_or(0, Duration::as_nanos);
@@ -54,12 +54,12 @@ fn with_rounded_times(step: &Value) -> Value {
     let mut step = step.clone();
     for (name, value) in step.as_object_mut().into_iter().flatten() {
         let is_time = matches!(name.as_str(), "at" | "after" | "lasts" | "restart_after");
-        *value = match duration(value).filter(|_| is_time) {
-            Some(time) => {
+        *value = match duration(value) {
+            Some(time) if is_time => {
                 let micros = time.as_nanos().saturating_add(500) / 1_000;
                 Duration::micros(micros).to_string().into()
             }
-            None => with_rounded_times(value),
+            Some(_) | None => with_rounded_times(value),
         };
     }
     step

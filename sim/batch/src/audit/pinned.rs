@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use rebound_engine::Duration;
-use rebound_sim::results::{CheckId, RunReport};
+use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Plan;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::symptom::{RunOutcome, Symptom, compared_amount};
+use crate::finding_name::FindingName;
 
 /// The amount of an audit's symptom in one run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -31,14 +32,24 @@ fn measured_symptom(name: &str) -> Option<Symptom> {
         .find(|symptom| symptom.name() == name)
 }
 
+/// Returns whether a run of `plan` has a finding with this name.
+fn has_finding(name: FindingName<'_>, plan: &Plan, run: &RunReport) -> bool {
+    let outcome = RunOutcome::new(plan, Ok(run.clone()));
+    let is_symptom = outcome
+        .finding_symptoms()
+        .any(|symptom| symptom.finding_name() == Some(name));
+    // A fault search names the cause of every check, and an audit only of some.
+    is_symptom
+        || run
+            .findings
+            .iter()
+            .any(|finding| FindingName::new(finding.check, Some(&finding.cause)) == name)
+}
+
 impl PinnedSymptom {
     /// Returns whether `name` has the form of an audit's symptom.
     pub fn is_name(name: &str) -> bool {
-        let finding = name.strip_prefix("lasting ").unwrap_or(name);
-        let check = finding
-            .split_once(" by ")
-            .map_or(finding, |(check, _)| check);
-        measured_symptom(name).is_some() || CheckId::ALL.iter().any(|known| known.name() == check)
+        measured_symptom(name).is_some() || FindingName::parse(name).is_some()
     }
 
     /// Returns whether a run with the symptom `name` has no result.
@@ -48,39 +59,34 @@ impl PinnedSymptom {
 
     /// Measures the symptom `name` in a run of `plan`.
     pub fn measure(name: &str, plan: &Plan, run: &RunReport) -> PinnedSymptom {
-        let amount = match measured_symptom(name) {
-            Some(symptom) => compared_amount(&symptom, run),
-            None => {
-                let outcome = RunOutcome::new(plan, Ok(run.clone()));
-                let mut found = run.findings.iter();
-                // A fault search names the cause of every check, and an audit only of some.
-                u64::from(
-                    outcome
-                        .finding_symptoms()
-                        .any(|symptom| symptom.name() == name)
-                        || found.any(|finding| {
-                            name.split_once(" by ") == Some((finding.check.name(), &finding.cause))
-                        }),
-                )
+        let measured = measured_symptom(name);
+        let amount = match (&measured, FindingName::parse(name)) {
+            (Some(symptom), _) => compared_amount(symptom, run),
+            (None, Some(finding)) => u64::from(has_finding(finding, plan, run)),
+            (None, None) => 0,
+        };
+
+        let commands = match &run.real_servers {
+            Some(servers) if measured == Some(Symptom::ServerError) => {
+                Some(servers.failed_commands.clone())
             }
+            Some(_) | None => None,
         };
         PinnedSymptom {
             name: name.to_owned(),
             amount,
-            commands: run
-                .real_servers
-                .as_ref()
-                .filter(|_| measured_symptom(name) == Some(Symptom::ServerError))
-                .map(|servers| servers.failed_commands.clone()),
+            commands,
         }
     }
 
     /// Returns whether an audit would call neither amount worse than the other.
     pub fn agrees_with(&self, other: &PinnedSymptom) -> bool {
-        if let (Some(own), Some(other)) = (&self.commands, &other.commands) {
-            return own == other;
+        if let (Some(commands), Some(other)) = (&self.commands, &other.commands) {
+            return commands == other;
         }
-        let (low, high) = (self.amount.min(other.amount), self.amount.max(other.amount));
+
+        let low = self.amount.min(other.amount);
+        let high = self.amount.max(other.amount);
         measured_symptom(&self.name).map_or(low == high, |symptom| !symptom.exceeds(high, low))
     }
 }

@@ -39,27 +39,30 @@ pub(super) fn describe(
     seed: u64,
     until: Time,
 ) -> Result<Vec<String>, Error> {
-    let files = Vec::from_iter(options.watched.iter().filter(|file| file.changed));
+    let files: Vec<_> = options.watched.iter().filter(|file| file.changed).collect();
     if files.is_empty() {
         return Ok(Vec::new());
     }
-    let (mut timed, mut hits) = (plan.clone(), LastLineHits::default());
+
+    let mut hits = LastLineHits::default();
+    let mut timed = plan.clone();
     timed.extensions_mut().times_lines_until = Some(until);
     match RunSpec::new(Arc::new(timed), options.server, seed).try_run(&mut hits) {
         // A run without a result reports no lines.
         Ok(_) | Err(RunError::Process(_)) => {}
         Err(error) => return Err(error.into()),
     }
-    let mut stretches = Vec::from_iter(
-        files
-            .iter()
-            .flat_map(|file| file.stretches(&hits.0))
-            .enumerate(),
-    );
+
+    let mut stretches: Vec<_> = files
+        .iter()
+        .flat_map(|file| file.stretches(&hits.0))
+        .enumerate()
+        .collect();
     stretches.compact_sort_by_key(|(index, ((at, _), _))| (Reverse(*at), *index));
     let latest = stretches.into_iter().take(MAX_STRETCHES);
-    Ok(Vec::from_iter(latest.map(|(_, ((at, host), lines))| {
+    let descriptions = latest.map(|(_, ((at, host), lines))| {
         let seconds = at.nanos() as f64 / 1e9;
         format!("{seconds:.3}s {}: {lines}", plan.names().host(host))
-    })))
+    });
+    Ok(descriptions.collect())
 }

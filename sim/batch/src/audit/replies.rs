@@ -71,19 +71,18 @@ impl ReplyDifference<'_> {
             outcome,
             ..
         } = self.exchange;
-        let (
-            server,
-            RecordedReply {
-                at, text: other, ..
-            },
-        ) = (plan.names().quoted().host(*host), self.other);
-        if let ExchangeOutcome::Answered(own) = outcome {
+        let server = plan.names().quoted().host(*host);
+        let RecordedReply {
+            at, text: other, ..
+        } = self.other;
+
+        if let ExchangeOutcome::Answered(reply) = outcome {
             format!(
                 "{server} answered {text} at {} with {}.",
-                own.at,
+                reply.at,
                 contrast(
-                    [&own.text, other],
-                    [own.lines.as_deref(), self.other.lines.as_deref()]
+                    [&reply.text, other],
+                    [reply.lines.as_deref(), self.other.lines.as_deref()]
                 )
             )
         } else {
@@ -149,35 +148,36 @@ impl<'a> ReplyComparison<'a> {
 
     /// Compares the replication streams of the same two runs.
     pub(super) fn add_streams(&mut self, ours: &'a RunHistory, theirs: &'a RunHistory) {
-        for (link, own) in &ours.streams {
+        for (link, stream) in &ours.streams {
             let (Some(until), Some(other)) =
                 (self.same_until.get(&link.0), theirs.streams.get(link))
             else {
                 continue;
             };
-            let (equal, difference) = StreamDifference::find(own, other);
+            let (equal, difference) = StreamDifference::find(stream, other);
             self.compared_replicated += equal as u64;
+
             // If only one build has sent something at that time, its link or a timer may differ.
             let is_comparable = |difference: &StreamDifference<'_>| {
                 let at = difference.command().at;
-                let has_sent_then =
-                    |stream: &[ReplicatedCommand]| stream.iter().any(|command| command.at == at);
+                let has_sent_then = |commands: &[ReplicatedCommand]| {
+                    commands.iter().any(|command| command.at == at)
+                };
                 let is_answer = theirs
                     .exchanges
                     .iter()
-                    .any(|exchange| (exchange.host, exchange.sent_at) == (link.0, at));
-                let continues = [own, other].iter().all(|stream| stream.len() > equal);
-                at <= *until
-                    && ((has_sent_then(own) && has_sent_then(other)) || (is_answer && continues))
+                    .any(|exchange| exchange.host == link.0 && exchange.sent_at == at);
+                let continues = stream.len() > equal && other.len() > equal;
+                let both_sent_then = has_sent_then(stream) && has_sent_then(other);
+                at <= *until && (both_sent_then || (is_answer && continues))
             };
-            self.streams.extend(
-                difference
-                    .filter(is_comparable)
-                    .map(|difference| (*link, difference)),
-            );
+            if let Some(difference) = difference.filter(is_comparable) {
+                self.streams.push((*link, difference));
+            }
         }
     }
 
+    /// Compares the replies of one server, up to the time at which its inputs or data diverge.
     fn add_server(
         &mut self,
         pairs: impl Iterator<Item = (&'a CommandExchange, &'a CommandExchange)>,
@@ -185,27 +185,31 @@ impl<'a> ReplyComparison<'a> {
     ) {
         // The time from which the two servers may have different data or commands.
         let mut diverged_at = Time::NEVER;
-        let (mut changed, mut missing, mut in_step) = (Vec::new(), Vec::new(), Vec::new());
+        let mut changed = Vec::new();
+        let mut missing = Vec::new();
+        // The replies that both builds gave at the same time, after the same inputs.
+        let mut in_step = Vec::new();
         for (exchange, theirs) in pairs {
-            if (exchange.sent_at, exchange.digest) != (theirs.sent_at, theirs.digest) {
+            if exchange.sent_at != theirs.sent_at || exchange.digest != theirs.digest {
                 diverged_at = diverged_at.min(exchange.sent_at).min(theirs.sent_at);
                 break;
             }
             match (&exchange.outcome, &theirs.outcome) {
-                (ExchangeOutcome::Answered(own), ExchangeOutcome::Answered(other)) => {
-                    if own.at.max(other.at) < diverged_at && is_comparable(own, other) {
+                (ExchangeOutcome::Answered(reply), ExchangeOutcome::Answered(other)) => {
+                    if reply.at.max(other.at) < diverged_at && is_comparable(reply, other) {
                         self.compared += 1;
-                        if (own.at, own.input_digest) == (other.at, other.input_digest) {
-                            in_step.push((exchange.host, own.at));
+                        if reply.at == other.at && reply.input_digest == other.input_digest {
+                            in_step.push((exchange.host, reply.at));
                         }
-                        if own.digest != other.digest {
+                        if reply.digest != other.digest {
                             changed.push(ReplyDifference { exchange, other });
                         }
                     }
-                    if own.error_code != other.error_code
-                        || (exchange.may_write && own.digest != other.digest)
+                    // After another error, or another reply to a write, the data may differ.
+                    if reply.error_code != other.error_code
+                        || (exchange.may_write && reply.digest != other.digest)
                     {
-                        diverged_at = diverged_at.min(own.at).min(other.at);
+                        diverged_at = diverged_at.min(reply.at).min(other.at);
                     }
                 }
                 // A client rightly stays blocked at a node that only the other build has demoted.
@@ -220,43 +224,54 @@ impl<'a> ReplyComparison<'a> {
                 _ => {}
             }
         }
-        self.same_until.extend(
-            in_step
-                .into_iter()
-                .filter(|(_, at)| *at < diverged_at)
-                .max(),
-        );
+
+        let last_in_step = in_step
+            .into_iter()
+            .filter(|(_, at)| *at < diverged_at)
+            .max();
+        if let Some((host, at)) = last_in_step {
+            self.same_until.insert(host, at);
+        }
+
         // The reply to a blocking command also depends on the commands that were sent after it.
         let is_in_time = |difference: &ReplyDifference<'_>| difference.other.at <= diverged_at;
         self.missing = self.missing.or(missing.into_iter().find(is_in_time));
         for difference in changed.into_iter().filter(is_in_time) {
-            if let ExchangeOutcome::Answered(own) = &difference.exchange.outcome
-                && let Some(fields) = InfoFields::compare(
-                    &difference.exchange.name,
-                    own.lines.as_deref(),
-                    difference.other.lines.as_deref(),
-                )
-            {
-                for field in fields {
-                    self.info_fields
-                        .entry(field.name.clone())
-                        .or_insert((difference, field));
-                }
-                continue;
+            self.add_changed_reply(difference);
+        }
+    }
+
+    /// Keeps the first difference of each command, or of each field of `INFO`.
+    fn add_changed_reply(&mut self, difference: ReplyDifference<'a>) {
+        if let ExchangeOutcome::Answered(reply) = &difference.exchange.outcome
+            && let Some(fields) = InfoFields::compare(
+                &difference.exchange.name,
+                reply.lines.as_deref(),
+                difference.other.lines.as_deref(),
+            )
+        {
+            for field in fields {
+                self.info_fields
+                    .entry(field.name.clone())
+                    .or_insert((difference, field));
             }
-            if matches!(&difference.exchange.outcome, ExchangeOutcome::Answered(own) if own.is_server_error)
-                && difference.other.error_code.is_none()
-                && !difference.other.is_server_error
-            {
-                self.server_error.get_or_insert(difference);
-            }
-            let first = self
-                .changed
-                .entry(&difference.exchange.name)
-                .or_insert(difference);
-            if first.may_be_chance() && !difference.may_be_chance() {
-                *first = difference;
-            }
+            return;
+        }
+
+        let is_server_error = matches!(&difference.exchange.outcome, ExchangeOutcome::Answered(reply) if reply.is_server_error);
+        let other_succeeded =
+            difference.other.error_code.is_none() && !difference.other.is_server_error;
+        if is_server_error && other_succeeded {
+            self.server_error.get_or_insert(difference);
+        }
+
+        // A difference that chance cannot explain replaces one that it can.
+        let first = self
+            .changed
+            .entry(&difference.exchange.name)
+            .or_insert(difference);
+        if first.may_be_chance() && !difference.may_be_chance() {
+            *first = difference;
         }
     }
 }

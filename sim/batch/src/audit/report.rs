@@ -99,8 +99,10 @@ impl AuditReport {
             let path = folder.join(evidence.file_name());
             files::prepare_folder(folder)?;
             files::write(&path, evidence.text().as_bytes())?;
+
             let file = path.to_string_lossy().into_owned();
-            let (seed, options) = (&evidence.run_seed, &evidence.options);
+            let seed = &evidence.run_seed;
+            let options = &evidence.options;
             let scenario = shell_path(&file);
             finding.replay = Some(format!("rebound replay {scenario} --seed {seed} {options}"));
             finding.file = Some(file);
@@ -204,24 +206,34 @@ impl AuditCheckpointState {
     }
 
     fn report_tally(&self, model: &str, complete: bool) -> AuditReport {
-        let (worse, better) = (AuditDirection::Worse, AuditDirection::Better);
-        let regressions = self.findings_in_direction(worse, |it| self.is_regression(it));
+        let worse = AuditDirection::Worse;
+        let better = AuditDirection::Better;
         let tally = &self.tally;
+        let regressions = self.findings_in_direction(worse, |symptom| self.is_regression(symptom));
+
+        // Finding nothing means something only if most runs had a result, or if a sound test suite
+        // was all that ran.
+        let most_runs_judged = 2 * tally.errors < tally.runs;
+        let only_suite_judged = tally.runs == 0
+            && self
+                .suite
+                .iter()
+                .any(|suite| suite.coverage.doubt.is_none());
         let verdict = if !regressions.is_empty() {
             AuditVerdict::Worse
-        } else if complete
-            && (2 * tally.errors < tally.runs
-                || (tally.runs == 0 && self.suite.iter().any(|it| it.coverage.doubt.is_none())))
-        {
+        } else if complete && (most_runs_judged || only_suite_judged) {
             AuditVerdict::NothingFound
         } else {
             AuditVerdict::Inconclusive
         };
+
+        // An unbounded audit reports the seeds that it has finished.
         let seeds = if self.seeds.0 == (0..u64::MAX) {
             &Seeds(0..self.finished)
         } else {
             &self.seeds
         };
+
         AuditReport {
             schema: AuditReport::SCHEMA.to_owned(),
             model: model.to_owned(),
@@ -230,15 +242,17 @@ impl AuditCheckpointState {
             seeds: seeds.to_coverage(self.finished),
             verdict,
             regressions,
-            improvements: self.findings_in_direction(better, |it| it.is_confirmed(better)),
-            unconfirmed: self.findings_in_direction(worse, |it| {
-                let is_one_sided = it.comparison(worse, 0).disagree == 0;
-                (it.is_severe() || it.repeatedly_fails_to_recover())
+            improvements: self
+                .findings_in_direction(better, |symptom| symptom.is_confirmed(better)),
+            unconfirmed: self.findings_in_direction(worse, |symptom| {
+                let is_one_sided = symptom.comparison(worse, 0).disagree == 0;
+                (symptom.is_severe() || symptom.repeatedly_fails_to_recover())
                     && is_one_sided
-                    && !it.is_confirmed(worse)
+                    && !symptom.is_confirmed(worse)
             }),
-            known: self
-                .findings_in_direction(worse, |it| self.baseline.is_none() && it.hazard.is_some()),
+            known: self.findings_in_direction(worse, |symptom| {
+                self.baseline.is_none() && symptom.hazard.is_some()
+            }),
             expected: tally.expected.clone(),
             coverage: self.coverage(),
             interrupted: false,
@@ -252,7 +266,11 @@ impl AuditCheckpointState {
         direction: AuditDirection,
         is_wanted: impl Fn(&SymptomTally) -> bool,
     ) -> Vec<AuditFinding> {
-        let symptoms = self.tally.symptoms.values().filter(|it| is_wanted(it));
+        let symptoms = self
+            .tally
+            .symptoms
+            .values()
+            .filter(|symptom| is_wanted(symptom));
         let finding = |symptom: &SymptomTally| {
             Some(AuditFinding {
                 symptom: symptom.name.clone(),
@@ -272,7 +290,9 @@ impl AuditCheckpointState {
         let tally = &self.tally;
         let files = |changed| {
             let files = self.watched.iter().filter(|file| file.changed == changed);
-            Vec::from_iter(files.map(|file| file.summarize(&tally.reached_lines)))
+            files
+                .map(|file| file.summarize(&tally.reached_lines))
+                .collect()
         };
         let unsent = tally.write_commands.iter().filter(|(_, sent)| !**sent);
         AuditCoverage {

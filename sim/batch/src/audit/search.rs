@@ -102,14 +102,18 @@ impl AuditContext<'_> {
                 });
             }
         };
+
         search.run(&self.live, stop)?;
         let is_search_cut = stop.is_set();
         let stop = &self.stop_examining;
         let mut tally = search.tally;
+
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
-        let is_broken = differences
-            .any(|(direction, it)| *direction == AuditDirection::Worse && it.is_guarantee());
+        let is_broken = differences.any(|(direction, symptom)| {
+            *direction == AuditDirection::Worse && symptom.is_guarantee()
+        });
+
         // Regressions sort before improvements, and serious symptoms first, so they get the few
         // confirmations.
         for (index, ((direction, symptom), suspect)) in search.suspects.iter().enumerate() {
@@ -123,6 +127,7 @@ impl AuditContext<'_> {
             if self.is_known(&key(true), seed) {
                 continue;
             }
+
             let scope = ExaminationScope {
                 audit_seed: seed,
                 confirms: index < MAX_CONFIRMATIONS
@@ -130,13 +135,10 @@ impl AuditContext<'_> {
                 keeps_unconfirmed: !self.is_known(&key(false), seed),
             };
             let builds = BuildPair::new(self.options, *direction);
+
             if let Some(evidence) = builds.examine(suspect, symptom, scope, stop)? {
-                let mut known = self
-                    .lowest_seed_by_evidence
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner);
-                let lowest = known.entry(key(evidence.confirmed)).or_insert(seed);
-                *lowest = seed.min(*lowest);
+                self.remember_evidence(key(evidence.confirmed), seed);
+                // Without a baseline, a known hazard is not a regression.
                 let is_regression = evidence.confirmed
                     && *direction == AuditDirection::Worse
                     && (self.options.baseline.is_some() || symptom.known_hazard().is_none());
@@ -149,12 +151,23 @@ impl AuditContext<'_> {
                 }
             }
         }
+
         let stopped = is_search_cut || stop.is_set();
         Ok(SearchedSeed {
             tally,
             runs: search.runs,
             stopped,
         })
+    }
+
+    /// Records that `seed` has given evidence for `key`, unless a lower seed has.
+    fn remember_evidence(&self, key: (AuditDirection, String, bool), seed: u64) {
+        let mut known = self
+            .lowest_seed_by_evidence
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let lowest = known.entry(key).or_insert(seed);
+        *lowest = seed.min(*lowest);
     }
 
     fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
@@ -228,7 +241,9 @@ impl<'a> SetupSearch<'a> {
         let Some(trial) = self.fuzzer.next_trial() else {
             return Ok(false);
         };
-        let (mut history, mut features) = (RunHistory::default(), BTreeSet::new());
+
+        let mut history = RunHistory::default();
+        let mut features = BTreeSet::new();
         let mut misses_patch = false;
         let (trial, plan, report) = match self.fuzzer.run(&trial) {
             Ok(mut executed) => {
@@ -252,6 +267,7 @@ impl<'a> SetupSearch<'a> {
             }
             Err(error) => return Err(error.into()),
         };
+
         let mut ours = RunOutcome::new(&plan, report);
         ours.history = history;
         let scenario = self.fuzzer.trial_scenario(&trial);
@@ -262,6 +278,8 @@ impl<'a> SetupSearch<'a> {
                 features,
             });
         }
+
+        // A run that reached no changed line needs no run of the baseline.
         // Coverage is inexact in an optimized build, so a broken guarantee is always compared.
         if misses_patch
             && self.options.baseline.is_some()
@@ -272,6 +290,7 @@ impl<'a> SetupSearch<'a> {
             *self.tally.skipped_baselines.get_or_insert(0) += 1;
             return Ok(true);
         }
+
         let theirs = (self.options.baseline)
             .map(|baseline| execute(&plan, baseline, trial.seed))
             .transpose()?;
@@ -286,6 +305,7 @@ impl<'a> SetupSearch<'a> {
                 execute(&plan, self.options.server, trial.seed)?.history,
             );
         }
+
         if let Some(theirs) = &theirs {
             let mut replies = ours.compare_replies(theirs);
             replies.add_streams(&ours.history, &theirs.history);
@@ -310,34 +330,41 @@ impl<'a> SetupSearch<'a> {
             info_fields,
             ..
         } = replies;
+        // `rerun_commands` lets each difference cause reruns only once in a search.
         streams.retain(|(_, difference)| self.rerun_commands.insert(difference.label()));
         changed.retain(|name, difference| {
             !difference.may_be_chance() || self.rerun_commands.insert((*name).to_owned())
         });
         info_fields.retain(|name, _| self.rerun_commands.insert(format!("INFO {name}")));
+
         for salt in 1..=RERUNS {
-            let Some(baseline) = self.options.baseline.filter(|_| {
-                !streams.is_empty()
-                    || !info_fields.is_empty()
-                    || changed
-                        .values()
-                        .any(|difference| difference.may_be_chance())
-            }) else {
+            let needs_rerun = !streams.is_empty()
+                || !info_fields.is_empty()
+                || changed
+                    .values()
+                    .any(|difference| difference.may_be_chance());
+            if !needs_rerun {
+                break;
+            }
+            let Some(baseline) = self.options.baseline else {
                 break;
             };
+
             let mut salted = plan.clone();
             salted.extensions_mut().entropy_salt = salt;
             let rerun = execute(&Arc::new(salted), baseline, seed)?.history;
+
+            // A difference stays only if the baseline behaves in the rerun as it did before.
             streams.retain(|(link, difference)| {
-                let has = |command: &ReplicatedCommand| {
+                let is_in_rerun = |command: &ReplicatedCommand| {
                     rerun
                         .streams
                         .get(link)
                         .into_iter()
                         .flatten()
-                        .any(|again| (again.at, again.digest) == (command.at, command.digest))
+                        .any(|again| again.at == command.at && again.digest == command.digest)
                 };
-                difference.other.is_none_or(has) && !difference.own.is_some_and(has)
+                difference.other.is_none_or(is_in_rerun) && !difference.own.is_some_and(is_in_rerun)
             });
             info_fields
                 .retain(|_, (reply, field)| reply.is_field_repeated_in(field, &rerun.exchanges));
@@ -348,26 +375,31 @@ impl<'a> SetupSearch<'a> {
         Ok(())
     }
 
+    /// Counts a run, and keeps it as the suspect of each symptom that no earlier run has shown.
     fn judge(&mut self, ours: &RunOutcome, theirs: Option<&RunOutcome>, run: &Value, seed: u64) {
         let error = ours.error().or(theirs.and_then(RunOutcome::error));
-        if matches!(
+
+        // A stored scenario that the baseline, or the only build, cannot run says nothing of a patch.
+        let is_stored = matches!(
             self.setup.origin,
             SetupOrigin::Library | SetupOrigin::Corpus
-        ) && theirs.unwrap_or(ours).error().is_some()
-        {
+        );
+        if is_stored && theirs.unwrap_or(ours).error().is_some() {
             self.tally.skipped.insert(self.setup.plan.name.clone());
             return;
         }
+
         self.tally
             .add_run(self.setup.deployment_kind(), ours, error);
-        for (symptom, failure) in theirs
-            .iter()
-            .flat_map(|theirs| ours.masked_guarantees(theirs))
-        {
-            let (audit_seed, failure) = (self.audit_seed, failure.describe());
-            let reason = format!("in seed {audit_seed}, the baseline had {failure} earlier");
-            self.tally.masked.entry(symptom.name()).or_insert(reason);
+        if let Some(theirs) = theirs {
+            for (symptom, failure) in ours.masked_guarantees(theirs) {
+                let audit_seed = self.audit_seed;
+                let failure = failure.describe();
+                let reason = format!("in seed {audit_seed}, the baseline had {failure} earlier");
+                self.tally.masked.entry(symptom.name()).or_insert(reason);
+            }
         }
+
         let differences: Vec<(AuditDirection, Symptom)> = match theirs {
             Some(theirs) => [
                 (AuditDirection::Worse, ours.worst_symptom(theirs)),
@@ -381,15 +413,18 @@ impl<'a> SetupSearch<'a> {
                 .map(|symptom| (AuditDirection::Worse, symptom.clone()))
                 .collect(),
         };
-        for difference in differences {
-            let is_failure = difference == (AuditDirection::Worse, Symptom::RunError);
-            if self.setup.builds_may_differ && !difference.1.is_guarantee() && !is_failure {
+        for (direction, symptom) in differences {
+            // Where the builds may rightly differ, only a broken guarantee or a failed run counts.
+            let is_failure = direction == AuditDirection::Worse && symptom == Symptom::RunError;
+            if self.setup.builds_may_differ && !symptom.is_guarantee() && !is_failure {
                 continue;
             }
-            self.suspects.entry(difference).or_insert_with(|| Suspect {
-                scenario: run.clone(),
-                seed,
-            });
+            self.suspects
+                .entry((direction, symptom))
+                .or_insert_with(|| Suspect {
+                    scenario: run.clone(),
+                    seed,
+                });
         }
     }
 }

@@ -91,6 +91,8 @@ pub(super) struct AuditSetups {
 }
 
 impl AuditSetups {
+    /// Prepares the setups that both builds can run.
+    ///
     /// # Errors
     /// If a behaviour has no binary.
     pub(super) fn new(
@@ -101,10 +103,11 @@ impl AuditSetups {
         if let Some(baseline) = options.baseline {
             release = release.min(release_of(baseline)?);
         }
+
         let lighten = |plan: &Arc<Plan>| load(&setup::lightened(plan)?, &plan.path).ok();
         let behaviours = [options.server].into_iter().chain(options.baseline);
         let binaries = behaviours.filter_map(Behaviour::binaries);
-        let builds: Vec<ServerBuild> = binaries.flat_map(|it| it.builds()).collect();
+        let builds: Vec<ServerBuild> = binaries.flat_map(|binaries| binaries.builds()).collect();
         // A scenario names the releases that lack a feature it needs, or that it hangs.
         let suits_builds = |plan: &&Arc<Plan>| {
             let mut skips = plan.real.expectations.iter().filter(|entry| entry.skip);
@@ -112,6 +115,7 @@ impl AuditSetups {
         };
         let library = options.library.iter().filter(suits_builds);
         let library = interleave(library.filter_map(lighten).collect());
+
         // A build that cannot start is a finding of the runs, so it must not end the audit here.
         let mut inputs = query_inputs(options).unwrap_or_else(|error| {
             warn(&format!(
@@ -119,14 +123,22 @@ impl AuditSetups {
             ));
             BuildInputs::default()
         });
+
+        // If the patch changes the code of only one kind of deployment, most seeds use that kind.
         let changed: BTreeSet<_> = options
             .watched
             .iter()
             .filter_map(WatchedSourceFile::changed_deployment)
             .collect();
+        let focus = if changed.len() == 1 {
+            changed.first().copied()
+        } else {
+            None
+        };
+
         Ok(AuditSetups {
             hanging_inputs: hangs::remove_shared(&mut inputs, release, options)?,
-            focus: changed.first().copied().filter(|_| changed.len() == 1),
+            focus,
             user: options.scenarios.clone(),
             kept_runs: Vec::new(),
             first_seed: options.first_seed(),
@@ -161,8 +173,13 @@ impl AuditSetups {
     pub(super) fn of_seed(&self, seed: u64) -> Result<AuditSetup, Error> {
         if let Some((plan, pass)) = round_robin(&self.user, seed) {
             // The workload of all commands can hide what the scenario was written to show.
-            let loaded = (pass % 2 == 1).then(|| load(&setup::with_workload(plan), &plan.path));
-            let plan = loaded.and_then(Result::ok).unwrap_or(Arc::clone(plan));
+            // So only every second pass adds it.
+            let with_workload = if pass % 2 == 1 {
+                load(&setup::with_workload(plan), &plan.path).ok()
+            } else {
+                None
+            };
+            let plan = with_workload.unwrap_or(Arc::clone(plan));
             return Ok(AuditSetup {
                 plan,
                 origin: SetupOrigin::User,
@@ -170,13 +187,13 @@ impl AuditSetups {
                 builds_may_differ: false,
             });
         }
+
         // Two seeds in three mutate the corpus, until each of its runs has had a turn.
-        let (position, kept) = (seed - self.first_seed, self.kept_runs.len() as u64);
+        let position = seed - self.first_seed;
+        let kept = self.kept_runs.len() as u64;
         let turn = position - position / 3;
-        if let Some(path) = self
-            .kept_runs
-            .get(turn as usize)
-            .filter(|_| position % 3 < 2)
+        if position % 3 < 2
+            && let Some(path) = self.kept_runs.get(turn as usize)
             && let Some(run) = corpus::read_run(path)
             && let Ok(plan) = load(
                 &variants::shift_one_step(&run.scenario, &mut Draw::of(seed, "corpus")),
@@ -190,6 +207,7 @@ impl AuditSetups {
                 builds_may_differ: run.builds_may_differ,
             });
         }
+
         // The other seeds must not repeat the setups of the audit that has filled the corpus.
         let seed = (seed - turn.min(kept)).wrapping_add(kept << 20);
         match self.focus {
@@ -202,11 +220,12 @@ impl AuditSetups {
 
     /// Returns the setup at `position` among those whose kind of deployment `is_wanted`.
     fn choose(&self, position: u64, is_wanted: impl Fn(&str) -> bool) -> Result<AuditSetup, Error> {
-        let library = Vec::from_iter(
-            self.library
-                .iter()
-                .filter(|plan| is_wanted(deployment_kind(plan))),
-        );
+        let library: Vec<_> = self
+            .library
+            .iter()
+            .filter(|plan| is_wanted(deployment_kind(plan)))
+            .collect();
+
         // Of each two setups, one is a library scenario. With this order, the first three have all kinds
         // of deployment.
         // Only generated setups replay learned commands, so those get a larger share.
@@ -224,13 +243,15 @@ impl AuditSetups {
                 builds_may_differ: false,
             });
         }
+
         let turn = if library.is_empty() {
             position
         } else {
             generated_turn
         };
+        // A generated setup's number determines its kind of deployment, so skip the unwanted ones.
         let kinds = (0..).zip(setup::DEPLOYMENT_KINDS);
-        let kinds = Vec::from_iter(kinds.filter(|(_, kind)| is_wanted(kind)));
+        let kinds: Vec<_> = kinds.filter(|(_, kind)| is_wanted(kind)).collect();
         let number = round_robin(&kinds, turn).map_or(turn, |((offset, _), pass)| {
             pass.wrapping_mul(setup::DEPLOYMENT_KINDS.len() as u64)
                 .wrapping_add(*offset)

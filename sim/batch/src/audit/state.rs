@@ -80,8 +80,8 @@ impl SymptomTally {
         let evidence = self.evidence.get(&AuditDirection::Worse);
         self.check
             .is_some_and(|check| Symptom::NoRecovery(check).name() == self.name)
-            && evidence.is_some_and(|it| {
-                it.seeds.agree + all.agree >= 3 && it.seeds.disagree + all.disagree == 0
+            && evidence.is_some_and(|evidence| {
+                evidence.seeds.agree + all.agree >= 3 && evidence.seeds.disagree + all.disagree == 0
             })
     }
 
@@ -261,22 +261,30 @@ impl AuditTally {
         self.errors += later.errors;
         self.first_error = self.first_error.take().or(later.first_error);
         self.skipped.extend(later.skipped);
+
+        // These counts stay absent until a seed has one.
         for (sum, count) in [
             (&mut self.compared_replies, later.compared_replies),
             (&mut self.compared_replicated, later.compared_replicated),
             (&mut self.skipped_baselines, later.skipped_baselines),
             (&mut self.kept_runs, later.kept_runs),
         ] {
-            *sum = count.map(|count| count + sum.unwrap_or(0)).or(*sum);
+            if let Some(count) = count {
+                *sum = Some(count + sum.unwrap_or(0));
+            }
         }
+
+        // The example of the earliest seed is kept.
         for (command, text) in later.changed_replies {
             self.changed_replies.entry(command).or_insert(text);
         }
         for (symptom, reason) in later.masked {
             self.masked.entry(symptom).or_insert(reason);
         }
+
         self.reached_lines.extend(later.reached_lines);
         self.add_write_commands(later.write_commands);
+
         for (key, more) in later.symptoms {
             let Some(sum) = self.symptoms.get_mut(&key) else {
                 self.symptoms.insert(key, more);

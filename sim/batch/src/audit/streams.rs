@@ -28,8 +28,10 @@ impl<'a> StreamDifference<'a> {
         let equal = ours
             .iter()
             .zip(theirs)
-            .take_while(|(own, other)| own.digest == other.digest)
+            .take_while(|(command, other)| command.digest == other.digest)
             .count();
+
+        // A command that the other stream has a little later is only reordered.
         let unmatched = |stream: &'a [ReplicatedCommand], opposite: &[ReplicatedCommand]| {
             stream.get(equal).filter(|command| {
                 opposite[equal..]
@@ -38,7 +40,8 @@ impl<'a> StreamDifference<'a> {
                     .all(|later| later.digest != command.digest)
             })
         };
-        let (own, other) = (unmatched(ours, theirs), unmatched(theirs, ours));
+        let own = unmatched(ours, theirs);
+        let other = unmatched(theirs, ours);
         (
             equal,
             own.or(other).map(|_| StreamDifference { own, other }),

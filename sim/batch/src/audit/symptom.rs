@@ -13,6 +13,7 @@ use rebound_view::count;
 use super::hazards::KnownHazard;
 use super::history::RunHistory;
 use super::replies::ReplyComparison;
+use crate::finding_name::FindingName;
 
 /// An outage is longer than another only by at least this much, and by a quarter of the other.
 const OUTAGE_MARGIN: Duration = Duration::millis(250);
@@ -104,6 +105,7 @@ impl Symptom {
             cause: finding.cause.clone(),
         };
         let lasts_to_the_end = period.is_some_and(|(_, until)| until >= end);
+
         match (check, check.description().class) {
             (CheckId::LostWrite, _) if has_only_planned_failovers(plan) => {
                 vec![guarantee(true), Symptom::ServerFinding(check)]
@@ -179,17 +181,39 @@ impl Symptom {
         }
     }
 
+    /// Returns the parts of the name, if the symptom is a finding.
+    pub(super) fn finding_name(&self) -> Option<FindingName<'_>> {
+        match self {
+            Symptom::BrokenGuarantee { check, cause, .. } => {
+                Some(FindingName::new(*check, Some(cause)))
+            }
+            Symptom::ClientFinding(check, cause) => {
+                Some(FindingName::new(*check, cause.as_deref()))
+            }
+            Symptom::ServerFinding(check) => Some(FindingName::new(*check, None)),
+            Symptom::NoRecovery(check) => Some(FindingName::lasting(*check)),
+            Symptom::RunError
+            | Symptom::FailedTest
+            | Symptom::MissingReply
+            | Symptom::ServerError
+            | Symptom::LostWrites
+            | Symptom::FailedStep
+            | Symptom::FullResyncs
+            | Symptom::WriteOutage
+            | Symptom::ReadOutage => None,
+        }
+    }
+
     /// Returns the name in reports.
     pub(super) fn name(&self) -> String {
         match self {
-            Symptom::BrokenGuarantee { check, cause, .. }
-            | Symptom::ClientFinding(check, Some(cause)) => {
-                format!("{} by {cause}", check.name())
-            }
-            Symptom::ServerFinding(check) | Symptom::ClientFinding(check, None) => {
-                check.name().to_owned()
-            }
-            Symptom::NoRecovery(check) => format!("lasting {}", check.name()),
+            Symptom::BrokenGuarantee { .. }
+            | Symptom::ClientFinding(..)
+            | Symptom::ServerFinding(_)
+            | Symptom::NoRecovery(_) => self
+                .finding_name()
+                .expect("these symptoms are findings")
+                .to_string(),
             Symptom::RunError => "run-error".to_owned(),
             Symptom::FailedTest => "failed-test".to_owned(),
             Symptom::MissingReply => "missing-reply".to_owned(),
@@ -355,7 +379,8 @@ impl RunOutcome {
 
     /// Returns a crash with `symptom` that `other` lacks. One crash must not hide another.
     fn own_crash(&self, symptom: &Symptom, other: &RunOutcome) -> Option<&Finding> {
-        let (ours, theirs) = (self.report.as_ref().ok()?, other.report.as_ref().ok()?);
+        let ours = self.report.as_ref().ok()?;
+        let theirs = other.report.as_ref().ok()?;
         let mut findings = self
             .findings
             .get(symptom)?
@@ -370,7 +395,9 @@ impl RunOutcome {
     /// Returns the most serious way in which this run is worse than `other`.
     pub(super) fn worst_symptom(&self, other: &RunOutcome) -> Option<Symptom> {
         let candidates = self.finding_symptoms().cloned().chain(Symptom::MEASURED);
-        candidates.filter(|it| self.is_worse(it, other)).min()
+        candidates
+            .filter(|symptom| self.is_worse(symptom, other))
+            .min()
     }
 
     /// Returns whether the runs differ in any symptom.
@@ -416,15 +443,22 @@ impl RunOutcome {
             let crash = findings.find(|finding| finding.check == CheckId::ServerCrash)?;
             Some(Time(crash.at_ns))
         };
-        let crash = crash_time(self).filter(|_| crash_time(other).is_none());
-        let resyncs = self.history.failed_resyncs().filter(|own| {
+
+        let crash = if crash_time(other).is_none() {
+            crash_time(self)
+        } else {
+            None
+        };
+
+        let resyncs = self.history.failed_resyncs().filter(|failure| {
             // If the other build never tried, or failed too, it has got no further.
             let mut theirs = other.history.full_resyncs.iter();
             let mut failed = other.history.failed_resyncs();
-            theirs.any(|resync| resync.replica == own.replica)
-                && !failed.any(|resync| resync.replica == own.replica)
+            theirs.any(|resync| resync.replica == failure.replica)
+                && !failed.any(|resync| resync.replica == failure.replica)
         });
         let resyncs = resyncs.map(|resync| (resync.at, BlockingFailure::FailedResync));
+
         resyncs
             .chain(crash.map(|at| (at, BlockingFailure::Crash)))
             .min()
@@ -463,8 +497,10 @@ impl RunOutcome {
     /// Returns whether this run is worse than `other` in `symptom`.
     pub(super) fn is_worse(&self, symptom: &Symptom, other: &RunOutcome) -> bool {
         // A build that rewords a line misses the step that waits for it, and runs another scenario.
-        let (own, theirs) = (&self.log_triggered_steps, &other.log_triggered_steps);
-        let is_comparable = own == theirs || (symptom.is_severe() && own.is_subset(theirs));
+        let our_steps = &self.log_triggered_steps;
+        let their_steps = &other.log_triggered_steps;
+        let is_comparable =
+            our_steps == their_steps || (symptom.is_severe() && our_steps.is_subset(their_steps));
         is_comparable
             && self.has_more(symptom, other)
             && self.masking_failure(symptom, other).is_none()
@@ -484,12 +520,14 @@ impl RunOutcome {
             (Err(_), Ok(_)) => return *symptom == Symptom::RunError,
             (_, Err(_)) => return false,
         };
+
         // A run that a budget has stopped lacks its later findings and its final checks.
         let needs_whole_run =
             !symptom.is_guarantee() && symptom.check() != Some(CheckId::BudgetExceeded);
         if theirs.stopped.is_some() || (ours.stopped.is_some() && needs_whole_run) {
             return false;
         }
+
         match symptom {
             Symptom::BrokenGuarantee { .. }
             | Symptom::NoRecovery(_)
@@ -503,14 +541,16 @@ impl RunOutcome {
                         ..
                     }
                 ) && other.findings.contains_key(symptom);
-                (self.has_finding(symptom) && !other.has_finding(symptom))
-                    || (!is_shared_hazard && self.own_crash(symptom, other).is_some())
+                let is_new = self.has_finding(symptom) && !other.has_finding(symptom);
+                is_new || (!is_shared_hazard && self.own_crash(symptom, other).is_some())
             }
             Symptom::RunError | Symptom::FailedTest => false,
             Symptom::ServerError => self.compare_replies(other).server_error.is_some(),
             Symptom::MissingReply => {
-                (unanswered_step(ours, theirs).is_some()
-                    || self.compare_replies(other).missing.is_some())
+                let lacks_reply = unanswered_step(ours, theirs).is_some()
+                    || self.compare_replies(other).missing.is_some();
+                // If each build lacks a reply that the other sends, neither is worse.
+                lacks_reply
                     && unanswered_step(theirs, ours).is_none()
                     && other.compare_replies(self).missing.is_none()
             }
@@ -546,31 +586,34 @@ impl RunOutcome {
         {
             return failed.describe(plan);
         }
+
+        // A finding has its own explanation. A crash that the other build lacks is preferred.
         let crash = other.and_then(|other| self.own_crash(symptom, other));
         if let Some(finding) = crash.or(self.finding_with_symptom(symptom)) {
             let subject = [&finding.client, &finding.command].into_iter().flatten();
             let subject: String = subject.map(|part| format!("{part}: ")).collect();
             return subject + &finding.why;
         }
+
         let (Ok(ours), Some(Ok(theirs))) = (&self.report, other.map(|other| &other.report)) else {
             return self.error().unwrap_or_default().to_owned();
         };
-        let (own, other) = (
-            compared_amount(symptom, ours),
-            compared_amount(symptom, theirs),
-        );
+
+        let amount = compared_amount(symptom, ours);
+        let other = compared_amount(symptom, theirs);
         let outage = |commands| {
-            let [own, other] = [own, other].map(|nanos| Duration::millis(nanos / 1_000_000));
-            format!("{commands} were unavailable for {own} instead of {other}.")
+            let [amount, other] = [amount, other].map(|nanos| Duration::millis(nanos / 1_000_000));
+            format!("{commands} were unavailable for {amount} instead of {other}.")
         };
+
         match symptom {
             Symptom::LostWrites => {
-                let own = count(own, "acknowledged write");
-                format!("The servers lost {own} instead of {other}.")
+                let amount = count(amount, "acknowledged write");
+                format!("The servers lost {amount} instead of {other}.")
             }
             Symptom::FullResyncs => {
-                let own = count(own, "full resync");
-                format!("The replicas needed {own} instead of {other}.")
+                let amount = count(amount, "full resync");
+                format!("The replicas needed {amount} instead of {other}.")
             }
             Symptom::MissingReply => unanswered_step(ours, theirs).map_or(String::new(), |step| {
                 format!(
@@ -603,8 +646,12 @@ pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
     match symptom {
         Symptom::LostWrites => report.writes.lost,
         Symptom::FullResyncs => report.resyncs.values().map(|counts| counts.full()).sum(),
-        Symptom::WriteOutage => groups.fold(0, |most, it| most.max(it.writes.longest_outage_ns)),
-        Symptom::ReadOutage => groups.fold(0, |most, it| most.max(it.reads.longest_outage_ns)),
+        Symptom::WriteOutage => groups.fold(0, |longest, group| {
+            longest.max(group.writes.longest_outage_ns)
+        }),
+        Symptom::ReadOutage => groups.fold(0, |longest, group| {
+            longest.max(group.reads.longest_outage_ns)
+        }),
         Symptom::BrokenGuarantee { .. }
         | Symptom::NoRecovery(_)
         | Symptom::ServerFinding(_)

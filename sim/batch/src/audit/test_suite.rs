@@ -87,19 +87,21 @@ impl SuiteComparison {
         comparison
     }
 
+    /// Compares the replies and replication streams that both runs of a test have.
     fn add_test(&mut self, ours: &RecordedTest, theirs: &RecordedTest) {
         let mut add = |key: u64, change: Option<(String, String)>| match change {
             Some((label, text)) => _ = self.changed.insert((ours.name.clone(), label), (key, text)),
             None => _ = self.equal.insert((ours.name.clone(), key)),
         };
-        for (key, own) in &ours.replies {
+
+        for (key, reply) in &ours.replies {
             let Some(other) = theirs.replies.get(key) else {
                 continue;
             };
             self.replies += 1;
-            let lines = [own.lines.as_deref(), other.lines.as_deref()];
-            if own.digest != other.digest
-                && let Some(fields) = InfoFields::compare(&own.name, lines[0], lines[1])
+            let lines = [reply.lines.as_deref(), other.lines.as_deref()];
+            if reply.digest != other.digest
+                && let Some(fields) = InfoFields::compare(&reply.name, lines[0], lines[1])
             {
                 for field in fields {
                     self.info_fields
@@ -109,21 +111,25 @@ impl SuiteComparison {
                 add(*key, None);
                 continue;
             }
-            add(
-                *key,
-                (own.digest != other.digest).then(|| {
-                    let [request, reply, expected] =
-                        [&own.request, &own.text, &other.text].map(|text| quote(text));
-                    let how = contrast([&reply, &expected], lines);
-                    (own.name.clone(), format!("answered {request} with {how}."))
-                }),
-            );
+
+            let mut change = None;
+            if reply.digest != other.digest {
+                let [request, found, expected] =
+                    [&reply.request, &reply.text, &other.text].map(|text| quote(text));
+                let how = contrast([&found, &expected], lines);
+                change = Some((
+                    reply.name.clone(),
+                    format!("answered {request} with {how}."),
+                ));
+            }
+            add(*key, change);
         }
-        for (key, own) in &ours.streams {
+
+        for (key, stream) in &ours.streams {
             let Some(other) = theirs.streams.get(key) else {
                 continue;
             };
-            let (equal, difference) = StreamDifference::find(own, other);
+            let (equal, difference) = StreamDifference::find(stream, other);
             self.replicated += equal as u64;
             add(
                 *key,
@@ -133,31 +139,23 @@ impl SuiteComparison {
     }
 }
 
+/// Returns the broken guarantees and the failed tests of a run, each with its description.
 fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
     let mut problems = BTreeMap::new();
     for test in &run.tests {
-        let violations = test.violations.iter().map(|(cause, why)| {
-            (
-                Some(*cause),
-                format!("{}, {why}", locate_violation(run, test, *cause)),
-            )
-        });
-        let failure = test.has_failed.then(|| {
-            (
-                None,
-                format!("{}, the suite reported a failure.", place(&test.name)),
-            )
-        });
-        problems.extend(
-            violations
-                .chain(failure)
-                .map(|(cause, why)| ((test.name.clone(), cause), why)),
-        );
+        for (cause, why) in &test.violations {
+            let why = format!("{}, {why}", locate_violation(run, test, *cause));
+            problems.insert((test.name.clone(), Some(*cause)), why);
+        }
+        if test.has_failed {
+            let why = format!("{}, the suite reported a failure.", place(&test.name));
+            problems.insert((test.name.clone(), None), why);
+        }
     }
-    if let Some(why) = run
-        .failure
-        .as_ref()
-        .filter(|_| !run.tests.iter().any(|test| test.has_failed))
+
+    // The failure of the whole suite is a problem of its own only if no test explains it.
+    if let Some(why) = &run.failure
+        && !run.tests.iter().any(|test| test.has_failed)
     {
         problems.insert((String::new(), None), format!("The suite {why}"));
     }
@@ -167,22 +165,23 @@ fn problems(run: &SuiteRecording) -> BTreeMap<TestProblem, String> {
 /// A suite vouches for a build only with tests that passed. `runs` begins with the audited build's.
 fn doubt(runs: &[SuiteRecording], has_suspect: bool) -> Option<String> {
     let ours = &runs[0];
-    let names = BTreeSet::from_iter(ours.tests.iter().map(|it| &it.name));
+    let names: BTreeSet<_> = ours.tests.iter().map(|test| &test.name).collect();
     let missing = runs[1..]
         .iter()
-        .flat_map(|it| &it.tests)
-        .find(|it| !names.contains(&it.name));
+        .flat_map(|run| &run.tests)
+        .find(|test| !names.contains(&test.name));
+
     let why = if runs
         .iter()
-        .any(|run| run.tests.iter().all(|it| it.replies.is_empty()))
+        .any(|run| run.tests.iter().all(|test| test.replies.is_empty()))
     {
         "one build gave the suite no reply"
     } else if let Some(test) = missing {
         &format!("the test \"{}\" ran only on the baseline", test.name)
-    } else if ours.failure.is_some() || ours.tests.iter().any(|it| it.has_failed) {
+    } else if ours.failure.is_some() || ours.tests.iter().any(|test| test.has_failed) {
         // A failure that the baseline shares can hide another one.
         "the suite failed"
-    } else if ours.tests.iter().all(|it| it.name.is_empty()) {
+    } else if ours.tests.iter().all(|test| test.name.is_empty()) {
         // A suite that skips every test still starts its servers, and exits with 0.
         "the suite's output shows no test that passed"
     } else if has_suspect && runs.len() > 1 {
@@ -228,7 +227,8 @@ impl SuiteAudit<'_> {
         salt: u64,
         last_test: Option<&str>,
     ) -> Result<Vec<SuiteRecording>, Error> {
-        let (options, cancelled) = (self.options, AtomicBool::new(false));
+        let options = self.options;
+        let cancelled = AtomicBool::new(false);
         let work = |(): &mut (), build: &&'static Behaviour| -> Result<SuiteRecording, Error> {
             let run = SuiteRun {
                 command: &options.suite,
@@ -242,11 +242,13 @@ impl SuiteAudit<'_> {
                 .expect("the setups have refused a modelled version");
             Ok(launcher.record_suite(run).map_err(RunError::Process)?)
         };
+
         let tick = |_: &[SuiteRecording]| {
             let answer = (self.tick)();
             cancelled.fetch_or(answer.is_break(), Relaxed);
             answer
         };
+
         let runs = Pool::new(options.threads, ResultOrder::OfJobs).results_observed(
             builds,
             || (),
@@ -265,11 +267,8 @@ impl SuiteAudit<'_> {
     /// # Errors
     /// If the suite does not start or runs no server, or [`Error::Stopped`].
     pub(super) fn run(&mut self) -> Result<(SuiteResult, Vec<LearnedSequence>), Error> {
-        let builds = Vec::from_iter(
-            [self.options.server]
-                .into_iter()
-                .chain(self.options.baseline),
-        );
+        let mut builds = vec![self.options.server];
+        builds.extend(self.options.baseline);
         let mut first = self.record(&builds, 0, 0, None)?;
         if first
             .iter()
@@ -281,21 +280,24 @@ impl SuiteAudit<'_> {
                 self.options.suite[0]
             )));
         }
+
         let mut result = SuiteResult::default();
-        let mut suspects = Vec::from_iter(
-            problems(&first[0])
-                .into_iter()
-                .map(|(problem, why)| (problem, why, SeedComparison::default())),
-        );
+        // A problem that the baseline shares is not a suspect.
+        let mut suspects: Vec<_> = problems(&first[0])
+            .into_iter()
+            .map(|(problem, why)| (problem, why, SeedComparison::default()))
+            .collect();
         if let [ours, theirs] = &first[..] {
             let shared = problems(theirs);
             suspects.retain(|(problem, ..)| !shared.contains_key(problem));
             self.compare(&builds, [ours, theirs], &mut suspects, &mut result)?;
         }
         result.coverage.doubt = doubt(&first, !suspects.is_empty());
+
         for (problem, why, seeds) in suspects {
             self.add_symptom(&mut result.tally, &problem, &why, seeds);
         }
+
         let SuiteRecording {
             tests,
             servers,
@@ -312,6 +314,7 @@ impl SuiteAudit<'_> {
             .tally
             .reached_lines
             .extend(tests.iter().flat_map(|test| &test.lines));
+
         let learned = tests.into_iter().filter(|test| !test.commands.is_empty());
         Ok((
             result,
@@ -339,40 +342,44 @@ impl SuiteAudit<'_> {
             mut info_fields,
             ..
         } = SuiteComparison::of(first[0], first[1]);
-        (
-            result.tally.compared_replies,
-            result.tally.compared_replicated,
-        ) = (Some(replies), Some(replicated));
+        result.tally.compared_replies = Some(replies);
+        result.tally.compared_replicated = Some(replicated);
         result.coverage.compared_replies = Some(replies);
-        result
-            .coverage
-            .varying_commands
-            .extend(changed.keys().map(|(_, label)| label.clone()));
-        result
-            .coverage
-            .varying_commands
-            .extend((!info_fields.is_empty()).then(|| INFO.to_owned()));
+
+        // A difference counts as chance until the reruns show otherwise.
+        let varying = &mut result.coverage.varying_commands;
+        varying.extend(changed.keys().map(|(_, label)| label.clone()));
+        if !info_fields.is_empty() {
+            varying.insert(INFO.to_owned());
+        }
+
         let mut repeated = BTreeSet::new();
         // The first rerun keeps the seed, so that tests with random inputs repeat them.
         for offset in 0..=FURTHER_SEEDS {
-            if changed.is_empty() && info_fields.is_empty() && (offset == 0 || suspects.is_empty())
-            {
+            let has_differences = !changed.is_empty() || !info_fields.is_empty();
+            let tries_suspects = offset > 0 && !suspects.is_empty();
+            if !has_differences && !tries_suspects {
                 continue;
             }
-            let skipped = usize::from(offset == 0);
-            let open = BTreeSet::from_iter(
-                changed
-                    .keys()
-                    .map(|(test, _)| test)
-                    .chain(info_fields.values().map(|((test, _), _)| test))
-                    .chain(suspects.iter().map(|((test, _), ..)| test)),
-            );
+
+            // A rerun can end after the last test that is still in question.
+            let open: BTreeSet<_> = changed
+                .keys()
+                .map(|(test, _)| test)
+                .chain(info_fields.values().map(|((test, _), _)| test))
+                .chain(suspects.iter().map(|((test, _), ..)| test))
+                .collect();
             let last_test = first[0]
                 .tests
                 .iter()
                 .rfind(|test| open.contains(&test.name))
                 .map(|test| test.name.as_str());
+
+            // With the first seed, only the baseline runs again.
+            let skipped = usize::from(offset == 0);
             let reruns = self.record(&builds[skipped..], offset, offset + 1, last_test)?;
+
+            // A reply that differs between two runs of one build is noise.
             for (rerun, original) in reruns.iter().zip(&first[skipped..]) {
                 let noise = SuiteComparison::of(rerun, original);
                 changed.retain(|command, _| !noise.changed.contains_key(command));
@@ -380,13 +387,18 @@ impl SuiteAudit<'_> {
                 info_fields.retain(|name, _| !noise.info_fields.contains_key(name));
                 repeated.extend(noise.equal);
             }
-            if let [ours, theirs] = &Vec::from_iter(reruns.iter().map(problems))[..] {
+
+            // A problem that the baseline has on any seed is dismissed.
+            let rerun_problems: Vec<_> = reruns.iter().map(problems).collect();
+            if let [ours, theirs] = &rerun_problems[..] {
                 suspects.retain_mut(|(problem, _, seeds)| {
                     seeds.add(ours.contains_key(problem).then_some(AuditDirection::Worse));
                     !theirs.contains_key(problem)
                 });
             }
         }
+
+        // A difference is listed only if a rerun has repeated the reply.
         changed.retain(|(test, _), (key, _)| repeated.contains(&(test.clone(), *key)));
         info_fields.retain(|_, (reply, _)| repeated.contains(reply));
         let fields = info_fields
@@ -396,17 +408,19 @@ impl SuiteAudit<'_> {
             result.coverage.varying_commands.remove(INFO);
             result.tally.changed_replies.insert(INFO.to_owned(), text);
         }
+
         // The earliest test is the least likely to differ only because an earlier one has.
         for test in &first[0].tests {
             for ((_, label), (_, text)) in
                 changed.iter().filter(|((name, _), _)| *name == test.name)
             {
                 result.coverage.varying_commands.remove(label);
-                let more =
-                    match changed.keys().filter(|(_, other)| other == label).count() as u64 - 1 {
-                        0 => String::new(),
-                        others => format!(" It also differs in {}.", count(others, "later test")),
-                    };
+                let later_tests =
+                    changed.keys().filter(|(_, other)| other == label).count() as u64 - 1;
+                let more = match later_tests {
+                    0 => String::new(),
+                    others => format!(" It also differs in {}.", count(others, "later test")),
+                };
                 result
                     .tally
                     .changed_replies
@@ -431,10 +445,17 @@ impl SuiteAudit<'_> {
             check: cause.check(),
             cause: cause.name().to_owned(),
         });
-        let (seed, options) = (self.options.first_seed(), self.options.server.options());
+
+        let seed = self.options.first_seed();
+        let options = self.options.server.options();
         let builds = &self.options.build_arguments;
-        let suite =
-            Vec::from_iter(self.options.suite.iter().map(|word| shell_word(word))).join(" ");
+        let words: Vec<_> = self
+            .options
+            .suite
+            .iter()
+            .map(|word| shell_word(word))
+            .collect();
+        let suite = words.join(" ");
         let evidence = AuditEvidence {
             why: why.to_owned(),
             confirmed: seeds.agree == FURTHER_SEEDS,

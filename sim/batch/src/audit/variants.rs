@@ -24,17 +24,20 @@ pub(super) fn search_around(
     mut compare: impl FnMut(&Value, u64) -> Result<ControlFlow<(), Option<AuditDirection>>, Error>,
 ) -> Result<(), Error> {
     let mut draw = Draw::of(suspect.seed, "variants");
-    let (mut centre, mut misses) = (suspect.scenario.clone(), 0);
+    let mut centre = suspect.scenario.clone();
+    let mut misses = 0;
     while misses < MAX_MISSES && seeds.disagree == 0 && !seeds.is_significant(true) {
         let variant = shift_one_step(&centre, &mut draw);
         let seed = suspect.seed.wrapping_add(seeds.tried + 1);
         let ControlFlow::Continue(difference) = compare(&variant, seed)? else {
             break;
         };
+
         seeds.add(difference);
         misses += 1;
         if difference == Some(AuditDirection::Worse) {
-            (centre, misses) = (variant, 0);
+            centre = variant;
+            misses = 0;
         }
     }
     Ok(())

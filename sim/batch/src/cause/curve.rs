@@ -47,10 +47,12 @@ impl ReproductionCurve {
         found_at: Time,
         events: u64,
     ) -> Result<ReproductionCurve, Error> {
+        // The curve can change only at a random choice.
         let mut times: Vec<Time> = decided.iter().map(|choice| choice.at).collect();
         times.retain(|at| *at < found_at);
         times.push(found_at);
         times.dedup();
+
         let events = events + variations.case.plan.programs().map_or(0, |_| PROGRAM_COST);
         let affordable = EVENT_BUDGET / (events.max(1) * MAX_POINTS as u64);
         let mut curve = ReproductionCurve {
@@ -58,10 +60,14 @@ impl ReproductionCurve {
             times,
             ..ReproductionCurve::default()
         };
+
+        // The rate among unrelated seeds is the level that the curve starts from.
         let others = (1..=curve.futures)
             .map(|n| RootCauseExperiment::Seed(variations.case.seed.wrapping_add(n)));
         let others = variations.try_all(others.collect())?;
         curve.seeds = others.into_iter().filter(|alike| *alike).count() as u64;
+
+        // Sample evenly first, then refine the steepest jumps while the budget lasts.
         let last = curve.times.len() - 1;
         let evenly = (0..=EVEN_POINTS).map(|part| {
             let at = Time(found_at.nanos() / EVEN_POINTS as u64 * part as u64);
@@ -69,8 +75,12 @@ impl ReproductionCurve {
         });
         let evenly: Vec<usize> = evenly.chain([last]).collect();
         curve.sample_at(variations, &evenly)?;
-        let most = EVENT_BUDGET / (events.max(1) * curve.futures);
-        while curve.reproduction_counts.len() < MAX_POINTS.min(most as usize).max(EVEN_POINTS + 4) {
+
+        let affordable_points = EVENT_BUDGET / (events.max(1) * curve.futures);
+        let points = MAX_POINTS
+            .min(affordable_points as usize)
+            .max(EVEN_POINTS + 4);
+        while curve.reproduction_counts.len() < points {
             let Some(between) = curve.steepest_jump_midpoint() else {
                 break;
             };
@@ -127,16 +137,8 @@ impl ReproductionCurve {
             let choices = decided.iter();
             choices.filter(move |choice| choice.at >= from && choice.at < until)
         };
-        let turns = self.significant_jumps().map(|(one, other)| {
-            let (from, until) = (self.times[one.0], self.times[other.0]);
-            ReproductionRateChange {
-                from,
-                until,
-                before: one.1,
-                after: other.1,
-                choices: between(from, until).collect(),
-            }
-        });
+        let mut jumps = Vec::new();
+
         let at_start = self
             .reproduction_counts
             .get(&0)
@@ -144,19 +146,30 @@ impl ReproductionCurve {
             .unwrap_or(self.seeds);
         // Other seeds differ from continuations at time zero only in the choices made before the
         // run starts. Those about faults are the likeliest causes, so they go first.
-        let begins = (self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures))
-            .then(|| {
-                let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
-                choices.compact_sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
-                ReproductionRateChange {
-                    from: Time::ZERO,
-                    until: Time::ZERO,
-                    before: self.seeds,
-                    after: at_start,
-                    choices,
-                }
+        if self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures) {
+            let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
+            choices.compact_sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
+            jumps.push(ReproductionRateChange {
+                from: Time::ZERO,
+                until: Time::ZERO,
+                before: self.seeds,
+                after: at_start,
+                choices,
             });
-        begins.into_iter().chain(turns).collect()
+        }
+
+        for ((first, before), (last, after)) in self.significant_jumps() {
+            let from = self.times[first];
+            let until = self.times[last];
+            jumps.push(ReproductionRateChange {
+                from,
+                until,
+                before,
+                after,
+                choices: between(from, until).collect(),
+            });
+        }
+        jumps
     }
 
     /// Returns the points, starting with the one for other seeds.

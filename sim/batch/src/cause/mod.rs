@@ -49,12 +49,15 @@ pub fn cause(
     let finding = select_finding(&report, check)?;
     let wanted = FindingSignature::of(finding);
     let found_at = Time::ZERO + rebound_engine::Duration::nanos(finding.at_ns);
+
     let variations = RootCauseRerunner {
         case,
         given_schedule: given,
         wanted: FindingIdentity::of(finding),
         threads,
     };
+
+    // A run that follows a given schedule gets no curve. Its choices are reset one by one instead.
     let curve = match variations.given_schedule {
         Some(_) => ReproductionCurve::default(),
         None => ReproductionCurve::sample(&variations, &decided, found_at, report.events)?,
@@ -68,6 +71,7 @@ pub fn cause(
         Some(_) => ablate_choices(&variations, decided.iter().take(2 * MAX_ABLATIONS))?,
         None => Vec::new(),
     };
+
     Ok(RootCauseReport {
         schema: RootCauseReport::SCHEMA.to_owned(),
         scenario: report.scenario.clone(),

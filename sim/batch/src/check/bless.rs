@@ -47,10 +47,13 @@ pub(super) fn bless(
             .map(|entry| with_schedule(entry, &pinned.task, run))
             .transpose()
     })?;
+
+    // New entries come back only if their runs have tested something.
     entries.truncate(first_new);
     let mut blessed = Vec::new();
     for ((pinned, entry), judged) in pinned.iter().zip(updated).zip(judged) {
-        let (item, is_new) = (&mut judged.result.item, pinned.entry >= first_new);
+        let item = &mut judged.result.item;
+        let is_new = pinned.entry >= first_new;
         if is_new {
             "not kept".clone_into(&mut item.expected);
         }
@@ -58,6 +61,7 @@ pub(super) fn bless(
             item.outcome = CheckOutcome::NotJudged;
             continue;
         };
+
         if is_new {
             entry.note_first_result(&item.behaviour);
             item.note = Some(entry.regression().note);
@@ -65,6 +69,7 @@ pub(super) fn bless(
         } else {
             entries[pinned.entry] = entry;
         }
+
         if is_new || item.outcome != CheckOutcome::Passed {
             blessed.push(item.clone());
             item.outcome = CheckOutcome::Passed;
@@ -81,30 +86,41 @@ fn with_schedule(
     item: &RegressionTask,
     run: Option<&RunReport>,
 ) -> Result<RegressionEntry, Error> {
-    // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
-    let Some(run) = run.filter(|_| !entry.has_real_software()) else {
+    let Some(run) = run else {
         return Ok(entry);
     };
+    // A schedule takes hundreds of runs to reduce, and its choices fit only one build.
+    if entry.has_real_software() {
+        return Ok(entry);
+    }
+
     let stored = entry.schedule.take();
     let (&RegressionTaskKind::Seed(seed, _), Verdict::Flagged) = (&item.what, run.verdict) else {
         return Ok(entry);
     };
+
     let expected = entry.regression();
     entry.schedule = item.run_spec(seed).with_runner(|runner| {
         let reproduces = |runner: &mut ScenarioRunner, schedule: &Schedule| {
             expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed
         };
+        // The stored schedule and the empty one need no reduction, so they are tried first.
         let mut candidates = stored.into_iter().chain([Schedule::default()]);
         if let Some(schedule) = candidates.find(|schedule| reproduces(runner, schedule)) {
             return Some(schedule);
         }
+
         let complete = match &item.plan.choices {
             Some(choices) => Schedule::clone(choices),
             None => runner.record(seed, &mut NoTrace).1.into_iter().collect(),
         };
         let trials = (EVENT_BUDGET / run.events.max(1)).min(200);
-        reproduces(runner, &complete)
-            .then(|| reduce(complete, trials, |schedule| reproduces(runner, schedule)))
+        if !reproduces(runner, &complete) {
+            return None;
+        }
+        Some(reduce(complete, trials, |schedule| {
+            reproduces(runner, schedule)
+        }))
     })?;
     Ok(entry)
 }
@@ -119,15 +135,16 @@ fn reduce(
 ) -> Schedule {
     let mut trials = 0;
     let may_try = |trials, schedule: &Schedule| {
-        trials < max_trials
-            || (schedule.choices.len() > MAX_INLINE_CHOICES && trials < max_trials + EXTRA_TRIALS)
+        let is_too_long = schedule.choices.len() > MAX_INLINE_CHOICES;
+        trials < max_trials || (is_too_long && trials < max_trials + EXTRA_TRIALS)
     };
+
     let mut counts = BTreeMap::<String, usize>::new();
     for name in schedule.choices.keys() {
         *counts.entry(name.what.clone()).or_default() += 1;
     }
     // A trial's cost grows with the schedule, so the most frequent kinds go first.
-    let mut kinds = Vec::from_iter(counts);
+    let mut kinds: Vec<_> = counts.into_iter().collect();
     kinds.sort_by_key(|(_, count)| Reverse(*count));
     for (kind, _) in kinds {
         let candidate = ChoicesToReset::Kind(kind).without(&schedule);
@@ -136,6 +153,7 @@ fn reduce(
             schedule = candidate;
         }
     }
+
     let mut width = schedule.choices.len();
     while width > 1 {
         width = width.div_ceil(2);

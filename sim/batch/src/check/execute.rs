@@ -84,20 +84,27 @@ impl RegressionTask {
         let has_no_fault =
             self.plan.programs().is_some() && failed.clone().count() == run.steps.len();
         let is_inconclusive = run.verdict == Verdict::Inconclusive;
-        if let Some(step) = failed.next().filter(|_| is_inconclusive || has_no_fault) {
+        if (is_inconclusive || has_no_fault)
+            && let Some(step) = failed.next()
+        {
             return Some(format!("the step \"{}\" did not take effect", step.action));
         }
+
+        if !is_inconclusive {
+            return None;
+        }
+
         let is_idle = |cause: &str| {
             [Cause::Untouched, Cause::NoCommands]
                 .iter()
-                .any(|it| it.name() == cause)
+                .any(|idle| idle.name() == cause)
         };
         // The model's own budget or gaps can be the subject of a seed, but not for a program.
         let finding = run
             .findings
             .iter()
-            .find(|it| is_idle(&it.cause) || self.plan.programs().is_some());
-        finding.filter(|_| is_inconclusive).map(|it| it.why.clone())
+            .find(|finding| is_idle(&finding.cause) || self.plan.programs().is_some());
+        finding.map(|finding| finding.why.clone())
     }
 
     /// Returns the run of `seed`.
@@ -113,7 +120,8 @@ impl RegressionTask {
                 None => runner.run(seed, &mut NoTrace),
             })
         };
-        let (first, again) = (run()?, run()?);
+        let first = run()?;
+        let again = run()?;
         if again != first {
             let text = mismatch(seed, &first.trace_hash, &again.trace_hash)
                 + &rdrand_note(&self.plan, self.behaviour);
@@ -137,30 +145,43 @@ impl RegressionTask {
         if let Some(test) = KeptTest::of(&self.plan, self.behaviour, seed) {
             return self.judge_kept_test(&test, entry, fail_on);
         }
+
         let fails = |run: &RunReport| entry.judge(&self.plan, run) == CheckOutcome::Failed;
         let mut run = self.run_twice(seed, None)?;
         let mut by_schedule = false;
-        if let Some(schedule) = entry.schedule.as_ref().filter(|_| fails(&run)) {
+        if let Some(schedule) = &entry.schedule
+            && fails(&run)
+        {
             let scheduled = self.run_twice(seed, Some(schedule))?;
             if !fails(&scheduled) {
-                (run, by_schedule) = (scheduled, true);
+                run = scheduled;
+                by_schedule = true;
             }
         }
+
         // An audit's entry measures a figure, and its random steps need not all apply.
-        let untested = self.why_untested(&run).filter(|_| entry.symptom.is_none());
+        let untested = if entry.symptom.is_none() {
+            self.why_untested(&run)
+        } else {
+            None
+        };
         let mut outcome = entry.judge(&self.plan, &run);
         if untested.is_some() && outcome != CheckOutcome::Failed {
             outcome = CheckOutcome::NotJudged;
         }
+
         let blessed = entry.blessed(&self.plan, &run);
         let mut found = blessed.describe();
-        found.extend(untested.iter().map(|why| format!(": {why}")));
+        if let Some(why) = &untested {
+            found += &format!(": {why}");
+        }
         let mut replay = self.replay(outcome, Some(seed));
         if by_schedule {
             found.push_str(", by the entry's schedule");
             let file = shell_path(&file.to_string_lossy());
             replay = replay.map(|command| format!("{command} --schedule {file}"));
         }
+
         let mut item = self.entry_item(entry, outcome, found, replay);
         if is_excused(&run, fail_on) {
             excuse(&mut item);
@@ -197,11 +218,15 @@ impl RegressionTask {
                 unexcused_seed.get_or_insert(seed);
             }
         }
+
         let outcome = tally.outcome();
-        let violating_seed = fail_on
-            .and(unexcused_seed)
-            .or(tally.violating_seed())
-            .filter(|_| outcome == CheckOutcome::Failed);
+        // With `fail_on`, the seed to replay is the first that it does not excuse.
+        let violating_seed = if outcome == CheckOutcome::Failed {
+            fail_on.and(unexcused_seed).or(tally.violating_seed())
+        } else {
+            None
+        };
+
         let mut item = ScenarioTestResult {
             kind: ScenarioTestKind::Expectation,
             scenario: self.plan.path.clone(),
@@ -224,8 +249,10 @@ impl RegressionTask {
     }
 
     fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
-        let seed = seed.filter(|_| outcome != CheckOutcome::Passed)?;
-        Some(replay_command(&self.plan, self.behaviour, seed))
+        if outcome == CheckOutcome::Passed {
+            return None;
+        }
+        Some(replay_command(&self.plan, self.behaviour, seed?))
     }
 }
 

@@ -60,6 +60,7 @@ impl<'a> ExpectationTally<'a> {
         self.runs += 1;
         self.first.get_or_insert(seed);
         self.max_chain = self.max_chain.max(run.hops.max_chain);
+
         if run.verdict == Verdict::Flagged {
             self.flagged_runs += 1;
             self.first_flagged.get_or_insert(seed);
@@ -70,12 +71,15 @@ impl<'a> ExpectationTally<'a> {
             self.inconclusive += 1;
             self.first_inconclusive.get_or_insert(seed);
             if let Some(step) = run.steps.iter().find(|step| step.failed()) {
-                let (index, reason) = (step.index, step.reason.as_deref().unwrap_or_default());
+                let index = step.index;
+                let reason = step.reason.as_deref().unwrap_or_default();
                 let description = format!("seed {seed}, timeline[{index}]: {reason}");
                 self.failed_step.get_or_insert(description);
             }
         }
+
         let has = |check: CheckId| run.found().any(|name| name == check.name());
+        // Only a flagged run must have the expected findings. No run may have a forbidden one.
         for check in &self.expectation.findings {
             if run.verdict == Verdict::Flagged && !has(*check) {
                 self.add_violation(seed, format!("no finding of {}", check.name()));
@@ -86,8 +90,8 @@ impl<'a> ExpectationTally<'a> {
                 self.add_violation(seed, format!("a finding of {}", check.name()));
             }
         }
-        if let Some(most) = self.expectation.max_chain
-            && run.hops.max_chain > u64::from(most)
+        if let Some(limit) = self.expectation.max_chain
+            && run.hops.max_chain > u64::from(limit)
         {
             self.add_violation(seed, format!("a chain of {} redirects", run.hops.max_chain));
         }
@@ -209,6 +213,7 @@ impl<'a> ExpectationTally<'a> {
         if self.passed() {
             return None;
         }
+
         let has_too_few_flagged = match self.expectation.verdict {
             ExpectedVerdict::Clean => false,
             ExpectedVerdict::Flagged => true,
@@ -216,12 +221,13 @@ impl<'a> ExpectationTally<'a> {
                 self.flagged_runs * 1_000 < u64::from(least) * self.runs
             }
         };
-        let by_verdict = if has_too_few_flagged {
+        let by_verdict = if self.verdict_holds() {
+            None
+        } else if has_too_few_flagged {
             self.first_unflagged
         } else {
             self.first_flagged.or(self.first_inconclusive)
         };
-        let by_verdict = by_verdict.filter(|_| !self.verdict_holds());
         self.violating_seed.or(by_verdict).or(self.first)
     }
 }

@@ -116,7 +116,7 @@ impl RegressionFile {
         !entries.is_empty()
             && entries
                 .iter()
-                .all(|it| it.test.is_some() && it.behaviour == REAL_SERVERS)
+                .all(|entry| entry.test.is_some() && entry.behaviour == REAL_SERVERS)
     }
 
     /// Replaces the file at `path` atomically.
@@ -182,7 +182,7 @@ impl RegressionEntry {
         let checks = || -> BTreeSet<String> {
             self.findings
                 .iter()
-                .map(|it| it.name().to_owned())
+                .map(|check| check.name().to_owned())
                 .collect()
         };
         self.test.clone().unwrap_or(KeptTestResult {
@@ -206,7 +206,7 @@ impl RegressionEntry {
             findings: result
                 .failures
                 .iter()
-                .filter_map(|it| CheckId::named(it))
+                .filter_map(|name| CheckId::named(name))
                 .collect(),
             test: Some(result),
             model: Some(MODEL.to_owned()),
@@ -238,10 +238,10 @@ impl RegressionEntry {
     pub fn overrides(&self) -> Result<Vec<ScenarioOverride>, Error> {
         let parse = |text: &String| {
             let change: ScenarioOverride = text.parse().map_err(Error::Input)?;
-            let refusal = change
-                .why_not_modelled()
-                .filter(|_| self.behaviour != REAL_SERVERS);
-            refusal.map_or(Ok(change), |why| Err(Error::Input(why)))
+            match change.why_not_modelled() {
+                Some(why) if self.behaviour != REAL_SERVERS => Err(Error::Input(why)),
+                Some(_) | None => Ok(change),
+            }
         };
         self.set.iter().map(parse).collect()
     }
@@ -302,17 +302,19 @@ impl RegressionEntry {
         if let Some(result) = &self.test {
             return result.to_string();
         }
+
         let mut text = self.verdict.name().to_owned();
         let checks: BTreeSet<&str> = self.findings.iter().map(|check| check.name()).collect();
         if !checks.is_empty() {
-            text += &format!(" ({})", Vec::from_iter(checks).join(", "));
+            let checks: Vec<&str> = checks.into_iter().collect();
+            text += &format!(" ({})", checks.join(", "));
         }
-        text.extend(
-            self.crashes
-                .iter()
-                .map(|site| format!(", crash at {}", quoted(site))),
-        );
-        text.extend(self.symptom.iter().map(|symptom| format!(", {symptom}")));
+        for site in &self.crashes {
+            text += &format!(", crash at {}", quoted(site));
+        }
+        if let Some(symptom) = &self.symptom {
+            text += &format!(", {symptom}");
+        }
         text
     }
 
@@ -363,16 +365,20 @@ impl RegressionEntry {
 /// Returns the path of `scenario` relative to `folder`. A built-in scenario keeps its name.
 fn scenario_reference(folder: &Path, scenario: &Path) -> String {
     let relative = || {
-        let name = scenario.file_name().filter(|_| scenario.is_file())?;
+        if !scenario.is_file() {
+            return None;
+        }
+        let name = scenario.file_name()?;
         let from = folder.canonicalize().ok()?;
         let to = scenario.with_file_name(".").canonicalize().ok()?;
         let shared = from
             .iter()
             .zip(&to)
-            .take_while(|(one, other)| one == other)
+            .take_while(|(left, right)| left == right)
             .count();
         let up = from.iter().skip(shared).map(|_| Component::ParentDir);
-        Some(PathBuf::from_iter(up.chain(to.components().skip(shared))).join(name))
+        let parent: PathBuf = up.chain(to.components().skip(shared)).collect();
+        Some(parent.join(name))
     };
     relative()
         .as_deref()

@@ -94,7 +94,8 @@ impl RegressionTask {
             Err(TestError::Job(error)) => return Err(error),
             Err(untestable) => return Ok(judged(CheckOutcome::Failed, untestable.to_string())),
         };
-        let (found, expected) = (KeptTestResult::of(&row), entry.expected_test_result());
+        let found = KeptTestResult::of(&row);
+        let expected = entry.expected_test_result();
         let is_decided = row.verdict != Verdict::Inconclusive;
         // The findings of an earlier release's entry include those that do not fail a test.
         let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;

@@ -203,6 +203,7 @@ pub fn check_subject(
     } else {
         Vec::new()
     };
+
     let (pinned, scenarios) = tasks::discover(
         &options.folder,
         options.seeds_per_scenario,
@@ -214,6 +215,7 @@ pub fn check_subject(
         selection = TaskSelection::new(pinned, &scenarios, subject)?;
         selection.skip_other_entries(&file, &stored, subject);
     }
+
     let mut entries = stored.clone();
     if blesses && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
         if !options.folder.exists() {
@@ -226,9 +228,9 @@ pub fn check_subject(
             selection: &mut selection,
             observer,
         };
-        scenarios
-            .iter()
-            .try_for_each(|scenario| search.search(scenario))?;
+        for scenario in &scenarios {
+            search.search(scenario)?;
+        }
     }
 
     selection.skip_scenarios_without_tasks(&scenarios);
@@ -254,10 +256,11 @@ pub fn check_subject(
             mistakes: Vec::new(),
             items: items
                 .into_iter()
-                .zip(judged.into_iter().map(|it| Ok(it?.result)))
+                .zip(judged.into_iter().map(|task| Ok(task?.result)))
                 .collect(),
         });
     }
+
     let mut judged: Vec<JudgedTask> = judged.into_iter().flatten().collect();
     let blessed = if blesses {
         bless::bless(
@@ -273,7 +276,8 @@ pub fn check_subject(
     if entries != stored {
         RegressionFile::write(&file, entries)?;
     }
-    let judged = Vec::from_iter(judged.into_iter().map(|it| it.result));
+
+    let judged: Vec<_> = judged.into_iter().map(|task| task.result).collect();
     let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
     let results = RegressionCheckResults {
         report: ScenarioTestReport {
@@ -312,12 +316,14 @@ fn judge_all(
                 }),
         })
     };
+
+    // Each tick reports only the failures since the previous one.
     let mut reported = 0;
     let tick = |judged: &[Result<JudgedTask, Error>]| {
         let new = judged[reported..]
             .iter()
             .flatten()
-            .map(|one| &one.result.item);
+            .map(|task| &task.result.item);
         let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
         reported = judged.len();
         observer.progress(&RegressionCheckProgress {
@@ -326,6 +332,7 @@ fn judge_all(
             failed: failed.cloned().collect(),
         })
     };
+
     let pool = Pool::new(threads, ResultOrder::OfJobs);
     let judged = pool.results_observed(items.iter().enumerate(), || (), judge, tick)?;
     if judged.len() < items.len() {

@@ -44,10 +44,14 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
             self.selection.skip(&scenario.plan.path, reason);
             return Ok(());
         }
+
         let plan = self.subject.apply(&scenario.plan)?;
         let tasks = &scenario.expectations;
         let mut behaviours = match self.subject.servers {
-            Some(servers) if expectation_of(tasks, servers).is_some_and(|(_, own)| own.skip) => {
+            Some(servers)
+                if expectation_of(tasks, servers)
+                    .is_some_and(|(_, expectation)| expectation.skip) =>
+            {
                 Vec::new()
             }
             Some(servers) => vec![servers],
@@ -56,7 +60,9 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         };
         behaviours.sort_by_key(|behaviour| behaviour.name);
         behaviours.dedup_by_key(|behaviour| behaviour.name);
+
         for behaviour in behaviours {
+            // Seeds that the caller names come before the seed that a search has saved in the scenario.
             match (self.subject.seeds_to_keep, saved_seed::read(&plan)) {
                 ([], Some((seed, symptom))) => {
                     self.keep_saved(RunSpec::new(Arc::clone(&plan), behaviour, seed), symptom)?
@@ -146,6 +152,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
                 if run.verdict != Verdict::Flagged || seen.contains(&found) {
                     continue;
                 }
+
                 if self.subject.seeds_to_keep.is_empty() {
                     seen.push(found);
                 }

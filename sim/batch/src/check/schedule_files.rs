@@ -44,11 +44,10 @@ pub(super) fn store(
     file: &Path,
     entries: &mut [RegressionEntry],
 ) -> Result<Vec<String>, FileError> {
-    let mut unused = Vec::from_iter(
-        entries
-            .iter_mut()
-            .filter_map(|entry| entry.schedule_file.take()),
-    );
+    let mut unused: Vec<String> = entries
+        .iter_mut()
+        .filter_map(|entry| entry.schedule_file.take())
+        .collect();
     for entry in entries {
         if let Some(long) = entry
             .schedule

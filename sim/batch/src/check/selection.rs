@@ -52,6 +52,7 @@ impl TaskSelection {
                 selection.pinned.push(entry);
             }
         }
+
         for ScenarioTasks { plan, expectations } in scenarios {
             let applicable = match (subject.obstacle(plan), subject.servers) {
                 _ if expectations.is_empty() => continue,
@@ -62,9 +63,9 @@ impl TaskSelection {
             match applicable {
                 Ok(mut tasks) => {
                     let plan = subject.apply(plan)?;
-                    tasks
-                        .iter_mut()
-                        .for_each(|task| task.plan = Arc::clone(&plan));
+                    for task in &mut tasks {
+                        task.plan = Arc::clone(&plan);
+                    }
                     selection.expectations.extend(tasks);
                 }
                 Err(reason) => selection.skip(&plan.path, reason),

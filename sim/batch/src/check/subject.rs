@@ -74,14 +74,17 @@ impl CheckSubject<'_> {
         if self.servers.is_none() && plan.needs_real_servers().is_some() {
             return Some("the model cannot run the scenario; pass --server PATH".to_owned());
         }
+
         let builds = self
             .servers
             .and_then(Behaviour::binaries)
             .into_iter()
             .flat_map(|binaries| binaries.builds());
+        // Several builds that are not tied to a node are the versions of an upgrade.
         if builds.filter(|build| build.node.is_none()).count() > 1 && !plan.changes_versions() {
             return Some("the scenario has one version; pass --server PATH once".to_owned());
         }
+
         let exists = |name: &str| {
             [ALL_CLIENTS, OPERATOR].contains(&name)
                 || plan.groups.iter().any(|group| group.name == name)
@@ -92,6 +95,7 @@ impl CheckSubject<'_> {
                 quoted(name)
             ));
         }
+
         plan.actions().find_map(|action| {
             let TimelineAction::Program(group, _) = action else {
                 return None;

@@ -103,7 +103,7 @@ pub fn regression_file(folder: &Path) -> PathBuf {
 pub fn is_unrelated_file(path: &Path) -> bool {
     let is_yaml = path
         .extension()
-        .is_some_and(|it| it == "yaml" || it == "yml");
+        .is_some_and(|extension| extension == "yaml" || extension == "yml");
     is_yaml
         && read_text(path).is_ok_and(|text| is_unrelated_yaml(text.trim_start_matches('\u{feff}')))
 }
@@ -155,11 +155,13 @@ pub(super) fn discover(
         problems.add(FileLocation::of(folder), failure);
         Vec::new()
     });
+
     let pinned = regression_tasks(folder, regressions, subject, &files, &mut problems);
     let scenarios = files
         .iter()
         .filter_map(|path| expectation_tasks(path, seeds, subject, &mut problems))
         .collect();
+
     match problems.first_error {
         None => Ok((pinned, scenarios)),
         Some(error) => Err(RegressionCheckError {
@@ -191,6 +193,7 @@ fn regression_tasks(
         if !is_selected || subject.names_runs() || !regression.applies_to(subject) {
             continue;
         }
+
         let entry = format!("regressions[{number}]");
         // An error points at the regression file even if `why` concerns another file, because the
         // entry is what needs fixing.
@@ -200,17 +203,18 @@ fn regression_tasks(
             let error = Error::Input(format!("{location}: {path}: {why}"));
             (location, error)
         };
-        let built_in = subject.load_built_in(folder, regression.scenario.as_ref());
-        let plan =
-            built_in
-                .map_or_else(|| load_scenario(&path), Ok)
-                .map_err(|(location, error)| {
-                    if files.contains(&path) {
-                        (location, error)
-                    } else {
-                        field_error("scenario", error.to_string())
-                    }
-                });
+
+        let loaded = match subject.load_built_in(folder, regression.scenario.as_ref()) {
+            Some(plan) => Ok(plan),
+            None => load_scenario(&path),
+        };
+        let plan = loaded.map_err(|(location, error)| {
+            if files.contains(&path) {
+                (location, error)
+            } else {
+                field_error("scenario", error.to_string())
+            }
+        });
         let plan = plan.and_then(|plan| {
             let changed = regression
                 .overrides()
@@ -219,6 +223,7 @@ fn regression_tasks(
                 .map(Arc::new)
                 .map_err(|error| field_error("set", error.to_string()))
         });
+
         let seed = regression.seed.parse().map_err(|_| {
             let found = quoted(&regression.seed);
             let why = format!("found {found}, expected a seed: a whole number from 0 to 2^64-1");
@@ -233,15 +238,16 @@ fn regression_tasks(
             let (location, error) = field_error("symptom.name", why);
             problems.add(location, error);
         }
+
         let behaviour = subject
             .servers
             .map_or_else(|| behaviour_named(&regression.behaviour), Ok)
             .map_err(|problem| field_error("behaviour", problem));
-        let (plan, seed, behaviour) = (
-            problems.take(plan),
-            problems.take(seed),
-            problems.take(behaviour),
-        );
+
+        // Every field's error is reported, not only the first.
+        let plan = problems.take(plan);
+        let seed = problems.take(seed);
+        let behaviour = problems.take(behaviour);
         if let (Some(plan), Some(seed), Some(behaviour)) = (plan, seed, behaviour) {
             let task = RegressionTask {
                 plan,
@@ -275,6 +281,7 @@ fn expectation_tasks(
             return None;
         }
     };
+
     let json = read_text(path).ok();
     let mut items = Vec::new();
     for (number, expectation) in plan.expect.iter().enumerate() {

@@ -36,7 +36,8 @@ fn compact_json(value: &impl Serialize) -> Vec<u8> {
 
 /// Removes the whitespace between the tokens of a JSON text.
 fn strip_whitespace(json: &str) -> String {
-    let (mut in_string, mut escaped) = (false, false);
+    let mut in_string = false;
+    let mut escaped = false;
     let keep = |char: &char| {
         if *char == '"' && !escaped {
             in_string = !in_string;

@@ -194,16 +194,19 @@ impl CheckpointFile {
         Ok(state)
     }
 
+    /// Reads the job's state and the build that wrote it, and verifies the checksum.
     fn read<T: CheckpointedJobState>(&self) -> Result<(CheckpointBuildInfo, T), Error> {
         let expected = format!("the checkpoint of a {}", T::JOB);
         files::reject_special(&self.path)?;
         let header: CheckpointHeader = files::read_json(&self.path, &expected)?;
+
         let version = header.schema.strip_prefix(T::KIND);
         let version = version.and_then(|rest| rest.strip_prefix('/'));
         let is_current = version == Some(T::VERSION);
         let origin = match (version, &header.origin) {
             (_, Some(origin)) if is_current => origin.clone(),
             (_, None) if is_current => return Err(self.refusal("it has no field \"origin\"")),
+            // Only a sweep's checkpoint has earlier versions. Each of them implies its release.
             (_, _) if T::VERSION != SWEEP_VERSION => {
                 let ours = format!("not {}/{}", T::KIND, T::VERSION);
                 return Err(self.mismatch_error("schema", &header.schema, &ours));
@@ -218,7 +221,9 @@ impl CheckpointFile {
                 return Err(self.mismatch_error("schema", &header.schema, &ours));
             }
         };
+
         let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
+        // Only the current version's checksum covers the origin.
         let covered = is_current.then_some(&origin);
         if checksum::of_value(covered, &content) != header.checksum
             && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)

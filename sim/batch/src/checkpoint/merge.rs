@@ -57,7 +57,8 @@ impl<'a> ShardSeedRange<'a> {
 fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>, parts: &str) -> Result<Seeds, Error> {
     shards.compact_sort_by_key(|shard| shard.seeds.0.start);
     for shard in &shards {
-        let (seeds, done) = (&shard.seeds, shard.finished_seeds);
+        let seeds = &shard.seeds;
+        let done = shard.finished_seeds;
         if done < seeds.count() {
             return Err(Error::Input(format!(
                 "cannot merge {}: it has {done} of its {} {parts} ({seeds}); rerun the command that \
@@ -67,6 +68,7 @@ fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>, parts: &str) -> Result<See
             )));
         }
     }
+
     for (shard, next) in shards.iter().zip(&shards[1..]) {
         let common = next.seeds.0.start..shard.seeds.0.end.min(next.seeds.0.end);
         if !common.is_empty() {
@@ -78,10 +80,12 @@ fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>, parts: &str) -> Result<See
             )));
         }
     }
+
     let span = (shards.iter())
         .map(|shard| shard.whole_range.0.clone())
-        .reduce(|one, other| one.start.min(other.start)..one.end.max(other.end))
+        .reduce(|span, range| span.start.min(range.start)..span.end.max(range.end))
         .unwrap_or_default();
+    // A gap can lie before the first shard, between two shards, or after the last.
     let ends = shards.iter().map(|shard| shard.seeds.0.end);
     let starts = shards.iter().map(|shard| shard.seeds.0.start);
     let mut gaps = std::iter::once(span.start)

@@ -34,7 +34,7 @@ impl CheckpointScenarioRef<'_> {
     pub fn has_programs(&self) -> bool {
         self.overrides
             .iter()
-            .any(|it| split_program_option(it).is_some())
+            .any(|option| split_program_option(option).is_some())
     }
 
     /// Returns the overridden settings as text for a message.

@@ -59,7 +59,9 @@ impl<T: CheckpointedJobState> Checkpointer<T> {
         let began = Instant::now();
         let failure = file::write(&file.path, &CheckpointBuildInfo::current(), &self.state).err();
         self.next_save = Instant::now() + SAVE_INTERVAL.max(began.elapsed() * SAVE_COST_FACTOR);
-        if let (Some(failure), None) = (&failure, &self.failure) {
+        if let Some(failure) = &failure
+            && self.failure.is_none()
+        {
             observer.warn(&format!("{failure}; the {} continues", T::JOB));
         }
         self.failure = failure;

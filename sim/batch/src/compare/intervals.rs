@@ -16,7 +16,8 @@ const MAX_DEGREES: u64 = 1_000;
 fn central_probability(t: f64, degrees: u64) -> f64 {
     let tangent = t / (degrees as f64).sqrt();
     let cosine_squared = 1.0 / (1.0 + tangent * tangent);
-    let (mut term, mut series) = (1.0, 0.0);
+    let mut term = 1.0;
+    let mut series = 0.0;
     for power in (degrees % 2..degrees - 1).step_by(2) {
         series += term;
         term *= cosine_squared * (power + 1) as f64 / (power + 2) as f64;
@@ -32,7 +33,9 @@ fn central_probability(t: f64, degrees: u64) -> f64 {
 /// has three decimals, so that it does not depend on the machine's `atan`.
 fn critical_value(level: f64, seeds: u64) -> f64 {
     let degrees = seeds.saturating_sub(1).clamp(1, MAX_DEGREES);
-    let (mut low, mut high) = (0_u32, 100_000_000);
+    // Bisect over thousandths.
+    let mut low = 0_u32;
+    let mut high = 100_000_000;
     while high - low > 1 {
         let middle = low.midpoint(high);
         if central_probability(f64::from(middle) / 1e3, degrees) < 1.0 - level {
@@ -55,11 +58,16 @@ pub(super) fn means_with_intervals(differences: &[Vec<i64>]) -> Vec<MeanDifferen
     if count == 0 {
         return Vec::new();
     }
-    let (critical, seeds) = (critical_value(LEVEL, count as u64), count as f64);
+
+    let critical = critical_value(LEVEL, count as u64);
+    let seeds = count as f64;
     let interval = |column: &Vec<i64>| {
         let mean = column.iter().copied().map(i128::from).sum::<i128>() as f64 / seeds;
         let deviations = column.iter().map(|value| *value as f64 - mean);
-        let variance = deviations.map(|it| it * it).sum::<f64>() / (seeds - 1.0).max(1.0);
+        let variance = deviations
+            .map(|deviation| deviation * deviation)
+            .sum::<f64>()
+            / (seeds - 1.0).max(1.0);
         let margin = critical * (variance / seeds).sqrt();
         MeanDifference {
             mean,

@@ -202,9 +202,11 @@ impl MetricsSink {
             let total = report.findings_total.get(check.name());
             total.copied().unwrap_or(0)
         };
+
         let (postponed, longest_postponement) = self.postponed.finish(end, &mut self.series);
         self.series.finish(end);
         let hand_over = self.hand_overs.finish(end);
+
         let value = |metric| match metric {
             Metric::Flagged => u64::from(report.verdict == Verdict::Flagged),
             Metric::FlaggedClients => report.clients.flagged,
@@ -231,6 +233,7 @@ impl MetricsSink {
             Metric::BusiestNode => self.load.busiest,
             Metric::Rush => self.load.rush,
         };
+
         RunMetrics {
             values: Metric::ALL.map(value),
             outages,
@@ -281,9 +284,8 @@ impl Sink for MetricsSink {
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
                 // A server may close it too, as `CLIENT KILL` does.
-                let ends = [(to, from), (from, to)]
-                    .map(|(node, peer)| Some((self.node_of_host(node)?, peer)));
-                if let Some(connection) = ends[0].or(ends[1]) {
+                let connection = |node, peer| Some((self.node_of_host(node)?, peer));
+                if let Some(connection) = connection(to, from).or(connection(from, to)) {
                     self.postponed
                         .on_connection_closed(connection, now, &mut self.series);
                 }

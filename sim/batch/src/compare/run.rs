@@ -128,6 +128,7 @@ pub fn compare_or_stop(
         &options.seeds,
         options.behaviours.len() * options.plans.len(),
     )?;
+
     let checkpointer = Checkpointer::open(
         options.resume.as_deref(),
         CompareCheckpointState::new(options),
@@ -141,15 +142,19 @@ pub fn compare_or_stop(
         stopped: false,
         observer,
     };
+
+    // The checkpoint is saved even if a run has failed.
     let result = run_scenarios(options, &mut collector);
     collector.checkpointer.save(collector.observer);
     let mut checkpointer = collector.checkpointer;
     result?;
+
     let runs = checkpointer.state.runs();
     let saved = checkpointer.finish();
     if runs < of {
         checkpointer.state.drop_unstarted();
     }
+
     let plans = options.plans.iter().map(|plan| Some(&**plan));
     let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
     let (outcome, partial) = if runs < of {
@@ -163,6 +168,7 @@ pub fn compare_or_stop(
     Ok((CompareResult { outcome, saved }, partial))
 }
 
+/// Runs the seeds that each scenario still lacks, until the observer stops the comparison.
 fn run_scenarios<O: ProgressListener<CompareProgress>>(
     options: &CompareOptions,
     collector: &mut CompareCollector<'_, O>,
@@ -177,15 +183,20 @@ fn run_scenarios<O: ProgressListener<CompareProgress>>(
         if collector.tick().is_break() {
             return Ok(());
         }
-        let (worlds, behaviours) = (memory_limit::max_worlds(plan), options.behaviours.len());
+
+        // A thread keeps one world for each behaviour if memory allows. The worlds that fit in
+        // memory then limit the threads.
+        let worlds = memory_limit::max_worlds(plan);
+        let behaviours = options.behaviours.len();
         let work = ComparisonJobs {
             plan,
             behaviours: &options.behaviours,
             keeps_worlds: behaviours <= worlds,
             ran: collector.ran,
         };
-        let each = if work.keeps_worlds { behaviours } else { 1 };
-        let threads = options.threads.min(worlds / each.max(1));
+        let worlds_per_thread = if work.keeps_worlds { behaviours } else { 1 };
+        let threads = options.threads.min(worlds / worlds_per_thread.max(1));
+
         Pool::new(threads, ResultOrder::OfJobs).run(
             collector.next_seed..seeds.end,
             || work.runners(),

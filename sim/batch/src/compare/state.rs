@@ -57,6 +57,32 @@ impl CompareScenarioCheckpoint {
     }
 }
 
+/// The options in which two checkpoints of one comparison must agree, as an error shows them.
+struct ComparisonIdentity {
+    scenarios: String,
+    overrides: String,
+    programs: String,
+    hashes: String,
+    behaviours: String,
+}
+
+impl ComparisonIdentity {
+    fn of(state: &CompareCheckpointState) -> ComparisonIdentity {
+        let list = |describe: fn(&CompareScenarioCheckpoint) -> String| {
+            let descriptions: Vec<String> = state.scenarios.iter().map(describe).collect();
+            descriptions.join(",")
+        };
+        let first = state.scenarios.first();
+        ComparisonIdentity {
+            scenarios: list(|saved| saved.scenario.clone()),
+            overrides: list(|saved| saved.reference().describe_overrides()),
+            programs: first.map_or_else(String::new, |saved| saved.reference().describe_programs()),
+            hashes: list(|saved| saved.scenario_hash.clone()),
+            behaviours: state.behaviours.join(","),
+        }
+    }
+}
+
 impl CheckpointedJobState for CompareCheckpointState {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
@@ -82,32 +108,16 @@ impl CheckpointedJobState for CompareCheckpointState {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let [theirs, ours] = [self, expected].map(|state| {
-            let all = state.scenarios.iter();
-            let pairs = all.map(|one| (&*one.scenario, &*one.scenario_hash));
-            let (names, hashes): (Vec<&str>, Vec<&str>) = pairs.unzip();
-            let overrides = state
-                .scenarios
-                .iter()
-                .map(|it| it.reference().describe_overrides());
-            [
-                names.join(","),
-                hashes.join(","),
-                state.behaviours.join(","),
-                overrides.collect::<Vec<_>>().join(","),
-            ]
-        });
-        let programs = [self, expected].map(|state| {
-            let first = state.scenarios.first();
-            first.map_or_else(String::new, |it| it.reference().describe_programs())
-        });
+        let theirs = ComparisonIdentity::of(self);
+        let ours = ComparisonIdentity::of(expected);
         file.agree([
-            ("scenarios", &*theirs[0], &*ours[0]),
-            ("--set", &theirs[3], &ours[3]),
-            ("program", &programs[0], &programs[1]),
-            ("scenario hashes", &theirs[1], &ours[1]),
-            ("behaviours", &theirs[2], &ours[2]),
+            ("scenarios", &*theirs.scenarios, &*ours.scenarios),
+            ("--set", &theirs.overrides, &ours.overrides),
+            ("program", &theirs.programs, &ours.programs),
+            ("scenario hashes", &theirs.hashes, &ours.hashes),
+            ("behaviours", &theirs.behaviours, &ours.behaviours),
         ])?;
+
         let mut pairs = self.scenarios.iter().zip(&expected.scenarios);
         if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
             return Err(file.refusal("it has a different set of metrics"));
@@ -117,7 +127,7 @@ impl CheckpointedJobState for CompareCheckpointState {
 
     fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {
         let mut scenarios = self.scenarios.iter();
-        let checked = scenarios.try_for_each(|one| one.figures.check(self.behaviours.len()));
+        let checked = scenarios.try_for_each(|saved| saved.figures.check(self.behaviours.len()));
         checked.map_err(|why| file.refusal(&why))
     }
 
@@ -171,14 +181,14 @@ impl CompareCheckpointState {
     fn seeds_done(&self) -> impl Iterator<Item = u64> {
         self.scenarios
             .iter()
-            .map(|one| one.figures.finished_seed_count())
+            .map(|saved| saved.figures.finished_seed_count())
     }
 
     /// Drops the scenarios without a finished seed. Scenarios run one after the other, so an
     /// interrupted comparison may not have begun the last ones.
     pub fn drop_unstarted(&mut self) {
         self.scenarios
-            .retain(|one| one.figures.finished_seed_count() > 0);
+            .retain(|saved| saved.figures.finished_seed_count() > 0);
     }
 
     /// Returns the number of finished runs.

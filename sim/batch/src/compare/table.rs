@@ -60,6 +60,7 @@ impl BehaviourTally {
             series,
             steps,
         } = self;
+
         for (values, more) in values.iter_mut().zip(later.values) {
             values.extend(more);
         }
@@ -71,12 +72,14 @@ impl BehaviourTally {
                 *outages.entry(span).or_default() += clients;
             }
         }
+
         verdicts.add(&later.verdicts);
         found.append(&later.found);
         ClientGroupTally::merge_all(groups, &later.groups);
         for (code, count) in later.errors {
             *errors.entry(code).or_default() += count;
         }
+
         // On a tie, the lower seed wins.
         *worst = match (*worst, later.worst) {
             (Some(ours), Some(theirs)) if theirs.0 > ours.0 => Some(theirs),
@@ -184,6 +187,7 @@ impl ComparisonTallies {
     pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
+
         for (column, (report, measures)) in columns.iter_mut().zip(runs) {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
@@ -194,6 +198,7 @@ impl ComparisonTallies {
             for outage in measures.longest_outages(ReadOrWrite::Write) {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
+
             match report.verdict {
                 Verdict::Clean => column.verdicts.clean += 1,
                 Verdict::Flagged => {
@@ -208,6 +213,7 @@ impl ComparisonTallies {
                 }
                 Verdict::Inconclusive => column.verdicts.inconclusive += 1,
             }
+
             column.found.add(seed, report);
             StepSweepSummary::add_run(&mut column.steps, seed, &report.steps);
             column.series.merge(measures.series());
@@ -264,9 +270,11 @@ impl ComparisonTallies {
             .iter()
             .map(|column| column.series.bin_width_exponent());
         let widest = widths.max().unwrap_or(0);
+
         let mut differences = self.differences_from_first().into_iter();
         let columns = behaviours.iter().zip(&self.columns).enumerate();
         let behaviours = columns.map(|(index, (behaviour, column))| {
+            // The differences come behaviour by behaviour, with one for each metric.
             let against_first = (index > 0).then(|| {
                 let names = self.figures.iter().cloned();
                 names.zip(&mut differences).collect()
@@ -296,6 +304,7 @@ impl ComparisonTallies {
                 course: Some(column.series.report(widest)),
             }
         });
+
         ScenarioComparison {
             scenario: scenario.name.to_owned(),
             scenario_path: plan.map_or(scenario.path, |plan| &plan.path).to_owned(),

@@ -128,10 +128,13 @@ impl<'a> WorstOutages<'a> {
     /// Returns the median of a group's outages, unless the `worst` is typical enough to stand for all.
     fn spread(&self, group: usize, worst: &ClientOutage) -> Option<OutageSpread> {
         let clients = self.plan.groups[group].count as usize;
-        let mut lengths = Vec::from_iter(self.longest_ns[&group].values().copied());
+        let mut lengths: Vec<_> = self.longest_ns[&group].values().copied().collect();
+        // A client without an outage counts as zero.
         lengths.resize(clients, 0);
         lengths.sort_unstable();
-        let (worst_ns, median_ns) = (worst.until.since(worst.since).0, lengths[(clients - 1) / 2]);
+
+        let worst_ns = worst.until.since(worst.since).0;
+        let median_ns = lengths[(clients - 1) / 2];
         (median_ns < worst_ns / 4 * 3).then_some(OutageSpread { clients, median_ns })
     }
 }
@@ -151,7 +154,7 @@ impl Sink for WorstOutages<'_> {
         /// Explaining an outage takes a pass over its client's traffic.
         const MAX_ENDLESS: usize = 16;
 
-        let length = |it: &ClientOutage| it.until.since(it.since);
+        let length = |outage: &ClientOutage| outage.until.since(outage.since);
         self.worst.clear();
         self.endless.clear();
         self.longest_ns.clear();
@@ -163,10 +166,12 @@ impl Sink for WorstOutages<'_> {
             {
                 self.endless.push(outage);
             }
+
             let role = (!outage.of_consumer).then_some(outage.kind as usize);
             let members = self.longest_ns.entry(group).or_default();
             let longest = members.entry(outage.client.0).or_default();
             *longest = length(&outage).as_nanos().max(*longest);
+
             let worst = self.worst.entry((group, role)).or_insert(outage);
             if length(&outage) > length(worst) {
                 *worst = outage;
@@ -221,5 +226,8 @@ impl RunExplanation {
 
 fn word_all(case: &RunSpec, outages: &[DiagnosedOutage]) -> Vec<ExplainedOutage> {
     let wording = Wording(&case.plan);
-    Vec::from_iter(outages.iter().map(|outage| outage.explain(wording)))
+    outages
+        .iter()
+        .map(|outage| outage.explain(wording))
+        .collect()
 }

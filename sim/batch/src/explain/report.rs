@@ -107,8 +107,9 @@ impl RunExplanation {
     /// Returns the indices of the steps that `finding` depends on, if they were tested.
     pub fn steps_of(&self, finding: &Finding) -> Option<&[usize]> {
         let mut all = self.required_steps.iter();
-        let own = all.find(|it| it.check == finding.check && it.cause == finding.cause)?;
-        Some(&own.steps)
+        let required = all
+            .find(|required| required.check == finding.check && required.cause == finding.cause)?;
+        Some(&required.steps)
     }
 
     /// Returns the origin of a finding of `report`, if it is known.

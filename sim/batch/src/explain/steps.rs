@@ -51,8 +51,10 @@ impl StepSubsets<'_> {
 
 /// Returns the length of the state that a finding reports, if that measures its harm.
 fn length_ns(finding: &Finding) -> u64 {
+    if finding.check != CheckId::NoPrimary {
+        return 0;
+    }
     let period = finding.data.as_ref().and_then(|data| data.period);
-    let period = period.filter(|_| finding.check == CheckId::NoPrimary);
     period.map_or(0, |(since, until)| until.since(since).as_nanos())
 }
 
@@ -75,6 +77,7 @@ pub(super) fn required_steps(
     if case.plan.visit.is_some() || count != report.steps.len() {
         return Ok(Vec::new());
     }
+
     let is_real = case.behaviour.binaries().is_some();
     let cost = report.events + u64::from(is_real) * REAL_START_EVENTS;
     let affordable = EVENT_BUDGETS[usize::from(is_real)] / cost.max(1);
@@ -82,13 +85,15 @@ pub(super) fn required_steps(
         case,
         reports: BTreeMap::new(),
     };
-    // Neither do recorded choices, so the seed alone must give the same run.
+
+    // Recorded choices do not fit another timeline either, so the seed alone must give the same run.
     if case.given_choices().is_some() {
         let by_seed = RunSpec::new(Arc::clone(&case.plan), case.behaviour, case.seed);
         if affordable == 0 || by_seed.run(&mut NoTrace)?.trace_hash != report.trace_hash {
             return Ok(Vec::new());
         }
     }
+
     let mut all = Vec::new();
     for group in report.by_cause().iter().take(CAUSES) {
         let finding = group.findings[0];
@@ -96,17 +101,23 @@ pub(super) fn required_steps(
         if count == 0 || may_cost > affordable || finding.check.is_inconclusive() {
             break;
         }
+
         // A step also matters if the outage is much shorter without it, or in another shard.
         let is_same = |other: &Finding| {
             FindingIdentity::of(finding).matches(&FindingIdentity::of(other))
                 && length_ns(other) >= length_ns(finding) / 2
                 && unserved_shard(&case.plan, other) == unserved_shard(&case.plan, finding)
         };
+
         // Steps go one after another, so that of two which are each enough, one stays.
         let mut steps: Vec<usize> = (0..count).collect();
         for index in (0..count).rev() {
-            let fewer: Vec<usize> = steps.iter().copied().filter(|it| *it != index).collect();
-            if (subsets.report(&fewer)?).is_some_and(|it| it.findings.iter().any(is_same)) {
+            let fewer: Vec<usize> = steps
+                .iter()
+                .copied()
+                .filter(|step| *step != index)
+                .collect();
+            if (subsets.report(&fewer)?).is_some_and(|rerun| rerun.findings.iter().any(is_same)) {
                 steps = fewer;
             }
         }

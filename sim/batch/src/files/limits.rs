@@ -94,6 +94,7 @@ impl JsonTokenCounts {
         self.log_field.map(str::as_bytes) == Some(&self.field)
     }
 
+    /// Counts the values and objects in the next `bytes` of a JSON text, without parsing it.
     fn add(&mut self, bytes: &[u8]) -> io::Result<()> {
         for byte in bytes {
             match byte {
@@ -110,8 +111,11 @@ impl JsonTokenCounts {
                         self.field.push(*byte);
                     }
                 }
+                // The limits apply to each element of a log, not to the whole.
                 b',' if self.depth == 2 && self.is_in_log() => {
-                    (self.values, self.objects, self.has_restarted) = (0, 0, true);
+                    self.values = 0;
+                    self.objects = 0;
+                    self.has_restarted = true;
                 }
                 b',' => self.values += 1,
                 b'[' | b'{' => {
@@ -123,12 +127,13 @@ impl JsonTokenCounts {
                 _ => {}
             }
         }
-        for (count, most, what) in [
+
+        for (count, limit, what) in [
             (self.values, MAX_VALUES, "values"),
             (self.objects, MAX_OBJECTS, "objects"),
         ] {
-            if count > most {
-                let why = format!("it has more than {} million JSON {what}", most / 1_000_000);
+            if count > limit {
+                let why = format!("it has more than {} million JSON {what}", limit / 1_000_000);
                 return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
             }
         }

@@ -137,7 +137,7 @@ pub fn list(folder: &Path, extensions: &[&str]) -> Result<Vec<PathBuf>, FileErro
     for entry in std::fs::read_dir(folder).map_err(failed)? {
         let path = entry.map_err(failed)?.path();
         let extension = path.extension().unwrap_or_default();
-        if extensions.iter().any(|it| extension == *it) && !is_special(&path) {
+        if extensions.iter().any(|wanted| extension == *wanted) && !is_special(&path) {
             found.push(path);
         }
     }
@@ -290,7 +290,8 @@ fn parse_json<T: DeserializeOwned>(
         if error.is_io() {
             FileError::cannot_read(path, std::io::Error::from(error))
         } else {
-            let (line, column) = (error.line(), error.column());
+            let line = error.line();
+            let column = error.column();
             let why = reword_serde_error(&error.to_string());
             FileError(format!(
                 "{} is not {what}: {why} (line {line}, column {column})",

@@ -40,13 +40,15 @@ impl<'a> UnmutatedRuns<'a> {
         behaviour: &'static Behaviour,
         seeds: &'a Seeds,
     ) -> Result<UnmutatedRuns<'a>, Error> {
-        let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
         let expectation = written.cloned().unwrap_or_else(any_verdict);
         let mut expectation = relax_for_sample_size(expectation, seeds.count());
+
+        let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
         let mut tally = ExpectationTally::new(&expectation);
-        let (mut traces, mut most_events) = (Xxh3Default::new(), 0);
+        let mut traces = Xxh3Default::new();
+        let mut most_events = 0;
         let mut silent = CheckId::ALL.to_vec();
         for seed in seeds.0.clone() {
             let run = try_run(plan, behaviour, &mut runner, seed)?;
@@ -55,6 +57,7 @@ impl<'a> UnmutatedRuns<'a> {
             most_events = most_events.max(run.events);
             silent.retain(|check| run.found().all(|name| name != check.name()));
         }
+
         let report = ScenarioMutationResults {
             scenario: plan.name.clone(),
             behaviour: behaviour.name.to_owned(),
@@ -93,6 +96,7 @@ impl<'a> UnmutatedRuns<'a> {
             seed: seed.map(|seed| seed.to_string()),
             ..MutantResult::without_evidence(defect, MutantOutcome::Noticed)
         };
+
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), broken);
         let mut tally = ExpectationTally::new(&self.expectation);
         let mut traces = Xxh3Default::new();
@@ -112,10 +116,14 @@ impl<'a> UnmutatedRuns<'a> {
                 return Ok(noticed(Some(seed), by));
             }
         }
-        Ok(match (tally.passed(), traces.digest128() != self.traces) {
-            (false, _) => noticed(tally.violating_seed(), tally.found()),
-            (true, true) => MutantResult::without_evidence(defect, MutantOutcome::Unseen),
-            (true, false) => MutantResult::without_evidence(defect, MutantOutcome::NotReached),
+
+        Ok(if !tally.passed() {
+            noticed(tally.violating_seed(), tally.found())
+        } else if traces.digest128() != self.traces {
+            // The defect has changed a run, but the expectation still holds.
+            MutantResult::without_evidence(defect, MutantOutcome::Unseen)
+        } else {
+            MutantResult::without_evidence(defect, MutantOutcome::NotReached)
         })
     }
 }

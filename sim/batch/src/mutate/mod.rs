@@ -65,18 +65,24 @@ pub fn mutate(
             )));
         }
     }
+
     let threads = memory_limit::max_threads(options.threads, options.plans.iter().map(Arc::as_ref));
     let pool = Pool::new(threads, ResultOrder::OfJobs);
     let mut progress = |tried: usize, of: usize| {
-        let (tried, of) = (tried as u64, of as u64);
-        observer.progress(&MutateProgress { tried, of })
+        observer.progress(&MutateProgress {
+            tried: tried as u64,
+            of: of as u64,
+        })
     };
+
     let plans = options.plans.len();
     let tick = |done| progress(done, plans * (1 + options.defects.len()));
     let unmodified = run_all(pool, options.plans.iter(), tick, |plan| {
         let behaviour = options.behaviour.unwrap_or(plan.behaviour);
         UnmutatedRuns::run(plan, behaviour, &options.seeds)
     })?;
+
+    // A scenario that fails without a defect cannot detect one.
     let mut pairs = Vec::new();
     for (index, unmodified) in unmodified.iter().enumerate() {
         if unmodified.report.unexpected.is_none() {
@@ -87,6 +93,7 @@ pub fn mutate(
     let tried = run_all(pool, pairs.iter(), tick, |&(index, defect)| {
         Ok((index, unmodified[index].try_defect(defect)?))
     })?;
+
     let mut scenarios: Vec<ScenarioMutationResults> = unmodified
         .into_iter()
         .map(|unmodified| unmodified.report)
@@ -109,7 +116,12 @@ fn run_all<J, T: Send>(
     mut tick: impl FnMut(usize) -> ControlFlow<()>,
     work: impl Fn(J) -> Result<T, Error> + Sync,
 ) -> Result<Vec<T>, Error> {
-    let (count, tick) = (jobs.len(), |done: &[T]| tick(done.len()));
+    let count = jobs.len();
+    let tick = |done: &[T]| tick(done.len());
     let done = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
-    (done.len() == count).then_some(done).ok_or(Error::Stopped)
+    if done.len() == count {
+        Ok(done)
+    } else {
+        Err(Error::Stopped)
+    }
 }

@@ -210,8 +210,9 @@ impl Pool {
         E: Send + From<Panic>,
     {
         let jobs = jobs.into_iter();
-        let most = jobs.size_hint().1.unwrap_or(usize::MAX);
-        let threads = self.threads.min(most);
+        let job_count = jobs.size_hint().1.unwrap_or(usize::MAX);
+        let threads = self.threads.min(job_count);
+
         let shared = JobQueue {
             jobs: Mutex::new(jobs.enumerate()),
             stop: StopFlag::default(),
@@ -224,21 +225,30 @@ impl Pool {
             next_job: 0,
             failure: None,
         };
+
+        // Workers queue their outcomes and announce each one. The calling thread takes one outcome
+        // for each announcement.
         let worker = |announce: &dyn Fn() -> bool| {
             shared.run_worker(&state, &work, |outcome| {
                 lock(&finished).push_back(outcome);
                 announce()
             });
         };
+
         run_threads(threads, &worker, &mut |has_outcome| {
-            let oldest = has_outcome.then(|| lock(&finished).pop_front());
-            if let Some((job, outcome)) = oldest.flatten() {
+            let oldest = if has_outcome {
+                lock(&finished).pop_front()
+            } else {
+                None
+            };
+            if let Some((job, outcome)) = oldest {
                 results.add(job, outcome, collector);
             }
             if collector.tick().is_break() {
                 shared.stop.set();
             }
         });
+
         results.failure.map_or(Ok(()), |(_, failure)| Err(failure))
     }
 }

@@ -86,14 +86,17 @@ impl FaultSearchBenchmark {
         first: u64,
         mut open: Vec<(&BenchmarkTargetBug, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
-        let (budget, seeds) = (FaultSearchOptions::BUDGET, first..first + self.most);
+        let budget = FaultSearchOptions::BUDGET;
+        let seeds = first..first + self.most;
         let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);
+
         while !open.is_empty()
             && let Some(round) = fuzzer.next_round()
         {
             for (seed, trial) in round {
                 let executed = fuzzer.run(&trial)?;
                 fuzzer.add_run(&executed);
+
                 let mut reruns = FaultSubsetRerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {
@@ -110,7 +113,11 @@ impl FaultSearchBenchmark {
                 }
             }
         }
-        open.into_iter().for_each(|(_, seeds)| seeds.push(0));
+
+        // Zero stands for a target that was not found.
+        for (_, seeds) in open {
+            seeds.push(0);
+        }
         Ok(())
     }
 }

@@ -130,16 +130,18 @@ impl ShrinkCandidate {
     pub fn run_once(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let plan = self
             .plan()
-            .and_then(|it| it.with_programs_of(&wanted.original).ok());
+            .and_then(|plan| plan.with_programs_of(&wanted.original).ok());
         let Some(mut plan) = plan else {
             return ShrinkTrialResult::rejected(WORLD_COST / 10);
         };
+
         // The simulator then stops a candidate that grows too large, and reports its budget.
         plan.limits.max_events = plan.limits.max_events.min(most.events);
         let behaviour = plan.behaviour;
         // Each cluster node has a table of 16,384 slots.
         let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
         let world = WORLD_COST * (1 + slots);
+
         let run = catch_panic(|| {
             ScenarioRunner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace)
         });
@@ -147,16 +149,18 @@ impl ShrinkCandidate {
         let Ok(report) = run else {
             return ShrinkTrialResult::rejected(WORLD_COST);
         };
+
         // Copying and looking up a choice costs about four events.
         let choices = 4 * self.choices.choices.len() as u64;
         let cost = world + choices + report.events;
-        let small = report.commands.issued <= most.commands;
-        let whole = !report
+
+        let is_small = report.commands.issued <= most.commands;
+        let is_complete = !report
             .findings_total
             .contains_key(CheckId::BudgetExceeded.name());
         let mut required = wanted.failure.iter().chain([&wanted.finding]);
-        let same = required.all(|finding| finding.find(&report).is_some());
-        let reproduced = (small && whole && same).then(|| Box::new(report));
+        let has_findings = required.all(|finding| finding.find(&report).is_some());
+        let reproduced = (is_small && is_complete && has_findings).then(|| Box::new(report));
         ShrinkTrialResult { reproduced, cost }
     }
 }

@@ -74,6 +74,8 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Sh
     let Some((mut affected, plan)) = affected_client(search) else {
         return Vec::new();
     };
+
+    // Repeat the run, to learn when the client issued the affected command.
     let mut watch = FnSink(|record: &Record| {
         if let Event::Client(client, client::ClientEvent::Issued { command, .. }) = record.event
             && affected.issued.is_none()
@@ -87,18 +89,19 @@ pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<Sh
         }
     });
     ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).follow(0, &best.choices, &mut watch);
-    let own = Arc::new(rename_client_choices(&best.choices, &affected.name));
+
+    let renamed_choices = Arc::new(rename_client_choices(&best.choices, &affected.name));
     let mut edits = Vec::new();
-    for others in [false, true] {
+    for keeps_others in [false, true] {
         for scenario in scenarios {
             let mut add = |group: Value, choices: &Arc<Schedule>| {
-                let scenario = affected.replace_group(scenario, group, others);
+                let scenario = affected.replace_group(scenario, group, keeps_others);
                 edits.push(ShrinkEdit::run(scenario, choices));
             };
             for (group, commands) in affected.group_variants(scenario) {
                 add(group, &affected.same_key(&best.choices, commands));
             }
-            add(affected.reduced_group(scenario), &own);
+            add(affected.reduced_group(scenario), &renamed_choices);
         }
     }
     edits
@@ -205,16 +208,19 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
     let Some(group) = scenario.get("clients").and_then(|clients| clients.get(0)) else {
         return Vec::new();
     };
-    let mut one = with_command_limit(group, 1);
-    if let Some(one) = one.as_object_mut() {
-        one.remove("count");
+
+    let mut writer = with_command_limit(group, 1);
+    if let Some(writer) = writer.as_object_mut() {
+        writer.remove("count");
     }
-    one["workload"]["mix"] = json!({"set": 1});
+    writer["workload"]["mix"] = json!({"set": 1});
+
     let mut without_clients = ShrinkCandidate {
         scenario: scenario.clone(),
         choices: Arc::default(),
     };
     without_clients.scenario["clients"] = json!([]);
+
     let after = [1, 10, 100, 1_000].map(Duration::millis);
     let instants = change_times(&without_clients);
     let instants = instants
@@ -223,7 +229,7 @@ pub(super) fn at_each_node(scenario: &Value) -> Vec<ShrinkEdit> {
     let edit_at = |instant: Duration| {
         let nodes = list(scenario, "nodes").iter();
         let clients = nodes.enumerate().map(|(place, node)| {
-            let mut client = one.clone();
+            let mut client = writer.clone();
             client["name"] = json!(format!("at-{place}"));
             client["start"] = node["name"].clone();
             client["arrive"] = json!(instant);
@@ -370,17 +376,18 @@ fn client_of(subject: &str) -> &str {
 /// the other members.
 fn rename_client_choices(choices: &Schedule, client: &str) -> Schedule {
     let group = client.rsplit_once('/').map_or(client, |(group, _)| group);
-    let (of_group, first) = (format!("{group}/"), format!("{group}/0"));
+    let of_group = format!("{group}/");
+    let first = format!("{group}/0");
     let rename = |name: &RandomChoiceName| -> Option<RandomChoiceName> {
-        let own = client_of(&name.subject);
-        if own == client {
-            let subject = format!("{first}{}", &name.subject[own.len()..]);
+        let owner = client_of(&name.subject);
+        if owner == client {
+            let subject = format!("{first}{}", &name.subject[owner.len()..]);
             return Some(RandomChoiceName {
                 subject,
                 ..name.clone()
             });
         }
-        (!own.starts_with(&of_group)).then(|| name.clone())
+        (!owner.starts_with(&of_group)).then(|| name.clone())
     };
     let choices = choices.choices.iter();
     choices

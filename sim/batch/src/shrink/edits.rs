@@ -108,7 +108,10 @@ pub(super) fn remove_argument_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let in_run = path.iter().any(|step| member(step) == Some("run"));
-        let Some(Value::String(command)) = at(&best.scenario, &path).filter(|_| in_run) else {
+        if !in_run {
+            continue;
+        }
+        let Some(Value::String(command)) = at(&best.scenario, &path) else {
             continue;
         };
         let words: Vec<&str> = command.split_whitespace().collect();
@@ -143,7 +146,9 @@ pub(super) fn lower_count_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     let mut edits = Vec::new();
     for path in places(&best.scenario) {
         let number = at(&best.scenario, &path).and_then(Value::as_u64);
-        if let Some(number) = number.filter(|_| ends_in(&path, &COUNTS)) {
+        if let Some(number) = number
+            && ends_in(&path, &COUNTS)
+        {
             let smaller =
                 smaller_numbers(number).map(|fewer| ShrinkEdit::With(path.clone(), json!(fewer)));
             edits.extend(smaller);
@@ -216,9 +221,9 @@ pub(super) fn simpler_time_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
 
 /// Returns a constant to replace a distribution or a time range.
 fn one_value(shape: &Map<String, Value>) -> Option<Value> {
-    let value = shape
-        .get("from")
-        .filter(|_| shape.len() == 2 && shape.contains_key("to"))
+    let is_range = shape.len() == 2 && shape.contains_key("to");
+    let range_start = if is_range { shape.get("from") } else { None };
+    let value = range_start
         .or_else(|| shape.get("uniform")?.get("low"))
         .or_else(|| shape.get("log_normal")?.get("median"))
         .or_else(|| shape.get("empirical")?.get(0)?.get("is"))?;
@@ -323,26 +328,31 @@ fn joint_time_edits(scenario: &Value) -> Vec<ShrinkEdit> {
         .cloned()
         .chain(times_in(scenario, &span_fields()))
         .collect();
-    let by = |first: Duration, times: &DurationFields| -> Vec<ShrinkEdit> {
+
+    // Subtracts the same amount from all `times`, so that `first` becomes each of the leads.
+    let shift = |first: Duration, times: &DurationFields| -> Vec<ShrinkEdit> {
         let leads = leads.into_iter().filter(|lead| *lead < first);
         leads
             .filter_map(|lead| map_times(scenario, times, |time| time - (first - lead)))
             .collect()
     };
+
     // The shift brings the first step or arrival close to zero. The phases move along.
     let starts = (instants.iter()).filter(|(path, _)| member(&path[0]) != Some("phases"));
     let first = starts.map(|(_, time)| *time).min().unwrap_or_default();
-    let mut edits = by(first, &instants);
-    let parts = [1_000, 100, 10].into_iter();
-    edits.extend(parts.filter_map(|part| {
+    let mut edits = shift(first, &instants);
+
+    let divisors = [1_000, 100, 10].into_iter();
+    edits.extend(divisors.filter_map(|divisor| {
         map_times(scenario, &all, |time| {
-            Duration::nanos(time.as_nanos() / part)
+            Duration::nanos(time.as_nanos() / divisor)
         })
     }));
-    for (index, one) in all.iter().enumerate() {
+
+    for (index, field) in all.iter().enumerate() {
         for other in &all[index + 1..] {
-            let pair = vec![one.clone(), other.clone()];
-            edits.extend(by(one.1.min(other.1), &pair));
+            let pair = vec![field.clone(), other.clone()];
+            edits.extend(shift(field.1.min(other.1), &pair));
         }
     }
     edits

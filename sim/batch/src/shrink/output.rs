@@ -38,7 +38,10 @@ pub(super) fn minimised_scenario(
     same: &FindingSignature,
     case: &RunSpec,
 ) -> Value {
-    let (origin, behaviour, seed) = (&case.plan.name, case.behaviour.name, case.seed);
+    let origin = &case.plan.name;
+    let behaviour = case.behaviour.name;
+    let seed = case.seed;
+
     let mut scenario = run.scenario.clone();
     // A name may have 100 characters, and the suffix takes up to 26.
     let stem: String = origin.chars().take(74).collect();
@@ -49,6 +52,7 @@ pub(super) fn minimised_scenario(
     ));
     scenario["choices"] = json!(*run.choices);
     scenario["behaviour"] = json!(case.behaviour.name_in_scenarios());
+
     // An expectation would also apply to the model, which may not have the defect of a real server
     // or of a program.
     if case.behaviour.binaries().is_none() && case.plan.programs().is_none() {
@@ -84,53 +88,78 @@ pub(crate) fn describe_step(item: &Value) -> String {
     step_clause(item, |name| QuotedName(name).to_string())
 }
 
+/// Returns a string without its quotes, and any other value as JSON.
+fn plain_text(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Describes a timeline step: when it runs, then what it does. `spell` formats a host's name.
 fn step_clause(item: &Value, spell: fn(&str) -> String) -> String {
-    let text = |value: &Value| {
-        value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned)
-    };
-    let host = |value: &Value| spell(&text(value));
+    format!(
+        "{}, {}",
+        timing_clause(item, spell),
+        action_clause(item, spell)
+    )
+}
+
+/// Describes when a step runs: its time or trigger, its delay, and the state that it waits for.
+fn timing_clause(item: &Value, spell: fn(&str) -> String) -> String {
+    let host = |value: &Value| spell(&plain_text(value));
     let when = match (item.get("at"), item.get("when").and_then(Value::as_object)) {
-        (Some(at), _) => format!("at {}", text(at)),
+        (Some(at), _) => format!("at {}", plain_text(at)),
         (None, Some(when)) if when.contains_key("request") => {
-            let stage = String::from_iter(when.get("stage").map(|it| format!(" ({})", text(it))));
-            format!("when the program sends {}{stage}", text(&when["request"]))
+            let stage = when
+                .get("stage")
+                .map_or(String::new(), |stage| format!(" ({})", plain_text(stage)));
+            format!(
+                "when the program sends {}{stage}",
+                plain_text(&when["request"])
+            )
         }
         (None, Some(when)) => {
             let node = when.get("node").map_or_else(|| "Sentinel".to_owned(), host);
             let rest = when.iter().filter(|(field, _)| *field != "node");
             let rest = rest.map(|(field, value)| match field.as_str() {
-                "failover_state" => format!("enters {}", text(value)),
-                _ => format!("{field} {}", text(value)),
+                "failover_state" => format!("enters {}", plain_text(value)),
+                _ => format!("{field} {}", plain_text(value)),
             });
             format!("when {node} {}", rest.collect::<Vec<_>>().join(" and "))
         }
         (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
         (None, None) => "at the start".to_owned(),
     };
-    let after = item
-        .get("after")
-        .map_or(String::new(), |after| format!(" and after {}", text(after)));
+
+    let after = item.get("after").map_or(String::new(), |after| {
+        format!(" and after {}", plain_text(after))
+    });
     let wait = item
         .get("wait_for")
         .map_or(String::new(), |wait| match wait.get("node") {
-            Some(node) => format!(" and {} is {}", host(node), text(&wait["is"])),
+            Some(node) => format!(" and {} is {}", host(node), plain_text(&wait["is"])),
             None => " and the cluster is healthy".to_owned(),
         });
+    format!("{when}{after}{wait}")
+}
+
+/// Describes what a step does.
+fn action_clause(item: &Value, spell: fn(&str) -> String) -> String {
     let action = item["do"].as_object().and_then(|all| all.iter().next());
     let Some((kind, fields)) = action else {
-        return format!("{when}{after}{wait}, continue");
+        return "continue".to_owned();
     };
-    let what = match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
+
+    let host = |value: &Value| spell(&plain_text(value));
+    match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
         ("command" | "send", Some(run)) => {
-            let commands: Vec<String> = run.iter().map(text).collect();
+            let commands: Vec<String> = run.iter().map(plain_text).collect();
             let node = fields.get("node").map(host).unwrap_or_default();
             format!("run {} on {node}", commands.join(", "))
         }
         ("exercise", _) => {
             let families = fields.get("families").and_then(Value::as_array);
-            let names: Vec<String> = families.into_iter().flatten().map(text).collect();
+            let names: Vec<String> = families.into_iter().flatten().map(plain_text).collect();
             if names.is_empty() {
                 "send commands of all families".to_owned()
             } else {
@@ -139,11 +168,10 @@ fn step_clause(item: &Value, spell: fn(&str) -> String) -> String {
         }
         ("sentinel", _) if fields["failover"].is_string() => format!(
             "ask a Sentinel for a {} failover",
-            text(&fields["failover"])
+            plain_text(&fields["failover"])
         ),
         (kind, _) => describe_action(kind, fields, spell),
-    };
-    format!("{when}{after}{wait}, {what}")
+    }
 }
 
 /// Describes an action that sends no commands, from its key and its fields in a scenario.
@@ -155,28 +183,30 @@ fn describe_action(kind: &str, fields: &Value, spell: fn(&str) -> String) -> Str
         values.iter().filter_map(Value::as_str).map(spell).collect()
     };
     let names = |field: &str| names_in(&fields[field]);
+
     let groups = fields["groups"].as_array().into_iter().flatten();
-    let groups = Vec::from_iter(groups.map(|group| names_in(group).join(", ")));
+    let groups: Vec<String> = groups.map(|group| names_in(group).join(", ")).collect();
     let target = match (names("from"), names("to")) {
         _ if !groups.is_empty() => groups.join(" from "),
         (_, to) if to.is_empty() => [names("node"), names("name")].concat().join(", "),
         (from, to) if from.is_empty() => format!("{} to {}", names("name").concat(), to.join(", ")),
         (from, to) => describe_connections(from, to, fields["both_ways"] == true),
     };
+
     let mut text =
         ActionKind::named(kind).map_or_else(|| kind.to_owned(), |kind| kind.instruction(&target));
-    text.extend(fields["direction"].as_str().map(|_| " in one direction"));
+    if fields["direction"].is_string() {
+        text.push_str(" in one direction");
+    }
     for (field, lead) in [
         ("behaviour", "as"),
         ("address", "at"),
         ("lasts", "for"),
         ("restart_after", "and restart it after"),
     ] {
-        text.extend(
-            fields[field]
-                .as_str()
-                .map(|value| format!(" {lead} {value}")),
-        );
+        if let Some(value) = fields[field].as_str() {
+            text += &format!(" {lead} {value}");
+        }
     }
     text
 }

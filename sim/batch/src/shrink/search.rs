@@ -107,9 +107,14 @@ impl<'o> Shrinker<'o> {
         if self.cost > EVENT_BUDGET {
             return Err(ShrinkInterruption::Early);
         }
+
         // An edit that changes nothing would reproduce the finding, and count as progress.
-        self.rejected_hashes.extend(self.best.key());
-        let (wanted, best, rejected) = (&self.goal, &self.best, &self.rejected_hashes);
+        if let Some(key) = self.best.key() {
+            self.rejected_hashes.insert(key);
+        }
+        let wanted = &self.goal;
+        let best = &self.best;
+        let rejected = &self.rejected_hashes;
         let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
@@ -120,6 +125,7 @@ impl<'o> Shrinker<'o> {
             };
             JobOutcome::<_, Error>::Done((candidate, key, trial))
         };
+
         let mut results = ShrinkTrialCollector {
             found: None,
             rejected_hashes: Vec::new(),
@@ -133,7 +139,9 @@ impl<'o> Shrinker<'o> {
             ended: false,
         };
         Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
-        (self.trials, self.cost) = (results.progress.trials, results.cost);
+
+        self.trials = results.progress.trials;
+        self.cost = results.cost;
         self.rejected_hashes.extend(results.rejected_hashes);
         if let Some((index, candidate, report)) = results.found {
             self.best = candidate.without_unmet(&report);

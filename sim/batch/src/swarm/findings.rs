@@ -16,6 +16,7 @@ use super::FaultSearchOptions;
 use super::fuzzer::{ExecutedFaultTrial, Fuzzer, finding_identities};
 use super::trial::FaultSearchTrial;
 use crate::error::Error;
+use crate::finding_name::FindingName;
 use crate::pool::StopFlag;
 use crate::shrink;
 use crate::verify::check_trace;
@@ -185,6 +186,7 @@ impl FindingFaultSets {
         if !is_unexplained && !seed.is_multiple_of(1 + self.runs / common) {
             return None;
         }
+
         // Minimising a trial that contains a known set could just find that set again.
         let mut rest = trial.clone();
         for set in self.sets.keys() {
@@ -220,7 +222,7 @@ impl FaultSearchFindings {
         stop: &StopFlag,
     ) -> Result<FindingsWithMinimalTrial, Error> {
         let found = finding_identities(&executed.report);
-        if found.iter().any(|same| !self.0.contains_key(same)) {
+        if found.iter().any(|identity| !self.0.contains_key(identity)) {
             let again = fuzzer.report(&executed.trial)?.trace_hash;
             check_trace(
                 &executed.plan,
@@ -230,12 +232,13 @@ impl FaultSearchFindings {
                 &again,
             )?;
         }
+
         // The findings of one run mostly need the same smaller trials, so their results are cached.
         let mut smaller = vec![(executed.trial.clone(), found.clone())];
-        let mut reproduces = |trial: &FaultSearchTrial, same: &FindingIdentity| {
+        let mut reproduces = |trial: &FaultSearchTrial, identity: &FindingIdentity| {
             let known = smaller
                 .iter()
-                .position(|(one, _)| one.injections == trial.injections);
+                .position(|(cached, _)| cached.injections == trial.injections);
             if known.is_none() && stop.is_set() {
                 return false;
             }
@@ -243,8 +246,9 @@ impl FaultSearchFindings {
                 smaller.push((trial.clone(), fuzzer.find(trial)));
                 smaller.len() - 1
             });
-            smaller[index].1.contains(same)
+            smaller[index].1.contains(identity)
         };
+
         let plain = FaultSearchTrial {
             injections: Vec::new(),
             ..executed.trial
@@ -254,17 +258,21 @@ impl FaultSearchFindings {
         } else {
             COMMON
         };
-        let examined = found.into_iter().map(|same| {
-            let rest = match self.0.get(&same) {
+
+        let examined = found.into_iter().map(|identity| {
+            let rest = match self.0.get(&identity) {
                 None => Some(executed.trial.clone()),
-                Some(known) => known
-                    .without_known_sets(seed, &executed.trial, common)
+                Some(known) => {
+                    let rest = known.without_known_sets(seed, &executed.trial, common);
                     // If this seed has the finding without injections, they explain nothing.
-                    .filter(|_| !(known.has_empty_set() && reproduces(&plain, &same))),
+                    let needs_no_injection =
+                        rest.is_some() && known.has_empty_set() && reproduces(&plain, &identity);
+                    if needs_no_injection { None } else { rest }
+                }
             };
-            let rest = rest.filter(|rest| reproduces(rest, &same));
-            let least = rest.map(|rest| rest.minimise(|fewer| reproduces(fewer, &same)));
-            (same, least)
+            let rest = rest.filter(|rest| reproduces(rest, &identity));
+            let least = rest.map(|rest| rest.minimise(|fewer| reproduces(fewer, &identity)));
+            (identity, least)
         });
         Ok(FindingsWithMinimalTrial(examined.collect()))
     }
@@ -291,6 +299,7 @@ impl FaultSearchFindings {
         }
     }
 
+    /// Returns the findings in the order of their first seeds, each with its smallest sets first.
     pub(super) fn report(
         &self,
         options: &FaultSearchOptions,
@@ -299,7 +308,8 @@ impl FaultSearchFindings {
         let mut all: Vec<_> = self.0.iter().collect();
         all.compact_sort_by_key(|(_, known)| known.first_seed);
         let mut finds: Vec<FaultSearchFinding> = Vec::new();
-        for (same, known) in all {
+
+        for (identity, known) in all {
             let ways = known
                 .sets
                 .iter()
@@ -309,25 +319,29 @@ impl FaultSearchFindings {
                     run_seed: trial.seed.to_string(),
                     scenario: annotate(
                         fuzzer.trial_scenario(trial),
-                        Some(&same.signature),
+                        Some(&identity.signature),
                         trial.seed,
                         options,
                     ),
                 });
             // The report has one entry for a signature, with the trigger sets of all its sites.
-            match finds.iter_mut().find(|find| find.same == same.signature) {
+            match finds
+                .iter_mut()
+                .find(|find| find.same == identity.signature)
+            {
                 Some(find) => {
                     find.runs += known.runs;
                     find.ways.extend(ways);
                 }
                 None => finds.push(FaultSearchFinding {
-                    same: same.signature.clone(),
+                    same: identity.signature.clone(),
                     runs: known.runs,
                     first_seed: known.first_seed.to_string(),
                     ways: ways.collect(),
                 }),
             }
         }
+
         for find in &mut finds {
             find.ways.compact_sort_by_key(|set| set.needs.len());
         }
@@ -342,10 +356,11 @@ fn annotate(
     seed: u64,
     options: &FaultSearchOptions,
 ) -> Value {
-    let (origin, behaviour) = (&options.plan.name, options.behaviour.name);
+    let origin = &options.plan.name;
+    let behaviour = options.behaviour.name;
     match finding {
         Some(finding) => {
-            let symptom = format!("{} by {}", finding.check.name(), finding.cause);
+            let symptom = FindingName::new(finding.check, Some(&finding.cause)).to_string();
             crate::saved_seed::write(&mut scenario, seed, &symptom, finding);
         }
         None => crate::saved_seed::write(&mut scenario, seed, "error", "an error"),

@@ -113,9 +113,10 @@ impl Fuzzer {
         self.seeds.next().map(|seed| self.trial_for_seed(seed))
     }
 
+    /// Draws the injections of a seed's run, by the search's strategy.
     fn trial_for_seed(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
-        let added = match self.strategy {
+        let injections = match self.strategy {
             FaultSearchStrategy::Nothing => {
                 self.generator.blind(FaultTimingStrategy::Anywhere, draw)
             }
@@ -139,11 +140,10 @@ impl Fuzzer {
                 }
             }
         };
-        let entry = None;
         FaultSearchTrial {
-            injections: added,
+            injections,
             seed,
-            entry,
+            entry: None,
         }
     }
 

@@ -142,6 +142,7 @@ pub fn swarm_with_owners(
         observer,
         stopped: false,
     };
+
     let mut finds = FaultSearchFindings::default();
     let mut failure = None;
     while !collector.stopped
@@ -160,6 +161,8 @@ pub fn swarm_with_owners(
             failure = Some(FaultSearchFailure::new(error, trial, options, &fuzzer));
             collector.stopped = true;
         }
+
+        // Feedback is applied only now, in the order of the seeds.
         for ((seed, _), (examined, executed)) in
             round.iter().zip(std::mem::take(&mut collector.round))
         {
@@ -170,6 +173,7 @@ pub fn swarm_with_owners(
             }
         }
     }
+
     let result = FaultSearchResult {
         report: collector.report(options, &fuzzer, &finds),
         progress: collector.progress,

@@ -119,6 +119,7 @@ pub fn sweep_with_owners(
         options.resume.as_deref(),
         SweepCheckpointState::new(options),
     )?;
+
     let threads = options.threads.min(memory_limit::max_worlds(&options.plan));
     let chunks = SeedChunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
     let work = SweepJobs(options);
@@ -130,7 +131,9 @@ pub fn sweep_with_owners(
         checkpointer,
         observer,
     };
+
     let counters = collector.counters;
+    // The observer may stop the sweep before its first seed.
     let result = match collector.observer.progress(&collector.progress()) {
         ControlFlow::Break(()) => Ok(()),
         ControlFlow::Continue(()) => Pool::new(threads, ResultOrder::AsDone).run(
@@ -140,10 +143,13 @@ pub fn sweep_with_owners(
             &mut collector,
         ),
     };
+
+    // The checkpoint is saved even if a run has failed.
     collector.checkpointer.save(collector.observer);
     let progress = collector.progress();
     let checkpointer = collector.checkpointer;
     result?;
+
     reproduce(&work, &checkpointer.state.tally, threads)?;
     let extensions = checkpointer.state.tally.extensions();
     let result = SweepResult {

@@ -78,8 +78,8 @@ impl CheckpointedJobState for SweepCheckpointState {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let [theirs, ours] = [self, expected].map(|it| it.scenario().describe_overrides());
-        let programs = [self, expected].map(|it| it.scenario().describe_programs());
+        let [theirs, ours] = [self, expected].map(|state| state.scenario().describe_overrides());
+        let programs = [self, expected].map(|state| state.scenario().describe_programs());
         file.agree([
             ("scenario", &*self.scenario, &*expected.scenario),
             ("--set", &theirs, &ours),
@@ -91,6 +91,7 @@ impl CheckpointedJobState for SweepCheckpointState {
             ),
             ("behaviour", &self.behaviour, &expected.behaviour),
         ])?;
+
         for (flag, theirs, ours) in [
             ("--verify", self.verify, expected.verify),
             ("--detail", self.detail, expected.detail),
@@ -122,7 +123,9 @@ impl CheckpointedJobState for SweepCheckpointState {
 
     fn absorb(&mut self, shard: Self) -> Option<Self> {
         self.tally.merge(shard.tally);
-        if let (Some(ours), Some(theirs)) = (&mut self.outages, &shard.outages) {
+        if let Some(ours) = &mut self.outages
+            && let Some(theirs) = &shard.outages
+        {
             for (ours, theirs) in ours.iter_mut().zip(theirs) {
                 ours.merge(theirs);
             }

@@ -61,6 +61,8 @@ impl SweepJobs<'_> {
         JobOutcome::Done(SeedChunkResult { seeds, tally })
     }
 
+    /// Runs a seed and adds it to `tally`. Some flagged seeds, or all seeds with `verify`, run a
+    /// second time to check determinism.
     fn run_seed(
         &self,
         runner: &mut ScenarioRunner,
@@ -68,7 +70,8 @@ impl SweepJobs<'_> {
         tally: &mut SweepTally,
         counters: &SweepProgressCounters,
     ) -> Result<(), Error> {
-        let (plan, behaviour) = (&self.0.plan, self.0.behaviour);
+        let plan = &self.0.plan;
+        let behaviour = self.0.behaviour;
         let report = if self.0.detail {
             catch_run_panic(plan, behaviour, seed, || {
                 let (plan, complete) = runner.begin_run(seed);
@@ -80,6 +83,7 @@ impl SweepJobs<'_> {
         } else {
             try_run(plan, behaviour, runner, seed)?
         };
+
         let flagged = report.verdict == Verdict::Flagged;
         if self.0.verify || (flagged && seed.is_multiple_of(VERIFY_EVERY)) {
             let again = try_run(plan, behaviour, runner, seed)?;
@@ -88,6 +92,7 @@ impl SweepJobs<'_> {
                 return Err(Error::Nondeterminism(text + &rdrand_note(plan, behaviour)));
             }
         }
+
         tally.add(seed, &report);
         tally.add_groups(runner.groups());
         counters.seeds.fetch_add(1, Ordering::Relaxed);

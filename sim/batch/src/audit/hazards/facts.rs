@@ -67,27 +67,26 @@ impl HazardousCommand {
         for word in &mut words {
             word.make_ascii_lowercase();
         }
-        Some(
-            match &Vec::from_iter(words.iter().map(String::as_str))[..] {
-                ["cluster", "reset", ..] | ["cluster", "replicate", "no", "one"] => Self::Detach,
-                ["cluster", "replicate", _] => Self::Replicate,
-                ["cluster", "failover"] => Self::GracefulFailover,
-                ["cluster", "failover", ..] => Self::ForcedFailover,
-                ["cluster", "setslot", ..] => Self::SetSlot,
-                ["cluster", "migrateslots", ..] => Self::MigrateSlots,
-                ["flushall", ..] => Self::FlushAll,
-                ["multi"] => Self::Multi,
-                ["copy", ..] => Self::CopyKey,
-                ["xclaim" | "xautoclaim", ..] => Self::Claim,
-                ["select", database] if *database != "0" => Self::Select,
-                ["config", "set", pairs @ ..]
-                    if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>
-                {
-                    Self::EnableDualChannel
-                }
-                _ => return None,
-            },
-        )
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        Some(match &words[..] {
+            ["cluster", "reset", ..] | ["cluster", "replicate", "no", "one"] => Self::Detach,
+            ["cluster", "replicate", _] => Self::Replicate,
+            ["cluster", "failover"] => Self::GracefulFailover,
+            ["cluster", "failover", ..] => Self::ForcedFailover,
+            ["cluster", "setslot", ..] => Self::SetSlot,
+            ["cluster", "migrateslots", ..] => Self::MigrateSlots,
+            ["flushall", ..] => Self::FlushAll,
+            ["multi"] => Self::Multi,
+            ["copy", ..] => Self::CopyKey,
+            ["xclaim" | "xautoclaim", ..] => Self::Claim,
+            ["select", database] if *database != "0" => Self::Select,
+            ["config", "set", pairs @ ..]
+                if pairs.chunks(2).any(|pair| pair == [DUAL_CHANNEL, "yes"]) =>
+            {
+                Self::EnableDualChannel
+            }
+            _ => return None,
+        })
     }
 }
 

@@ -84,6 +84,8 @@ impl<'a> VariantTally<'a> {
         (scenario, summary)
     }
 
+    /// Returns the mean of each metric, and its difference from `baseline`. The significance level is
+    /// divided among the `variants` that are compared with the baseline.
     fn metric_summaries(
         &self,
         baseline: Option<&VariantTally<'_>>,
@@ -95,20 +97,22 @@ impl<'a> VariantTally<'a> {
             .collect();
         let paired = means_with_intervals(&differences);
         let tests = |metric| variants * divisor_of_level(metric, &paired);
+
         let means = Metric::ALL
             .into_iter()
             .zip(means_with_intervals(&self.values));
         let figure = |(metric, MeanDifference { mean, low, high }): (Metric, MeanDifference)| {
             let index = metric as usize;
-            let against_first =
-                (baseline.filter(|it| it.has_metric(metric))).map(|_| paired[index]);
+            let is_compared = baseline.is_some_and(|baseline| baseline.has_metric(metric));
+            let against_first = is_compared.then(|| paired[index]);
             let figure = VariantMetricStats {
                 mean,
                 low: low.max(0.0),
                 high,
                 against_first,
-                effect: against_first
-                    .map(|it| judge_effect(&before[index], &differences[index], it, tests(metric))),
+                effect: against_first.map(|interval| {
+                    judge_effect(&before[index], &differences[index], interval, tests(metric))
+                }),
             };
             (metric.name().to_owned(), figure)
         };
@@ -121,7 +125,10 @@ impl<'a> VariantTally<'a> {
 /// Returns the number by which a variant's significance level is divided for `metric`. Lost writes
 /// are the worst harm, so they get half of the level, and the other noisy metrics share the rest.
 fn divisor_of_level(metric: Metric, paired: &[MeanDifference]) -> usize {
-    let noisy = paired.iter().filter(|it| it.is_noisy()).count();
+    let noisy = paired
+        .iter()
+        .filter(|difference| difference.is_noisy())
+        .count();
     match paired.get(Metric::LostWrites as usize) {
         Some(lost) if lost.is_noisy() && metric == Metric::LostWrites => 2,
         Some(lost) if lost.is_noisy() => 2 * (noisy - 1),
@@ -141,7 +148,7 @@ fn judge_effect(
     let seeds = differences.len() as u64;
     let is_significant = seeds >= MIN_SEEDS && interval.is_significant(seeds, tests);
     let total = sum(differences);
-    if differences.iter().any(|it| *it != 0) && !is_significant {
+    if differences.iter().any(|difference| *difference != 0) && !is_significant {
         VariantMetricVerdict::WithinNoise
     } else if total.abs() * 100 <= sum(before) {
         VariantMetricVerdict::Negligible

@@ -67,8 +67,10 @@ impl Corpus {
         if let Some(entry) = trial.entry {
             self.entries[entry].gains += u64::from(is_new);
         }
+
+        // Give each state an index. New states are dropped once the corpus is full.
         let mut scenes = Vec::new();
-        let mut critical = Vec::new();
+        let mut in_failover = Vec::new();
         for (state, scene) in route {
             let next = self.indices.len();
             let index = match self.indices.entry(state.clone()) {
@@ -77,23 +79,30 @@ impl Corpus {
                 Entry::Vacant(_) => continue,
             };
             scenes.push((index, scene.clone()));
-            critical.push(state.in_failover());
+            in_failover.push(state.in_failover());
         }
+
+        // Each state keeps a run that reaches it with the fewest injections.
         let trial = trial.clone();
         let path = Arc::new(CorpusTrial { trial, scenes });
         for (scene, (index, _)) in path.scenes.iter().enumerate() {
-            let (depth, path) = (path.up_to(scene).count(), Arc::clone(&path));
+            let depth = path.up_to(scene).count();
+            let path = Arc::clone(&path);
             match self.entries.get_mut(*index) {
                 Some(entry) if entry.depth < depth => {}
                 // Its later scenes would depend on injections that are not repeated.
                 Some(entry) if entry.depth == depth && depth < path.trial.injections.len() => {}
-                Some(entry) => (entry.path, entry.scene, entry.depth) = (path, scene, depth),
+                Some(entry) => {
+                    entry.path = path;
+                    entry.scene = scene;
+                    entry.depth = depth;
+                }
                 // New indices were assigned in the order of the scenes, so this entry gets `index`.
                 None => self.entries.push(CorpusEntry {
                     path,
                     scene,
                     depth,
-                    in_failover: critical[scene],
+                    in_failover: in_failover[scene],
                     untried_injections: Vec::new(),
                     tries: 0,
                     gains: 0,
@@ -114,6 +123,8 @@ impl Corpus {
         entry.tries += 1;
         let path = Arc::clone(&entry.path);
         let scene = &path.scenes[entry.scene].1;
+
+        // Repeat the injections that led to the state, then add one that is aimed at it.
         let injection = generator.aimed(entry.next(generator, draw)?, scene, draw);
         let companions =
             generator.companion_injections(&injection, scene, !entry.in_failover, draw);
@@ -123,6 +134,7 @@ impl Corpus {
             .chain([injection])
             .chain(companions);
         let mut added: Vec<FaultInjection> = added.take(generator.budget()).collect();
+
         while added.len() < generator.budget() {
             let (other, scene) = self.pick_scene(&path, draw)?;
             added.push(generator.aimed(self.entries[*other].next(generator, draw)?, scene, draw));

@@ -142,6 +142,7 @@ impl<'p> AbstractStateTracker<'p> {
         }
     }
 
+    /// Applies a node's event: the nodes that the failover concerns, and the progress of elections.
     fn on_node_event(&mut self, at: Time, id: NodeId, event: &ServerEvent) {
         let index = usize::from(id.0);
         let node_at = |addr| self.plan.addresses.node(addr);
@@ -151,7 +152,9 @@ impl<'p> AbstractStateTracker<'p> {
                 let primary = primary.and_then(node_at);
                 let former = std::mem::replace(&mut self.scene.primaries[index], primary);
                 let before = self.state.node(id).previous_report;
-                if before.map_or(at > Time::ZERO, |before| before.role != role) {
+                // A first report at time zero is the node's initial role, not a change.
+                let has_new_role = before.map_or(at > Time::ZERO, |before| before.role != role);
+                if has_new_role {
                     (trigger, self.scene.about) = match role {
                         Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
                         Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
@@ -185,6 +188,7 @@ impl<'p> AbstractStateTracker<'p> {
             | ServerEvent::Resync { .. }
             | ServerEvent::Process(_) => return,
         }
+
         self.start_scene_if_changed(at, trigger);
     }
 
@@ -226,7 +230,7 @@ impl<'p> AbstractStateTracker<'p> {
         about: InstanceId,
     ) {
         let bit = 1_u64 << (by.0 % 64);
-        let over = [
+        let ends_attempt = [
             SentinelEvent::ElectedLeader,
             SentinelEvent::NotElected,
             SentinelEvent::SwitchPrimary,
@@ -235,11 +239,12 @@ impl<'p> AbstractStateTracker<'p> {
         ];
         if what == SentinelEvent::TryFailover {
             self.failover_attempt_bits |= bit;
-        } else if over.contains(&what) {
+        } else if ends_attempt.contains(&what) {
             self.failover_attempt_bits &= !bit;
         }
+
         let decides = SENTINEL_DECISIONS.contains(&what);
-        if let (true, InstanceId::Node(node)) = (decides, about) {
+        if decides && let InstanceId::Node(node) = about {
             self.latest_decision = Some(what);
             if !self.scene.about.contains(&Some(node)) {
                 self.scene.about = [self.scene.primaries[usize::from(node.0)], Some(node)];
@@ -256,13 +261,16 @@ impl<'p> AbstractStateTracker<'p> {
         if at >= self.scene.until || self.route.len() >= MAX_SCENES {
             return;
         }
+
         // No injection fits between two changes at the same instant, so they form one scene.
         if let Some((_, last)) = self.route.pop_if(|(_, last)| last.from >= at)
             && let StepTiming::When { .. } = last.occasion
         {
             occasion = occasion.or(Some(last.occasion));
         }
-        let mut nodes = Vec::from_iter(self.nodes());
+
+        // Sorted, so that it does not matter which node is in which state.
+        let mut nodes: Vec<_> = self.nodes().collect();
         nodes.sort_unstable();
         let state = AbstractDeploymentState {
             nodes,
@@ -280,6 +288,7 @@ impl<'p> AbstractStateTracker<'p> {
             Some((_, last)) => last.until = at,
             None => {}
         }
+
         let scene = StableRoleInterval {
             from: at,
             occasion: occasion.unwrap_or(StepTiming::At(next_microsecond(at))),

@@ -124,10 +124,11 @@ impl CoverageReachabilityFacts {
             Gate::NoMulti => rejects && purpose == CommandReadWriteKind::Otherwise,
             Gate::StandaloneRedirect => {
                 let mut behaviours = self.behaviours.iter();
-                let postpones =
-                    behaviours.any(|one| one.while_in_progress == RedirectDuringFailover::Postpone);
+                let postpones = behaviours.any(|behaviour| {
+                    behaviour.while_in_progress == RedirectDuringFailover::Postpone
+                });
                 let fits = outcome == CommandRefusalKind::Redirects
-                    || outcome == CommandRefusalKind::Postpones && postpones;
+                    || (outcome == CommandRefusalKind::Postpones && postpones);
                 fits && is_replica && !self.cluster
             }
             Gate::MinReplicas => {

@@ -59,12 +59,14 @@ impl CoveragePointSet {
                 *row.entry(phase).or_default() |= in_flight.iter().copied().any(visits);
             }
         }
-        let never = |what: &dyn Fn(&BTreeMap<CoveragePhase, bool>) -> bool| -> Vec<String> {
-            let unseen = rows.iter().filter(|(_, phases)| what(phases));
+
+        // An event that never occurred is listed once, not under each phase.
+        let never = |is_missing: &dyn Fn(&BTreeMap<CoveragePhase, bool>) -> bool| -> Vec<String> {
+            let unseen = rows.iter().filter(|(_, phases)| is_missing(phases));
             unseen.map(|(words, _)| words.clone()).collect()
         };
         let is_seen =
-            |phases: &BTreeMap<CoveragePhase, bool>| phases.values().any(|event_kind| *event_kind);
+            |phases: &BTreeMap<CoveragePhase, bool>| phases.values().any(|occurred| *occurred);
         let at_all = UncoveredEvents {
             phase: "at any time".to_owned(),
             what: never(&|phases| !is_seen(phases)),
@@ -74,6 +76,7 @@ impl CoveragePointSet {
             what: never(&|phases| is_seen(phases) && phases.get(&phase) == Some(&false)),
         });
         let never = std::iter::once(at_all).chain(by_phase);
+
         CoverageReport {
             visited: self.point_count(),
             known: domain.reachable_points().count() as u64,

@@ -79,11 +79,12 @@ impl<'p> CoverageSink<'p> {
                 // The message still counts as in flight, because a fault at this instant would hit
                 // it.
                 self.visit(CoverageEventKind::Arrived(receiver, classify(message)));
+
                 let mut in_transit = self.in_flight.iter();
-                let is_it = |(carrier, what): &(_, _)| {
+                let is_delivered = |(carrier, what): &(_, _)| {
                     carrier == conn && Some(*what) == critical_class(message)
                 };
-                if let Some(index) = in_transit.position(is_it) {
+                if let Some(index) = in_transit.position(is_delivered) {
                     self.in_flight.remove(index);
                     self.on_in_flight_changed(at, None);
                 }
@@ -129,7 +130,7 @@ impl Sink for CoverageSink<'_> {
                     ..
                 },
             ) => {
-                let end = match verdict {
+                let refusal = match verdict {
                     GateVerdict::Passed => None,
                     GateVerdict::Redirected(gate, _) => {
                         Some((*gate, CommandRefusalKind::Redirects))
@@ -139,13 +140,14 @@ impl Sink for CoverageSink<'_> {
                 };
                 return self.visit(CoverageEventKind::Decided(
                     status.role,
-                    end,
+                    refusal,
                     read_write_kind(*command),
                 ));
             }
             Event::Node(..) | Event::Sentinel { .. } => {}
             Event::Fault { kind, .. } => self.visit(CoverageEventKind::Began(*kind)),
         }
+
         self.servers.observe(record);
         self.visit(CoverageEventKind::Changed);
     }
@@ -153,9 +155,12 @@ impl Sink for CoverageSink<'_> {
     fn sent(&mut self, sending: &OutgoingMessage) {
         if let Some(what) = critical_class(&sending.message) {
             self.in_flight.push((sending.conn, what));
-            let asks =
-                (self.plan.node_at(sending.from)).filter(|_| what == InFlightMessageKind::HandOver);
-            let trigger = asks.map(|node| Trigger::Sends(node, TriggerMessage::PsyncFailover));
+            let trigger = match self.plan.node_at(sending.from) {
+                Some(node) if what == InFlightMessageKind::HandOver => {
+                    Some(Trigger::Sends(node, TriggerMessage::PsyncFailover))
+                }
+                Some(_) | None => None,
+            };
             self.on_in_flight_changed(self.now, trigger);
         }
     }
