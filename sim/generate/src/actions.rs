@@ -42,6 +42,7 @@ pub(crate) fn random_faults(
     if draw.once_in(2) {
         return None;
     }
+
     let may: Vec<Value> = (0..draw.between(1, 4))
         .map(|_| {
             let from = draw.between(0, times.faults_until - 2);
@@ -59,6 +60,7 @@ pub(crate) fn random_faults(
             may
         })
         .collect();
+
     let mut faults = json!({"may": may});
     if draw.once_in(3) {
         faults["budget"] = json!(draw.between(0, 2));
@@ -88,23 +90,28 @@ fn random_item(
         },
         _ => random_fault(servers, draw),
     };
+
     let mut lasts = draw.between(1, 500);
-    if (servers.backend, servers.kind) == (ScenarioBackend::RealServers, Topology::Cluster)
-        || servers.backend == ScenarioBackend::Hosted
-    {
+    let is_real_cluster =
+        servers.backend == ScenarioBackend::RealServers && servers.kind == Topology::Cluster;
+    if is_real_cluster || servers.backend == ScenarioBackend::Hosted {
         // Long enough to exceed the node timeout, so that other nodes consider it failed.
         lasts *= 8;
     }
+
     if draw.once_in(2) {
         // A timed item must end before the healing phase.
-        let most = times.faults_until - 1;
-        lasts = lasts.min(most / 2);
-        let (mut least, mut latest) = (0, most - lasts);
-        if let Some(failover_at) = failover_at.filter(|_| draw.once_in(2)) {
-            least = failover_at.saturating_sub(400).min(latest);
+        let last_end = times.faults_until - 1;
+        lasts = lasts.min(last_end / 2);
+        let mut earliest = 0;
+        let mut latest = last_end - lasts;
+        if let Some(failover_at) = failover_at
+            && draw.once_in(2)
+        {
+            earliest = failover_at.saturating_sub(400).min(latest);
             latest = latest.min(failover_at + 600);
         }
-        item["at"] = json!(format!("{}ms", draw.millis(least, latest)));
+        item["at"] = json!(format!("{}ms", draw.millis(earliest, latest)));
     } else {
         item["when"] = random_trigger(servers, draw);
         if draw.once_in(3) {
@@ -114,6 +121,7 @@ fn random_item(
             item["not_before"] = json!(draw.duration_text(0, times.faults_until / 2));
         }
     }
+
     // A Sentinel that crashes stays down.
     if action["crash"]["node"] != "sentinel/0" {
         set_duration(&mut action, json!(format!("{lasts}ms")));
@@ -153,7 +161,9 @@ fn duration_field(action: &Value) -> Option<&'static str> {
 
 /// Sets the duration of `action`, if it has one.
 pub(crate) fn set_duration(action: &mut Value, lasts: Value) {
-    if let (Some(field), Some(action)) = (duration_field(action), action.as_object_mut()) {
+    if let Some(field) = duration_field(action)
+        && let Some(action) = action.as_object_mut()
+    {
         for fields in action.values_mut() {
             fields[field] = lasts.clone();
         }
@@ -298,11 +308,13 @@ fn topology_command(servers: &GeneratedDeployment, node: &str, draw: &mut Draw) 
     }
 }
 
+/// Returns an operator's command. About a third of them change the topology.
 fn random_command(servers: &GeneratedDeployment, draw: &mut Draw) -> String {
     let ms = draw.between(1, 900);
     let key = draw.between(0, 9);
     let node = servers.random_node(draw);
     let topology_command = topology_command(servers, node, draw);
+
     match draw.between(0, 15) {
         0..5 => topology_command,
         15 if servers.backend == ScenarioBackend::Hosted => {

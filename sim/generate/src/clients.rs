@@ -41,6 +41,7 @@ fn random_group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> V
     group
 }
 
+/// Returns a client group's workload: its commands, its pace, its keys and its limits.
 fn random_workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     let mut workload = json!({});
     let mut mix = Map::new();
@@ -48,22 +49,26 @@ fn random_workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
         let command = random_command(draw);
         mix.insert(command.to_owned(), json!(draw.between(1, 4)));
     }
+
     // Commands that need a connection of their own are not pipelined.
-    let alone = ["multi", "blpop", "subscribe"];
-    let pipelined = draw.once_in(4) && !alone.iter().any(|command| mix.contains_key(*command));
+    let unpipelined = ["multi", "blpop", "subscribe"];
+    let pipelined =
+        draw.once_in(4) && !unpipelined.iter().any(|command| mix.contains_key(*command));
     let pipeline = if pipelined { draw.between(2, 4) } else { 1 };
+
     // A command costs a real server far more than the model, and a higher rate shows nothing new.
     let (every, think) = match servers.backend {
         ScenarioBackend::Hosted => ((50, 250), (50, 250)),
         ScenarioBackend::Model | ScenarioBackend::RealServers => ((5, 60), (2, 60)),
     };
     workload["pace"] = if draw.once_in(4) {
-        let most = pipeline * draw.between(1, 3);
-        json!({"open": {"every": draw.duration_text(every.0, every.1), "max_open": most}})
+        let max_open = pipeline * draw.between(1, 3);
+        json!({"open": {"every": draw.duration_text(every.0, every.1), "max_open": max_open}})
     } else {
         json!({"closed": {"workers": draw.between(1, 3), "think": draw.duration_text(think.0, think.1)}})
     };
     workload["mix"] = Value::Object(mix);
+
     let tags = draw.between(1, 12);
     workload["keys"] = json!(tags * servers.keys_per_tag);
     // In a cluster the keys of one command share a slot.
@@ -73,6 +78,7 @@ fn random_workload(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
     };
     workload["mget_keys"] = json!(draw.between(1, at_once.min(5)));
     workload["transaction_size"] = json!(draw.between(1, at_once.min(4)));
+
     if draw.once_in(4) {
         workload["own_keys"] = json!(true);
     }

@@ -27,6 +27,7 @@ pub(crate) struct GeneratedDeployment {
 }
 
 impl GeneratedDeployment {
+    /// Draws a topology that `backend` can run, its nodes, and the settings that they share.
     pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> GeneratedDeployment {
         let kind = match (backend, draw.between(0, 9)) {
             (ScenarioBackend::RealServers, 0..8)
@@ -42,6 +43,7 @@ impl GeneratedDeployment {
             Topology::Cluster => random_cluster_nodes(backend, draw),
         };
         let keys_per_tag = draw.between(1, 4);
+
         let mut shared = json!({});
         let config = match backend {
             ScenarioBackend::Model => {
@@ -57,6 +59,7 @@ impl GeneratedDeployment {
         if kind == Topology::Sentinel {
             shared["sentinel"] = random_sentinel(draw);
         }
+
         GeneratedDeployment {
             backend,
             kind,
@@ -146,6 +149,8 @@ fn random_cluster_nodes(backend: ScenarioBackend, draw: &mut Draw) -> Vec<Genera
     nodes
 }
 
+/// Returns the node with this index. Now and then it has settings of its own, or in the model
+/// a behaviour of its own.
 fn random_node(
     backend: ScenarioBackend,
     kind: Topology,
@@ -155,13 +160,13 @@ fn random_node(
 ) -> GeneratedNode {
     let mut overrides = json!({});
     if backend == ScenarioBackend::Model {
-        let own = draw.once_in(6).then(|| random_behaviour(draw));
+        let behaviour = draw.once_in(6).then(|| random_behaviour(draw));
         // A remedy for clients or Sentinels cannot be set for one node.
-        if let Some(own) = own
-            && own.client_guard == RedirectLoopGuard::AsLibrary
-            && !own.remedies.has(Remedy::ExpireDownReports)
+        if let Some(behaviour) = behaviour
+            && behaviour.client_guard == RedirectLoopGuard::AsLibrary
+            && !behaviour.remedies.has(Remedy::ExpireDownReports)
         {
-            overrides["behaviour"] = json!(own.name);
+            overrides["behaviour"] = json!(behaviour.name);
         }
         if draw.once_in(6)
             && let Some(config) = random_config(kind, draw)
@@ -175,6 +180,7 @@ fn random_node(
     } else if kind == Topology::Standalone && draw.once_in(6) {
         overrides["config"] = real_config(kind, draw);
     }
+
     GeneratedNode {
         name: format!("n{index}"),
         replica_of,
@@ -235,6 +241,7 @@ fn random_config(kind: Topology, draw: &mut Draw) -> Option<Value> {
         };
         config.insert(name.to_owned(), value);
     }
+
     if config.contains_key("requirepass") {
         config.insert("primaryauth".to_owned(), json!(!draw.once_in(4)));
     }
@@ -252,6 +259,7 @@ fn real_config(kind: Topology, draw: &mut Draw) -> Value {
     // The usual five seconds are longer than a run.
     let delay = draw.entry(&["0s", "0s", "0s", "1s"]);
     config.insert("repl-diskless-sync-delay".to_owned(), json!(delay));
+
     for _ in 0..draw.between(0, 4).saturating_sub(1) {
         let (name, value) = match draw.between(0, 9) {
             0 => ("hz", json!(draw.entry(&[10, 20, 100]))),
@@ -270,6 +278,7 @@ fn real_config(kind: Topology, draw: &mut Draw) -> Value {
         };
         config.insert(name.to_owned(), value);
     }
+
     if kind == Topology::Cluster {
         // Long enough for a busy machine not to be taken for a failure.
         let timeout = draw.between(10, 20) * 100;

@@ -19,7 +19,7 @@ pub fn smallest<E>(
     mut reproduces: impl FnMut(&Value) -> Result<bool, E>,
 ) -> Result<Value, E> {
     let mut smallest = scenario;
-    let mut needed = BTreeSet::new();
+    let mut rejected = BTreeSet::new();
     let mut next = 0;
     // A node can be removed only once nothing refers to it, so passes repeat until none succeeds.
     let mut changed = false;
@@ -29,15 +29,19 @@ pub fn smallest<E>(
             if !changed {
                 return Ok(smallest);
             }
-            (next, changed) = (0, false);
+            next = 0;
+            changed = false;
             continue;
         };
+
         let smaller = without(&smallest, path);
         let text = smaller.to_string();
-        if needed.contains(&text) || rebound_sim::scenario::parse(&text, "smaller.json").is_err() {
+        if rejected.contains(&text) || rebound_sim::scenario::parse(&text, "smaller.json").is_err()
+        {
             next += 1;
             continue;
         }
+
         if tries == 0 {
             return Ok(smallest);
         }
@@ -47,7 +51,7 @@ pub fn smallest<E>(
             smallest = smaller;
             changed = true;
         } else {
-            needed.insert(text);
+            rejected.insert(text);
             next += 1;
         }
     }

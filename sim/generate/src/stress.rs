@@ -168,12 +168,14 @@ fn mixed_versions(scenario: &mut Value, draw: &mut Draw) -> bool {
     let mut replicas: Vec<&mut Value> = all
         .filter(|node| node.get("replica_of").is_some())
         .collect();
-    let (Some(last), Some(behaviour)) = (
-        replicas.len().checked_sub(1),
-        Behaviour::of_server(draw.one_of(&RELEASES)),
-    ) else {
+    let behaviour = Behaviour::of_server(draw.one_of(&RELEASES));
+    let Some(behaviour) = behaviour else {
         return false;
     };
+    let Some(last) = replicas.len().checked_sub(1) else {
+        return false;
+    };
+
     replicas[draw.between(0, last as u64) as usize]["behaviour"] = json!(behaviour.name);
     true
 }
@@ -182,7 +184,8 @@ fn mixed_versions(scenario: &mut Value, draw: &mut Draw) -> bool {
 fn repeated_outages(scenario: &mut Value, draw: &mut Draw) -> bool {
     let all = [node_names(scenario, false), node_names(scenario, true)].concat();
     let node = draw.entry(&all);
-    let (lasts, times) = (draw.millis(300, 3_000), draw.between(2, 4));
+    let lasts = draw.millis(300, 3_000);
+    let times = draw.between(2, 4);
     let period = lasts + draw.millis(500, 3_000);
     let lasts = format!("{lasts}ms");
     let action = match draw.between(0, 2) {
@@ -190,6 +193,7 @@ fn repeated_outages(scenario: &mut Value, draw: &mut Draw) -> bool {
         1 => json!({"crash": {"node": node, "restart_after": lasts}}),
         _ => json!({"cut": {"from": "all", "to": node, "both_ways": true, "lasts": lasts}}),
     };
+
     let start = lengthen_run(scenario, times * period);
     for time in 0..times {
         push_step(scenario, start + time * period, action.clone());

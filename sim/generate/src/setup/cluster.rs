@@ -32,6 +32,7 @@ pub(super) const SCRIPTS: &[NamedScript] = &[
 /// The slot of the hash tag `{b}`, which shard `a` owns.
 const SLOT: u16 = 3_300;
 
+/// Returns the cluster, with a random node timeout and random rules for partial availability.
 pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
     let timeout = draw.one_of(&["1s", "1500ms", "2s"]);
     let mut config = json!({"cluster-node-timeout": timeout});
@@ -43,6 +44,7 @@ pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
             config[setting] = json!(value);
         }
     }
+
     SetupDeployment {
         fields: json!({
             "cluster": {"announce_ip": true},
@@ -233,6 +235,7 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
         "CLUSTER RESET HARD",
     ];
     script.send_each("d", &alone);
+
     let member = [
         "CLUSTER HELP",
         "CLUSTER LINKS",
@@ -248,12 +251,14 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
         "PUBLISH channel x",
     ];
     script.send_each("a", &member);
+
     let replica = [
         "CONFIG SET cluster-replica-no-failover yes",
         "CONFIG SET cluster-link-sendbuf-limit 1mb",
     ];
     script.send_each("a3", &replica);
     script.send_each("b2", &["CLUSTER REPLICATE NO ONE"]);
+
     script.wait(500, 1_000);
     script.kill("a", 3_200, 4_000);
 }

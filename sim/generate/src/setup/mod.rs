@@ -78,15 +78,17 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
         "cluster" => cluster::random_deployment(topology),
         _ => sentinel::random_deployment(topology, release),
     };
+
     let mut scenario = deployment.fields;
-    let (name, write) = deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
+    let (name, write_script) =
+        deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
     scenario["name"] = json!(format!("{kind}-{name}"));
     scenario["behaviour"] = json!("9.1");
     scenario["budget"] = json!({"max_events": MAX_EVENTS});
     scenario["clients"] = client_groups(deployment.policy);
-    let steps = (draw("workload").once_in(deployment.workload_once_in))
+    let workload = (draw("workload").once_in(deployment.workload_once_in))
         .then(|| workload_step(deployment.faults_until, deployment.workload_period));
-    scenario["timeline"] = json!(steps.as_slice());
+    scenario["timeline"] = json!(workload.as_slice());
     scenario["checks"] = json!({
         "bounce": {"max_hops": 2},
         "error-surfaced": {"ignore": ["DISCONNECTED", "UNREACHABLE"]},
@@ -95,9 +97,10 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     });
     settings::add(&mut scenario, release, &mut draw("settings"));
     settings::delay_replicas(&mut scenario, &mut draw("network"));
+
     let script_draw = &mut draw("script");
     let mut script = SetupScript::new(&mut scenario, release, deployment.faults_until, script_draw);
-    write(&mut script);
+    write_script(&mut script);
     *script.draw = draw("complications");
     complications::maybe_add(&mut script);
     *script.draw = draw("accounts");
@@ -108,8 +111,9 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     threads::maybe_add(&mut script, name);
     inputs.add_to(&mut script, number);
     let builds_may_differ = script.builds_may_differ;
+
     settings::reconcile_persistence(&mut scenario);
-    if steps.is_some() {
+    if workload.is_some() {
         rewrite_aof(&mut scenario, deployment.faults_until);
     }
     GeneratedSetup {
@@ -130,8 +134,12 @@ fn rewrite_aof(scenario: &mut Value, millis: u64) {
     let has_aof = config["appendonly"] == true
         || persistence == "everything"
         || scenario["server_config"]["appendonly"] == "yes";
+    if !has_aof {
+        return;
+    }
+
     let send = json!({"send": {"node": "b", "run": ["BGREWRITEAOF"]}});
-    if let Some(timeline) = scenario["timeline"].as_array_mut().filter(|_| has_aof) {
+    if let Some(timeline) = scenario["timeline"].as_array_mut() {
         timeline.push(json!({"at": format!("{millis}ms"), "may_fail": true, "do": send}));
     }
 }

@@ -143,6 +143,7 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
         "SENTINEL PENDING-SCRIPTS",
         "SENTINEL CONFIG GET *",
     ];
+
     let settings = [
         "SENTINEL SET mymaster failover-timeout 3100 parallel-syncs 2",
         "SENTINEL SET mymaster master-reboot-down-after-period 0",
@@ -154,6 +155,7 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
     ];
     script.send_each("sentinel/0", &settings);
     script.add_action(json!({"crash": {"node": "sentinel/0", "restart_after": "10ms"}}));
+
     // These are the default values, which the other Sentinels keep too.
     let timers = [
         "SENTINEL DEBUG",
@@ -165,6 +167,8 @@ fn add_admin_commands(script: &mut SetupScript<'_>) {
         "SENTINEL SIMULATE-FAILURE help",
     ];
     script.send_each("sentinel/2", &timers);
+
+    // Query the Sentinels while the primary is down.
     script.kill("a", 4_000, 6_000);
     for _ in 0..3 {
         script.wait(700, 1_000);

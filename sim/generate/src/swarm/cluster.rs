@@ -80,7 +80,9 @@ impl FaultTargetContext<'_> {
             ends.reverse();
         }
         let [from, to] = ends.map(|node| format!("{}@bus", self.name(node)));
-        let (kind, lasts) = (draw.one_of(&["clog", "clog", "cut"]), self.length(draw));
+
+        let kind = draw.one_of(&["clog", "clog", "cut"]);
+        let lasts = self.length(draw);
         // The packets that `from` sends on its own connection, and on that of `to`.
         let requests = json!({"from": from, "to": to, "direction": "forward"});
         let replies = json!({"from": to, "to": from, "direction": "backward"});

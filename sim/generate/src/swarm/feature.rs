@@ -149,7 +149,8 @@ impl SwarmFaultKind {
 
     /// Returns whether the feature applies to `plan`.
     pub(super) fn applies_to(self, plan: &Plan, real_servers: bool) -> bool {
-        let (several, in_cluster) = (plan.nodes.len() > 1, plan.cluster.is_some());
+        let several = plan.nodes.len() > 1;
+        let in_cluster = plan.cluster.is_some();
         let fits = match self {
             SwarmFaultKind::Fault(_)
             | SwarmFaultKind::ClientPause
@@ -175,6 +176,7 @@ impl SwarmFaultKind {
             | SwarmFaultKind::SentinelFailover
             | SwarmFaultKind::SentinelReset => plan.sentinel.is_some(),
         };
-        fits && (real_servers || !self.needs_real_servers()) && self.end(plan, real_servers) > 0
+        let is_supported = real_servers || !self.needs_real_servers();
+        fits && is_supported && self.end(plan, real_servers) > 0
     }
 }

@@ -128,10 +128,14 @@ impl FaultInjectionGenerator {
     /// Returns a full budget of injections, placed without feedback.
     pub fn blind(&self, aim: FaultTimingStrategy, draw: &mut Draw) -> Vec<FaultInjection> {
         let mut features = self.features.clone();
-        features.retain(|_| aim == FaultTimingStrategy::Anywhere || draw.once_in(2));
+        // An aimed run uses a random half of the kinds of fault.
+        if aim != FaultTimingStrategy::Anywhere {
+            features.retain(|_| draw.once_in(2));
+        }
         if features.is_empty() {
             return Vec::new();
         }
+
         let mut scene = StableRoleInterval::opening(&self.plan);
         let nodes: Vec<NodeId> = scene.nodes().collect();
         let injection = |_| {
@@ -145,6 +149,7 @@ impl FaultInjectionGenerator {
             };
             let node = *draw.entry(&nodes);
             scene.about[0] = Some(node);
+
             let start = match aim {
                 FaultTimingStrategy::Anywhere => FaultStartCondition::at(any_time),
                 FaultTimingStrategy::Moments if draw.once_in(4) => {
@@ -197,14 +202,16 @@ impl FaultInjectionGenerator {
         if self.features.contains(&SwarmFaultKind::BusFault) && draw.once_in(2) {
             companions.extend(self.changes_under_bus_fault(injection.start.at, &scene, draw));
         }
+
         let mut add = |feature, start: &FaultStartCondition, draw: &mut Draw| {
             if self.features.contains(&feature) {
                 let side = *draw.entry(&FaultTargetSelector::BOTH);
                 companions.push(self.inject((feature, side), &scene, start.clone(), draw));
             }
         };
+
         let mut failovers = self.features.clone();
-        failovers.retain(|one| one.is_failover());
+        failovers.retain(|feature| feature.is_failover());
         let mut start = injection.start.clone();
         if outside_failover
             && !injection.feature.is_failover()
@@ -214,6 +221,7 @@ impl FaultInjectionGenerator {
             start = start.delayed_by(draw.between(0, 10) * 100_000_000);
             add(*draw.entry(&failovers), &start, draw);
         }
+
         if !draw.once_in(3) {
             add(SwarmFaultKind::Newcomers, &start, draw);
         }
@@ -250,19 +258,23 @@ impl FaultInjectionGenerator {
     /// Returns the scenario with the `added` injections.
     pub fn scenario(&self, added: &[FaultInjection]) -> Value {
         let mut scenario = self.written.clone();
-        let end = |one: &FaultInjection| one.feature.end(&self.plan, self.real_servers);
+        let end = |injection: &FaultInjection| injection.feature.end(&self.plan, self.real_servers);
         let (clients, others): (Vec<_>, Vec<_>) =
-            (added.iter()).partition(|one| one.feature == SwarmFaultKind::Newcomers);
+            (added.iter()).partition(|injection| injection.feature == SwarmFaultKind::Newcomers);
+
         if let Some(timeline) = scenario["timeline"].as_array_mut() {
             let room = MAX_ITEMS.saturating_sub(timeline.len());
             timeline.extend(
                 others
                     .iter()
-                    .flat_map(|one| one.timeline_items(end(one)))
+                    .flat_map(|injection| injection.timeline_items(end(injection)))
                     .take(room),
             );
         }
-        let groups = clients.iter().flat_map(|one| one.client_groups(end(one)));
+
+        let groups = clients
+            .iter()
+            .flat_map(|injection| injection.client_groups(end(injection)));
         self.add_groups(&mut scenario, groups);
         scenario
     }

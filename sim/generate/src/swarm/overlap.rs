@@ -38,7 +38,10 @@ impl FaultInjectionGenerator {
         let end = self.plan.limits.heal_at.nanos() / MILLISECOND;
         let timeout = self.plan.nodes[0].config.cluster_node_timeout.as_nanos() / MILLISECOND;
         let unit = timeout.min(end / 4);
-        let (lead, tail, aftermath) = (draw.between(0, unit), draw.between(0, 2 * unit), unit / 4);
+        // The fault begins `lead` before the first change, and ends `tail` after it.
+        let lead = draw.between(0, unit);
+        let tail = draw.between(0, 2 * unit);
+        let aftermath = unit / 4;
         let first = (near / MILLISECOND).clamp(lead, end - tail - aftermath);
         let second = if draw.once_in(2) {
             first + draw.between(0, tail)
@@ -59,6 +62,7 @@ impl FaultInjectionGenerator {
             let start = FaultStartCondition::at(at * MILLISECOND);
             self.inject(what, &scene, start, draw)
         };
+
         let [change, other_change] = [(); 2].map(|()| *draw.entry(&TOPOLOGY_CHANGES));
         let [side, other_side] = [(); 2].map(|()| *draw.entry(&FaultTargetSelector::BOTH));
         // The fault is at the node that announces the change: the promoted replica, or the primary
@@ -70,6 +74,7 @@ impl FaultInjectionGenerator {
         } else {
             side
         };
+
         let mut fault = inject((SwarmFaultKind::BusFault, side), shard, first - lead, draw);
         for step in &mut fault.steps {
             step.duration_ns = Some((lead + tail).max(1) * MILLISECOND);

@@ -107,7 +107,8 @@ impl FaultTargetContext<'_> {
     }
 
     fn migrate_slots(&self, slot_move: SlotMove) -> InjectedAction {
-        let (slot, to) = (slot_move.slot, self.name(slot_move.target));
+        let slot = slot_move.slot;
+        let to = self.name(slot_move.target);
         let command = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {slot} {slot} NODE {to}");
         self.run(slot_move.source, &command)
     }
@@ -115,7 +116,9 @@ impl FaultTargetContext<'_> {
     /// Returns the steps in the documented order. The target takes the slot before the source gives
     /// it up, so the slot has an owner wherever the steps end.
     fn set_slot_steps(&self, slot_move: SlotMove) -> [InjectedAction; 4] {
-        let (slot, source, target) = (slot_move.slot, slot_move.source, slot_move.target);
+        let slot = slot_move.slot;
+        let source = slot_move.source;
+        let target = slot_move.target;
         let step = |node: NodeId, subcommand: &str, argument: NodeId| {
             let name = self.name(argument);
             self.run(node, &format!("CLUSTER SETSLOT {slot} {subcommand} {name}"))

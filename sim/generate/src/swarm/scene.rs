@@ -69,8 +69,16 @@ impl StableRoleInterval {
         draw: &mut Draw,
     ) -> (NodeId, NodeId) {
         // Uninvolved nodes are targeted occasionally, too.
-        let [first, second] = self.about.map(|node| node.filter(|_| !draw.once_in(8)));
+        let [first, second] = self.about.map(|node| {
+            if node.is_some() && draw.once_in(8) {
+                None
+            } else {
+                node
+            }
+        });
         let first = first.unwrap_or_else(|| self.pick_node(|_| true, draw).unwrap_or(NodeId(0)));
+
+        // A missing counterpart is usually the primary or a replica of the first node.
         let linked =
             |node| self.primary_of(node) == Some(first) || self.primary_of(first) == Some(node);
         let ignores_links = draw.once_in(4);
@@ -80,6 +88,7 @@ impl StableRoleInterval {
             })
             .or_else(|| self.pick_node(|node| node != first, draw))
             .unwrap_or(first);
+
         match side {
             FaultTargetSelector::First => (first, second),
             FaultTargetSelector::Second => (second, first),

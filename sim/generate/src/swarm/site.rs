@@ -98,8 +98,9 @@ impl FaultTargetContext<'_> {
             }
             SwarmFaultKind::SentinelFailover => {
                 let sentinels = self.plan.sentinel.as_ref();
-                let can = sentinels.is_some_and(|all| all.config.release.coordinates());
-                let how = if can && draw.once_in(2) {
+                let can_coordinate =
+                    sentinels.is_some_and(|sentinels| sentinels.config.release.coordinates());
+                let how = if can_coordinate && draw.once_in(2) {
                     "coordinated"
                 } else {
                     "classic"
@@ -144,12 +145,11 @@ impl FaultTargetContext<'_> {
     fn slow_disk(&self, draw: &mut Draw) -> Vec<InjectedAction> {
         let process = self.some_sentinel(draw);
         let process = process.as_deref().unwrap_or(self.name(self.node));
-        let (fsync, lasts) = (
-            draw.one_of(&["5ms", "50ms", "500ms", "2500ms"]),
-            self.length(draw),
-        );
+        let fsync = draw.one_of(&["5ms", "50ms", "500ms", "2500ms"]);
+        let lasts = self.length(draw);
         let slow = json!({"slow_disk": {"node": process, "fsync": fsync}});
         let mut steps = vec![InjectedAction::new(slow).with_duration(lasts)];
+
         if draw.once_in(2) {
             let down = InjectedAction::new(json!({"host_down": {"node": process}}));
             steps.push(
@@ -245,7 +245,8 @@ impl FaultTargetContext<'_> {
 
     /// Returns a fault of the node or of network paths, usually those to its counterpart.
     fn fault_action(&self, kind: &str, draw: &mut Draw) -> InjectedAction {
-        let (node, other) = (self.name(self.node), self.name(self.counterpart));
+        let node = self.name(self.node);
+        let other = self.name(self.counterpart);
         let is_replicated = self.scene.root_primary(self.counterpart) == Some(self.node);
         let (from, to) = match draw.between(0, 7) {
             0 if !self.plan.groups.is_empty() => ("clients", node),
@@ -258,11 +259,13 @@ impl FaultTargetContext<'_> {
             3..7 if is_replicated => (other, node),
             _ => (node, other),
         };
+
         let mut action = fault_of(kind, node, (from.to_owned(), to.to_owned()), draw);
         let fields = &mut action[kind];
         if fields.get("from").is_some() && draw.once_in(3) {
             fields["both_ways"] = json!(true);
         }
+
         if kind == "crash" && draw.once_in(3) && self.may_stay_down() {
             InjectedAction::new(action)
         } else {

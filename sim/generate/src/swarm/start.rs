@@ -95,6 +95,7 @@ impl FaultStartCondition {
         draw: &mut Draw,
     ) -> FaultStartCondition {
         const MILLISECOND: u64 = 1_000_000;
+
         let from = scene.from.nanos();
         let millis = scene.until.nanos().min(end).saturating_sub(from) / MILLISECOND;
         let has_next = scene.until.nanos() < end;
@@ -103,6 +104,7 @@ impl FaultStartCondition {
             1 if has_next => millis.saturating_sub(long_duration(draw) / 4 / MILLISECOND),
             _ => draw.between(0, millis),
         } * MILLISECOND;
+
         match scene.occasion {
             StepTiming::Then(_) => unreachable!("a scene starts at a time or at a trigger"),
             StepTiming::At(at) => FaultStartCondition::at(at.nanos() + after),

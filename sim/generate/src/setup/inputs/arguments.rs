@@ -145,6 +145,7 @@ impl ArgumentWriter<'_> {
         format!("{}{group}{suffix}", self.tag)
     }
 
+    /// Returns a value for the argument `name` of type `kind`, or `None` if none can be drawn here.
     fn value(&mut self, kind: &str, name: &str) -> Option<String> {
         let is_stream = self.command.group == "stream";
         let choices: &[&str] = match (kind, name) {

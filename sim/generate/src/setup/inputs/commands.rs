@@ -32,7 +32,10 @@ pub(super) fn can_be_sent(name: &str) -> bool {
 
 /// Returns a hash tag whose slot the shard of `node` has at first, and that no script moves alone.
 pub(super) fn hash_tag(script: &SetupScript<'_>, node: &str) -> &'static str {
-    match node.chars().next().filter(|_| script.is_cluster()) {
+    if !script.is_cluster() {
+        return "{f}";
+    }
+    match node.chars().next() {
         Some('b') => "{c}",
         Some('c') => "{a}",
         _ => "{f}",
@@ -53,6 +56,8 @@ pub(super) fn add_steps(
     if for_nodes.is_empty() || script.draw.once_in(3) {
         return;
     }
+
+    // Create the keys first, at each primary.
     script.rewind();
     let primaries: &[&str] = if script.is_cluster() {
         &["a", "b", "c"]
@@ -62,6 +67,7 @@ pub(super) fn add_steps(
     for primary in primaries {
         script.send(primary, json!(key_creations(hash_tag(script, primary))));
     }
+
     let mut for_nodes = for_nodes.to_vec();
     for_nodes.retain(|command| script.is_cluster() || command.definition.group != "cluster");
     add_steps_at(script, &script.node_names(), &for_nodes, STEPS);
@@ -71,6 +77,7 @@ pub(super) fn add_steps(
             .iter()
             .any(|command| command.name == name && !command.is_new)
     });
+
     if script.has_sentinels() {
         let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
         add_steps_at(script, &sentinels, for_sentinels, 1);
@@ -81,8 +88,8 @@ pub(super) fn add_steps(
 /// deleting them.
 fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&DrawableCommand]) {
     let of_fields = script.release >= (9, 0) && script.draw.once_in(3);
-    let (node, [preparation, reads]) =
-        ("a", reads_of_expired_data(script, commands, of_fields, 20));
+    let [preparation, reads] = reads_of_expired_data(script, commands, of_fields, 20);
+
     // The node is still a primary before the script begins.
     script.rewind();
     script.wait(100, 600);
@@ -93,7 +100,7 @@ fn add_reads_of_expired_data(script: &mut SetupScript<'_>, commands: &[&Drawable
             run.push(json!("SELECT 0"));
         }
         if !run.is_empty() {
-            script.send(node, Value::Array(run));
+            script.send("a", Value::Array(run));
         }
         script.wait(5, 10);
     }
@@ -160,6 +167,8 @@ fn write_call(
     Some(call)
 }
 
+/// Adds steps at random `processes`: several ordinary commands in a step, and each
+/// administrative or preferred command in a step of its own.
 fn add_steps_at(
     script: &mut SetupScript<'_>,
     processes: &[String],
@@ -173,13 +182,17 @@ fn add_steps_at(
         .collect();
     let (admin, ordinary): (Vec<_>, Vec<_>) =
         commands.partition(|command| has_flag(command, "admin") || has_flag(command, "@dangerous"));
+
     let admin_steps = script.draw.between(0, MAX_ADMIN_COMMANDS) as usize;
     for (pool, steps, size) in [
         (ordinary, ordinary_steps, COMMANDS_PER_STEP),
         (admin, admin_steps, 1),
         (preferred, PREFERRED_STEPS, 1),
     ] {
-        for _ in (0..steps).filter(|_| !pool.is_empty()) {
+        if pool.is_empty() {
+            continue;
+        }
+        for _ in 0..steps {
             let drawn: Vec<_> = (0..size).map(|_| *script.draw.entry(&pool)).collect();
             let process = script.draw.entry(processes);
             add_step(script, process, &drawn);
@@ -187,6 +200,7 @@ fn add_steps_at(
     }
 }
 
+/// Adds one step that sends `commands` to `process` at a random time.
 fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCommand]) {
     let is_node = !process.starts_with("sentinel/");
     let mut run = Vec::new();
@@ -208,10 +222,12 @@ fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCo
     if run.is_empty() {
         return;
     }
+
     if script.is_cluster() && script.draw.once_in(2) {
         // Without this, a replica only redirects.
         run.insert(0, json!("READONLY"));
     }
+
     script.jump_to_random_time();
     script.send(process, Value::Array(run));
     if commands.iter().any(|command| command.name == "SHUTDOWN") {

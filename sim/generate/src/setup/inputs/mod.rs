@@ -125,6 +125,8 @@ fn available<T>(inputs: &[DrawableInput<T>], with_new: bool) -> Vec<&DrawableInp
         .collect()
 }
 
+/// Returns up to two inputs for each setting of the audited build: the values that the baseline
+/// accepts too, and the new ones.
 fn drawable_settings(
     audited: &BTreeMap<String, ProbedSetting>,
     baseline: &BTreeMap<String, ProbedSetting>,
@@ -136,6 +138,7 @@ fn drawable_settings(
         let (common, new): (Vec<_>, Vec<_>) = setting.values.iter().cloned().partition(|value| {
             old.is_some_and(|old| old.default == *value || old.values.contains(value))
         });
+
         for (values, is_new) in [(common, false), (new, true)] {
             let is_mutable =
                 setting.is_mutable && (is_new || old.is_some_and(|old| old.is_mutable));

@@ -41,6 +41,7 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, inputs: &BuildInputs) {
     if sequences.is_empty() || script.draw.once_in(4) {
         return;
     }
+
     // Each changed line gets the same share, however few tests reach it. The tests of a corpus have run on
     // another build, so only the names of their commands can select them.
     let mut groups = BTreeMap::<Option<u32>, Vec<usize>>::new();
@@ -50,17 +51,15 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, inputs: &BuildInputs) {
             .commands
             .iter()
             .any(|command| preferred.iter().any(|name| calls(command, name)));
-        for group in sequence
-            .lines
-            .iter()
-            .copied()
-            .map(Some)
-            .chain(is_named.then_some(None))
-        {
-            groups.entry(group).or_default().push(index);
+        for line in &sequence.lines {
+            groups.entry(Some(*line)).or_default().push(index);
+        }
+        if is_named {
+            groups.entry(None).or_default().push(index);
         }
     }
-    let groups = Vec::from_iter(groups.into_values());
+    let groups: Vec<_> = groups.into_values().collect();
+
     let mut replayer = SequenceReplayer {
         with_admin_commands: script.draw.once_in(3),
         inputs,
@@ -113,30 +112,31 @@ impl SequenceReplayer<'_> {
             || !known.is_some_and(|known| known.definition.flags.contains("admin"))
     }
 
+    /// Adds the commands of consecutive `tests` around a random time, in a random mode.
     fn replay(&mut self, script: &mut SetupScript<'_>, tests: &[LearnedSequence]) {
         use ReplayMode::*;
         let mode = *script
             .draw
             .entry(&[AtPrimary, AtPrimary, AtReplica, Concurrent, Stretched]);
-        let commands = Vec::from_iter(
-            tests
-                .iter()
-                .flat_map(|test| &test.commands)
-                .filter(|command| self.suits(script, command)),
-        );
+        let commands: Vec<_> = tests
+            .iter()
+            .flat_map(|test| &test.commands)
+            .filter(|command| self.suits(script, command))
+            .collect();
+
         // The server that gets the first key becomes the primary `a`.
-        let mut nodes = BTreeMap::from_iter(
-            commands
-                .iter()
-                .find(|command| !command.keys.is_empty())
-                .map(|command| (command.server, "a".to_owned())),
-        );
-        let runs = Vec::from_iter(
-            commands
-                .chunk_by(|one, next| one.connection == next.connection && next.delay_ms < 5)
-                .flat_map(|run| run.chunks(if mode == Stretched { 6 } else { 50 })),
-        );
-        let mut connections = BTreeMap::new();
+        let mut nodes = BTreeMap::new();
+        if let Some(command) = commands.iter().find(|command| !command.keys.is_empty()) {
+            nodes.insert(command.server, "a".to_owned());
+        }
+
+        // Commands that follow each other closely on one connection share a step.
+        let runs: Vec<_> = commands
+            .chunk_by(|command, next| command.connection == next.connection && next.delay_ms < 5)
+            .flat_map(|run| run.chunks(if mode == Stretched { 6 } else { 50 }))
+            .collect();
+
+        // Centre the steps on a random time.
         script.jump_to_random_time();
         let gap = if mode == Stretched {
             3_000 / runs.len().max(1) as i64
@@ -144,6 +144,8 @@ impl SequenceReplayer<'_> {
             3
         };
         script.shift(-gap * runs.len() as i64 / 2);
+
+        let mut connections = BTreeMap::new();
         for run in runs {
             let first = run[0];
             script.shift(i64::from(first.delay_ms.min(200)).max(gap));
@@ -156,6 +158,8 @@ impl SequenceReplayer<'_> {
                     .or_insert_with(|| script.random_node())
                     .clone()
             };
+
+            // Some modes send the commands a second time, on another connection.
             let second = match mode {
                 AtReplica if node == "a" => Some(if script.is_cluster() { "a2" } else { "b" }),
                 Concurrent => Some(&*node),

@@ -54,7 +54,8 @@ pub(super) fn maybe_add(
     setting: &DrawableInput<ProbedSetting>,
     number: u64,
 ) {
-    let (name, definition) = (setting.name.as_str(), &setting.definition);
+    let name = setting.name.as_str();
+    let definition = &setting.definition;
     let is_disruptive = DISRUPTIVE.contains(&name);
     let is_number = definition.default.parse::<i64>().is_ok();
     // A switch selects other code, whereas a number mostly moves a threshold.
@@ -68,23 +69,27 @@ pub(super) fn maybe_add(
     if !has_turn(name, number, once_in) || is_idle || NEVER_DRAWN.contains(&name) {
         return;
     }
+
     let value = script.draw.entry(&definition.values);
     let change = |value: &str| json!(["CONFIG", "SET", name, value]);
-    let own_value = script.setting(name);
+    let configured = script.setting(name);
     if setting.is_new {
         script.builds_may_differ = true;
         script.rewind();
         // The rewrite makes the value survive restarts.
         script.send_to_all(&json!([change(value), "CONFIG REWRITE"]));
     } else if is_disruptive && definition.is_mutable {
+        // A disruptive value applies only for a moment, and is then restored.
         let nodes = if script.draw.once_in(2) {
             script.node_names()
         } else {
             vec![script.random_node()]
         };
-        let restored = own_value
+        let restored = configured
             .as_deref()
-            .map_or(definition.default.clone(), |own| in_server_units(name, own));
+            .map_or(definition.default.clone(), |text| {
+                in_server_units(name, text)
+            });
         script.jump_to_random_time();
         for value in [value, &restored] {
             for node in &nodes {
@@ -100,9 +105,9 @@ pub(super) fn maybe_add(
         let node = script.random_node();
         script.jump_to_random_time();
         script.send(&node, json!([change(value)]));
-    } else if own_value.is_none() && script.draw.once_in(3) {
+    } else if configured.is_none() && script.draw.once_in(3) {
         script.set_on_some_nodes(name, value);
-    } else if own_value.is_none() {
+    } else if configured.is_none() {
         script.set_unmodelled(name, value);
     }
 }

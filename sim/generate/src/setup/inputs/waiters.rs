@@ -46,17 +46,22 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, has_command: impl Fn(&str)
         let [blocking, releasing] = *script.draw.entry(&FAMILIES);
         script.jump_to_random_time();
         script.shift(-50);
+        // The first clients block. The last three commands share one connection, and release them.
         for client in 1..CONNECTIONS + 3 {
             let template = script.draw.one_of(if client < CONNECTIONS {
                 blocking
             } else {
                 releasing
             });
-            let words = Vec::from_iter(template.split(' ').map(|word| match word {
-                "KEY" => format!("{{f}}awaited-{round}-{}", script.draw.between(0, 1)),
-                "N" => script.draw.between(0, 2).to_string(),
-                _ => word.to_owned(),
-            }));
+            let words: Vec<String> = template
+                .split(' ')
+                .map(|word| match word {
+                    "KEY" => format!("{{f}}awaited-{round}-{}", script.draw.between(0, 1)),
+                    "N" => script.draw.between(0, 2).to_string(),
+                    _ => word.to_owned(),
+                })
+                .collect();
+
             let key = &words[words.len() - 2];
             let mut run = match words[0].as_str() {
                 name if !has_command(name) => continue,
