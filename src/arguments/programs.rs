@@ -115,7 +115,7 @@ impl ProgramArguments {
             return Err(Failure::usage(
                 "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
             ));
-        } else if plan.extensions().control.is_some() {
+        } else if plan.extensions().is_on_request {
             return Err(Failure::usage(
                 "\"on_request\" is for programs: add -- PROGRAM",
             ));

@@ -160,8 +160,11 @@ pub fn test_on_request(
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let case = options.case(0, &scenario, &file)?.recorded()?;
     let plan = &case.plan;
-    let recording = ObservedRun::of(plan).zip(plan.extensions().control.as_ref());
-    let (observed, log) = recording.expect("the run has been recorded");
+    let observed = ObservedRun::of(plan).expect("the run has been recorded");
+    let log = observed
+        .control_log
+        .as_ref()
+        .expect("the run was on request");
 
     let mut observer = TrialObserver::new(plan);
     let mut tally = FullTally {

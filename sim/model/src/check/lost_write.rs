@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
+use super::observed::ObservedRun;
 use super::write_provenance::LostWriteAnalysis;
 use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::inspection::OpaqueWrite;
@@ -209,16 +210,15 @@ impl LostWriteCheck {
     /// Returns whether a write survived until `RESET` deleted it, so that no later test has lost it.
     /// All nodes were in sync then, so any node that has had it since proves that.
     fn was_flushed(&self, write: WriteId, at: Time, ending: &RunEnd<'_>) -> bool {
-        let mut flushes = self
-            .plan
-            .extensions()
-            .control
-            .iter()
-            .flat_map(|it| &it.flushes);
-        flushes.find(|flush| at <= **flush).is_some_and(|flush| {
-            let mut dropped = ending.nodes.iter().flat_map(|node| node.dropped);
-            dropped.any(|it| it.at > *flush && it.has(write))
-        })
+        let Some(log) = ObservedRun::of(&self.plan).and_then(|run| run.control_log.as_ref()) else {
+            return false;
+        };
+        let Some(&flushed_at) = log.flushes.iter().find(|flush| at <= **flush) else {
+            return false;
+        };
+
+        let mut dropped = ending.nodes.iter().flat_map(|node| node.dropped);
+        dropped.any(|writes| writes.at > flushed_at && writes.has(write))
     }
 
     #[cold]

@@ -11,6 +11,7 @@ use rebound_client::{ClientId, CommandOutcome, ConnSlot, PendingCommandInfo};
 use rebound_engine::{RecordedChoice, Time};
 use rebound_scenario::results::{BudgetExhaustion, ClientTraffic, Owner, StepReport};
 use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::programs::control::ControlLog;
 use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, ExternalRequestId};
 
 use crate::check::{Findings, NodeAtEnd, RawFinding, UnfinishedCommand};
@@ -145,6 +146,8 @@ pub struct ObservedRun {
     /// The duplicates that wrote only once, and so have no record in the trace.
     pub unrecorded_duplicates: u64,
     pub traffic: Vec<ClientTraffic>,
+    /// The commands at the control address and their outcomes, if the run was on request.
+    pub control_log: Option<ControlLog>,
 }
 
 /// Returns the time until which a command that was open until `end` kept its client waiting. A

@@ -1,7 +1,6 @@
 //! The part of a [`Plan`] that can gain fields.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelId;
@@ -10,7 +9,6 @@ use rebound_server::valkey::{Addr, NodeId};
 use super::check_settings::ExtendedChecksConfig;
 use super::identity::SentinelInstancePlan;
 use super::programs::ProgramPlan;
-use super::programs::control::ControlLog;
 use super::programs::requests::RequestNames;
 use super::unknowns::ScenarioUnknown;
 use super::{DnsPlan, Plan, ProxyHealthCheck};
@@ -41,8 +39,8 @@ pub struct PlanExtensions {
     pub proxies: Vec<(usize, ProxyHealthCheck)>,
     /// The values that the timeline has for names such as `request/node`.
     pub request_names: RequestNames,
-    /// Present if the scenario has `on_request`. It is empty until the run has been recorded.
-    pub control: Option<Arc<ControlLog>>,
+    /// The value of `on_request`: the program asks for its failovers at the control address.
+    pub is_on_request: bool,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.
     pub(super) removed_steps: Vec<usize>,
     /// By step: true for a `reset` with `orderly`, which the released action cannot express.

@@ -62,7 +62,10 @@ pub(crate) struct FailoverController {
 impl FailoverController {
     /// Returns a controller if the scenario has `on_request`.
     pub(crate) fn of(config: &SessionConfig) -> Option<FailoverController> {
-        config.plan.extensions().control.as_ref()?;
+        if !config.plan.extensions().is_on_request {
+            return None;
+        }
+
         Some(FailoverController {
             plan: execution_plan(config),
             behaviour: config.behaviour,
@@ -81,11 +84,19 @@ impl FailoverController {
         })
     }
 
-    /// Adds the steps and the log to the plan of the recording.
-    pub(crate) fn finish(mut self, recorded: &mut Plan, output: Vec<String>) {
+    /// Closes the last test, and returns the log with the `output` of the programs.
+    pub(crate) fn finish(&mut self, output: Vec<String>) -> ControlLog {
         self.close_test();
+        ControlLog {
+            output,
+            ..self.log.clone()
+        }
+    }
+
+    /// Adds the steps of the requested failovers to the plan of the recording.
+    pub(crate) fn add_steps_to(&self, recorded: &mut Plan) {
         let end = self.log.exited_at.unwrap_or(Time::NEVER);
-        recorded.set_control_log(&self.plan, ControlLog { output, ..self.log }, end);
+        recorded.set_requested_steps(&self.plan, end);
     }
 
     fn unfired(&self) -> ControlResult {

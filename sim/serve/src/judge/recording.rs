@@ -36,7 +36,7 @@ pub(crate) struct JudgedRecording {
     pub program_digest: Option<String>,
     pub cut_short: Option<String>,
     pub commands: Arc<ClientCommands>,
-    observed: ObservedRun,
+    pub observed: ObservedRun,
     stalls: Vec<ClientStall>,
     overtaken: Vec<OvertakenCommand>,
     silences: Vec<SubscriberSilence>,
@@ -147,6 +147,7 @@ impl JudgedRecording {
                 lost_messages: missed.losses.iter().map(|loss| loss.published_at).collect(),
                 findings,
                 traffic,
+                control_log: None,
             },
             commands,
         }

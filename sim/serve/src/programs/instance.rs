@@ -86,7 +86,7 @@ impl<'a> ProgramInstance<'a> {
         if config.plan.dns().is_configured {
             options.variables.extend(host_name_variables(&own));
         }
-        if config.plan.extensions().control.is_some() {
+        if config.plan.extensions().is_on_request {
             options
                 .variables
                 .push(("REBOUND_CONTROL".to_owned(), CONTROL_ADDRESS.to_string()));
@@ -253,7 +253,7 @@ impl<'a> ProgramInstance<'a> {
         )]
         let (ProgramSocket(socket), bytes) = match *output {
             ProgramOutput::Connect { socket, to, .. }
-                if to == CONTROL_ADDRESS && self.config.plan.extensions().control.is_some() =>
+                if to == CONTROL_ADDRESS && self.config.plan.extensions().is_on_request =>
             {
                 self.machine.complete_connect(socket);
                 return own.insert(socket);

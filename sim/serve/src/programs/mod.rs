@@ -170,17 +170,20 @@ impl ProgramSet {
             .callers
             .iter()
             .flat_map(|caller| &caller.printed);
-        let control = controller
-            .map(|controller| (controller, printed.map(|(_, line)| line.clone()).collect()));
+        let control_log = controller
+            .as_mut()
+            .map(|controller| controller.finish(printed.map(|(_, line)| line.clone()).collect()));
+
         let mut recording = JudgedRecording::new(&config, bridge.observer, &bridge.model, run);
+        recording.observed.control_log = control_log;
         recording.program_digest = Some(format!("{digest:032x}"));
         recording.cut_short = overdue.or(recording.cut_short);
         let clients = recording.commands.clients.by_program.clone();
 
         let mut recorded = plan.with_program_recording(clients, Arc::new(recording));
         recorded.set_program_executions(executions);
-        if let Some((controller, output)) = control {
-            controller.finish(&mut recorded, output);
+        if let Some(controller) = controller {
+            controller.add_steps_to(&mut recorded);
         }
         Ok(recorded)
     }

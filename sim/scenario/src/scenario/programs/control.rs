@@ -1,7 +1,7 @@
 //! The record of a run whose program asks for its failovers at the control address.
 //!
 //! The timeline of such a run grows as it goes. The plan of its recording has all steps, so checks
-//! and views read it like any other.
+//! and views read it like any other. The log is a result, and is kept with the observed run.
 
 use std::ops::Range;
 
@@ -76,13 +76,12 @@ pub enum FailoverTarget {
 }
 
 impl Plan {
-    /// Adds the steps of `grown` and the log to the plan of a recording, whose phases end at `end`.
+    /// Adds the steps of `grown` to the plan of a recording, whose phases end at `end`.
     #[doc(hidden)]
-    pub fn set_control_log(&mut self, grown: &Plan, log: ControlLog, end: Time) {
+    pub fn set_requested_steps(&mut self, grown: &Plan, end: Time) {
         self.timeline.clone_from(&grown.timeline);
         self.real.commands.clone_from(&grown.real.commands);
         self.limits.heal_at = self.limits.heal_at.min(end);
         self.limits.load_until = self.limits.load_until.min(end);
-        self.extensions_mut().control = Some(log.into());
     }
 }

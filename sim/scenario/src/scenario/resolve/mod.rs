@@ -103,7 +103,7 @@ fn plan_with_phases(
     let mut real = real::plan(scenario)?;
     real.extensions.proxies = nodes::proxies(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
-    real.extensions.control = scenario.on_request.then(Arc::default);
+    real.extensions.is_on_request = scenario.on_request;
     if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
         real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
     }

@@ -317,7 +317,7 @@ impl OutagePeriodFinder<'_> {
 
     /// A test on request sends few requests, so its silence after a failed one shows no recovery.
     fn has_failed_in_test(&self, period: &UnservedPeriod) -> bool {
-        self.plan.extensions().control.is_some()
+        self.plan.extensions().is_on_request
             && (period.failed_attempts > 0 || period.has_used_lost_connection)
     }
 
