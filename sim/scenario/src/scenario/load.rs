@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use super::error::{FieldError, ScenarioError};
 use super::format::ScenarioFile;
-use super::normalize::normalize;
+use super::normalize::{NormalizationResult, normalize};
 use super::plan::Plan;
 use super::programs::requests::RequestNames;
 use super::recovery::{ValidationError, independent_errors};
@@ -89,6 +89,38 @@ pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError>
         .map_err(|mut all| all.swap_remove(0))
 }
 
+/// Validates a scenario that is already in memory. The plan, including its hash, is the one that
+/// [`parse`] returns for the document's compact JSON text.
+///
+/// # Errors
+/// The first mistake, if the scenario is invalid.
+pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Plan, ScenarioError> {
+    let text = document.to_string();
+    let mut normalized = document.clone();
+    let spelling = normalize(&mut normalized);
+    let hash = scenario_hash(&text, &normalized, &spelling);
+
+    if check_size(text.len()).is_ok()
+        && spelling.errors.is_empty()
+        && let Ok(plan) = validate(&normalized, path_for_messages, hash)
+    {
+        return Ok(plan);
+    }
+
+    // An error has a position in the text, which only the parser knows.
+    parse(&text, path_for_messages)
+}
+
+/// Returns the hash of a scenario's `text`, or that of its `normalized` document if the text has a
+/// password. Reports show the hash, and it must not allow guessing a password.
+fn scenario_hash(text: &str, normalized: &Value, spelling: &NormalizationResult) -> u128 {
+    if spelling.removed_password {
+        xxh3_128(normalized.to_string().as_bytes())
+    } else {
+        xxh3_128(text.as_bytes())
+    }
+}
+
 fn describe_read_error(error: std::io::Error) -> String {
     format!("cannot be read: {error}")
 }
@@ -131,12 +163,7 @@ fn parse_text(
     let mut spelling = normalize(&mut document);
     errors.append(&mut spelling.errors);
     errors.truncate(MAX_SPELLING_ERRORS);
-    // Reports show the hash, and it must not allow guessing a password.
-    let hash = if spelling.removed_password {
-        xxh3_128(document.to_string().as_bytes())
-    } else {
-        xxh3_128(whole.as_bytes())
-    };
+    let hash = scenario_hash(whole, &document, &spelling);
     let invalid = match (validate(&document, file, hash), extent) {
         (Ok(plan), _) if errors.is_empty() => return Ok(plan),
         (Ok(_), _) => Vec::new(),

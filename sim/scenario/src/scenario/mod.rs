@@ -2,7 +2,7 @@
 //!
 //! [`load`] parses a file (`syntax`), converts alternative spellings (`normalize`) and reads the
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
-//! [`Plan`].
+//! [`Plan`]. Code builds and changes scenarios through `draft`.
 
 mod access;
 mod action;
@@ -15,6 +15,8 @@ mod config_line;
 mod detection;
 mod dns;
 mod dns_format;
+#[doc(hidden)]
+pub mod draft;
 mod error;
 mod exercise;
 mod extensions;
@@ -70,6 +72,8 @@ pub use extensions::PlanExtensions;
 pub use fault_names::fault_names;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
+#[doc(hidden)]
+pub use load::validate_document;
 pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
