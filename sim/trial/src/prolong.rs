@@ -1,9 +1,9 @@
 //! The scenario in which a fault ends later.
 
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_scenario::scenario::steps::{self, ActionSpec, StepSpec};
-use rebound_scenario::scenario::{ActionKind, Plan, parse};
-use serde_json::Value;
+use rebound_scenario::scenario::{ActionKind, Plan};
 
 use crate::observation::TrialRun;
 
@@ -51,10 +51,9 @@ pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
 
 /// Returns the scenario whose load goes on for another [`PROLONGATION`] after the same faults.
 pub fn with_longer_load(plan: &Plan) -> Option<Plan> {
-    let mut scenario = Value::clone(&plan.written);
-    let until = Duration(plan.limits.load_until.0) + PROLONGATION;
-    scenario["phases"]["load_until"] = serde_json::to_value(until).ok()?;
-    parse(&scenario.to_string(), &plan.path).ok()
+    let mut scenario = ScenarioDraft::of(plan);
+    scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
+    scenario.validate(&plan.path).ok()
 }
 
 /// Returns the run's scenario with [`PROLONGATION`] inserted just before `end`, unless that scenario
@@ -72,13 +71,15 @@ pub fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
         };
         time.into_iter().for_each(|time| *time += PROLONGATION);
     }
-    let mut scenario = Value::clone(&plan.written);
-    scenario["timeline"] = steps::write(&steps);
-    for (phase, until) in [
-        ("faults_until", plan.limits.heal_at),
-        ("load_until", plan.limits.load_until),
-    ] {
-        scenario["phases"][phase] = serde_json::to_value(Duration(until.0) + PROLONGATION).ok()?;
-    }
-    parse(&scenario.to_string(), &plan.path).ok()
+
+    let mut scenario = ScenarioDraft::of(plan);
+    scenario.set_timeline(&steps);
+    scenario.set_phase(RunPhase::FaultsUntil, prolong(plan.limits.heal_at));
+    scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
+    scenario.validate(&plan.path).ok()
+}
+
+/// Returns the new length of a phase that ends at `end`.
+fn prolong(end: Time) -> Duration {
+    Duration(end.0) + PROLONGATION
 }

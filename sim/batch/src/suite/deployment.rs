@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
-use rebound_sim::scenario::steps::{self, StepSpec};
-use rebound_sim::scenario::{Plan, StepTiming, parse};
+use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
+use rebound_sim::scenario::steps::StepSpec;
+use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::observation::stops_sentinel;
@@ -13,7 +14,6 @@ use rebound_trial::request_site::fault_length;
 use rebound_trial::site::{DEMOTION_TIME, FailoverSite, failover_time, first_successor};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 use strum::IntoStaticStr;
 
 /// The start of the program. The Sentinels know the replicas by then.
@@ -21,6 +21,12 @@ pub(super) const PROGRAM_START: Duration = Duration::secs(1);
 
 /// The time in which the built-in deployments notice a failure.
 const DETECTION_TIME: Duration = Duration::secs(2);
+
+/// The name of the client group that a program replaces.
+const PROGRAM_GROUP: &str = "app";
+
+/// The name that leads to the primary in mode `dns`.
+const ENDPOINT: &str = "db";
 
 /// The way in which a client finds the primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
@@ -63,38 +69,52 @@ impl DiscoveryMode {
 
     /// Returns the built-in deployment.
     pub fn plan(self) -> Plan {
-        let mut scenario = json!({
-            "name": self.name(),
-            "behaviour": "9.1",
-            "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-            // A write reaches the replica before its reply reaches the program. Few faults then lose
-            // an acknowledged write, which would excuse a failure of the program's own assertions.
-            "network": {"latency": {"uniform": {"low": "200us", "high": "300us"}}, "paths": [{"from": "nodes", "to": "nodes", "latency": "50us"}]},
-            "clients": [{"name": "app"}],
-        });
+        let mut scenario = ScenarioDraft::new(self.name());
+        scenario.set_behaviour("9.1");
+        self.add_nodes(&mut scenario);
+        scenario.set_client_groups(vec![ClientGroupDraft::new(PROGRAM_GROUP)]);
+
+        // A write reaches the replica before its reply reaches the program. Few faults then lose
+        // an acknowledged write, which would excuse a failure of the program's own assertions.
+        scenario.set_uniform_latency(Duration::micros(200), Duration::micros(300));
+        scenario.set_latency_between_nodes(Duration::micros(50));
+
         match self {
-            Self::Standalone => scenario["config"] = json!({"persistence": "everything"}),
+            Self::Standalone => scenario.set_setting("persistence", "everything"),
             Self::Dns => {
-                scenario["names"] = json!([{"name": "db", "leads_to": "old"}]);
-                scenario["dns"] = json!({"records": [{"name": "db"}]});
-                scenario["clients"][0]["start"] = json!("db");
+                scenario.set_endpoint(ENDPOINT, "old");
+                scenario.set_dns_records(&[DnsRecordDraft {
+                    name: ENDPOINT.to_owned(),
+                    ..DnsRecordDraft::default()
+                }]);
             }
-            Self::Sentinel => {
-                scenario["sentinel"] =
-                    json!({"down_after": DETECTION_TIME, "failover_timeout": "4s"})
-            }
+            Self::Sentinel => scenario.enable_sentinel(DETECTION_TIME, Duration::secs(4)),
             Self::Cluster => {
-                let primaries = ["a", "b", "c"].map(|name| json!({"name": name}));
-                let replicas = ["a", "b", "c"]
-                    .map(|name| json!({"name": format!("{name}2"), "replica_of": name}));
-                scenario["nodes"] = json!([primaries, replicas].concat());
-                scenario["cluster"] = json!({});
+                scenario.enable_cluster();
+                scenario.set_setting("cluster-node-timeout", DETECTION_TIME);
                 // As on loopback, a vote then waits for a delayed ACK, and clients see CLUSTERDOWN.
-                scenario["network"]["tcp"] = json!({"mtu": 9001});
-                scenario["config"] = json!({"cluster-node-timeout": DETECTION_TIME});
+                scenario.set_mtu(9001);
             }
         }
-        parse(&scenario.to_string(), self.name()).expect("a built-in deployment is valid")
+
+        scenario
+            .validate(self.name())
+            .expect("a built-in deployment is valid")
+    }
+
+    /// Adds the primaries, and then one replica of each.
+    fn add_nodes(self, scenario: &mut ScenarioDraft) {
+        let shards: &[(&str, &str)] = match self {
+            Self::Standalone | Self::Dns | Self::Sentinel => &[("old", "new")],
+            Self::Cluster => &[("a", "a2"), ("b", "b2"), ("c", "c2")],
+        };
+
+        for (primary, _) in shards {
+            scenario.add_node(primary, None);
+        }
+        for (primary, replica) in shards {
+            scenario.add_node(replica, Some(primary));
+        }
     }
 
     /// Returns the built-in deployment on a managed service, unless services lack this mode.
@@ -103,15 +123,18 @@ impl DiscoveryMode {
             return None;
         }
 
-        let mut fields = self.plan().runnable_fields();
-        // The service has its own detection time.
-        fields.remove("config");
-
         let name = self.label(Some(platform));
-        let mut scenario = Value::Object(fields);
-        scenario["name"] = name.as_str().into();
-        platform.host(&mut scenario, "db");
-        Some(parse(&scenario.to_string(), &name).expect("a built-in deployment is valid"))
+        let mut scenario = ScenarioDraft::of_runnable_fields(&self.plan());
+        scenario.set_name(&name);
+
+        // The service has its own detection time.
+        scenario.remove_settings();
+        platform.host(&mut scenario, ENDPOINT);
+        Some(
+            scenario
+                .validate(&name)
+                .expect("a built-in deployment is valid"),
+        )
     }
 
     /// Returns the name by which reports tell deployments apart, such as `azure cluster`.
@@ -170,29 +193,32 @@ impl TestDeployment {
     }
 
     /// Returns the scenario without faults.
-    pub(super) fn control(&self) -> Value {
-        let mut fields = self.plan.runnable_fields();
-        fields.retain(|field, _| !["timeline", "faults", "choices"].contains(&field.as_str()));
-        let mut scenario = Value::Object(fields);
-        scenario["behaviour"] = json!(self.behaviour.name_in_scenarios());
-        if self.plan.groups.is_empty() {
-            scenario["clients"] = json!([{"name": "app"}]);
+    pub(super) fn control(&self) -> ScenarioDraft {
+        let plan = &self.plan;
+        let mut scenario = ScenarioDraft::of_runnable_fields(plan);
+        scenario.remove_timeline();
+        scenario.remove_faults_and_choices();
+        scenario.set_behaviour(self.behaviour.name_in_scenarios());
+
+        if plan.groups.is_empty() {
+            scenario.set_client_groups(vec![ClientGroupDraft::new(PROGRAM_GROUP)]);
         }
-        scenario["clients"][0]["arrive"] = json!(PROGRAM_START);
+        scenario.edit_client_group(0, |group| group.set_arrival(PROGRAM_START));
+
         // A quick-start connects to localhost, and means whatever leads to the primary.
-        let start = self
-            .plan
-            .groups
-            .first()
-            .and_then(|it| self.plan.dns_name_at(it.start[0]));
-        if let Some(name) = start.filter(|_| self.plan.extensions().localhost_name.is_none()) {
-            scenario["names"][name]["on_localhost"] = json!(true);
+        if let Some(group) = plan.groups.first()
+            && let Some(name) = plan.dns_name_at(group.start[0])
+            && plan.extensions().localhost_name.is_none()
+        {
+            scenario.set_name_on_localhost(name);
         }
+
         // One dial for each failed call is ordinary, so only a loop without a pause counts.
-        let storm = &mut scenario["checks"]["connection-storm"]["max_opened"];
-        *storm = json!(storm.as_u64().unwrap_or(1000));
-        scenario["phases"] =
-            json!({"load_until": PROGRAM_START + self.duration, "settle_within": self.duration});
+        scenario.set_default_storm_limit(1000);
+
+        scenario.remove_phases();
+        scenario.set_phase(RunPhase::LoadUntil, PROGRAM_START + self.duration);
+        scenario.set_phase(RunPhase::SettleWithin, self.duration);
         scenario
     }
 
@@ -205,7 +231,7 @@ impl TestDeployment {
         trigger: &StepSpec,
         start: Time,
         observation: Duration,
-    ) -> Value {
+    ) -> ScenarioDraft {
         let length = fault_length(&self.plan, failover).max(script.duration);
         let faults_until = Duration::secs(start.nanos() / 1_000_000_000 + 2) + length;
         let observation = match (self.mode(), script.intent.arbitrary_length) {
@@ -215,10 +241,11 @@ impl TestDeployment {
             }
             _ => observation,
         };
+
         let mut scenario = self.control();
-        scenario["timeline"] = steps::write(&script.timeline(trigger));
-        scenario["phases"]["faults_until"] = json!(faults_until);
-        scenario["phases"]["load_until"] = json!(faults_until + observation);
+        scenario.set_timeline(&script.timeline(trigger));
+        scenario.set_phase(RunPhase::FaultsUntil, faults_until);
+        scenario.set_phase(RunPhase::LoadUntil, faults_until + observation);
         scenario
     }
 
@@ -236,16 +263,18 @@ impl TestDeployment {
 
     /// Returns the drill with its own timeline and phases. Its random faults cannot be prolonged, so
     /// they are left out.
-    pub(super) fn own_scenario(&self, arrival: Duration, observation: Duration) -> Value {
-        let (mut scenario, limits) = (self.control(), &self.plan.limits);
-        scenario["timeline"] = self.plan.written["timeline"].clone();
-        scenario["clients"][0]["arrive"] = json!(arrival);
-        scenario["phases"]["faults_until"] = json!(Duration(limits.heal_at.0));
+    pub(super) fn own_scenario(&self, arrival: Duration, observation: Duration) -> ScenarioDraft {
         // The scenario may end before its servers and a program can have recovered.
+        let limits = &self.plan.limits;
         let recovered =
             limits.heal_at + failover_time(&self.plan).unwrap_or_default() + observation;
         let load_until = Duration(limits.load_until.max(recovered).0).max(arrival + self.duration);
-        scenario["phases"]["load_until"] = json!(load_until);
+
+        let mut scenario = self.control();
+        scenario.copy_timeline(&self.plan);
+        scenario.edit_client_group(0, |group| group.set_arrival(arrival));
+        scenario.set_phase(RunPhase::FaultsUntil, Duration(limits.heal_at.0));
+        scenario.set_phase(RunPhase::LoadUntil, load_until);
         scenario
     }
 }

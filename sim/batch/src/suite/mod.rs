@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use rebound_engine::{CompactSort, Time};
 use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::judge::TrialResult;
@@ -94,7 +94,7 @@ pub enum TestError {
 impl TestOptions {
     fn case(&self, program: usize, scenario: &Value, path: &str) -> Result<RunSpec, Error> {
         let plan =
-            parse(&scenario.to_string(), path)?.with_programs_of(&self.programs[program].1)?;
+            validate_document(scenario, path)?.with_programs_of(&self.programs[program].1)?;
         Ok(RunSpec::new(
             Arc::new(plan),
             self.deployment.behaviour,
@@ -106,7 +106,11 @@ impl TestOptions {
     fn control(&self, index: usize) -> Result<(TestedProgram, ControlRequests), TestError> {
         let name = self.programs[index].0.clone();
         let case = self
-            .case(index, &self.deployment.control(), "the control")?
+            .case(
+                index,
+                &self.deployment.control().into_document(),
+                "the control",
+            )?
             .recorded()?;
         let (report, mut extensions) = case.run_extended(&mut NoTrace)?;
         let mut program = extensions.programs.swap_remove(0);

@@ -8,6 +8,7 @@ use rebound_sim::client::ClientEvent;
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{MODEL, Verdict};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::draft::RunPhase;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
@@ -17,7 +18,7 @@ use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, out
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots};
@@ -150,9 +151,12 @@ pub fn test_on_request(
     requires_data: bool,
 ) -> Result<OnRequestReport, Error> {
     let mut scenario = options.deployment.control();
-    scenario["on_request"] = true.into();
-    scenario["phases"] =
-        json!({"faults_until": LONGEST_LOAD, "load_until": LONGEST_LOAD, "settle_within": "1s"});
+    scenario.enable_on_request();
+    scenario.set_phase(RunPhase::FaultsUntil, LONGEST_LOAD);
+    scenario.set_phase(RunPhase::LoadUntil, LONGEST_LOAD);
+    scenario.set_phase(RunPhase::SettleWithin, Duration::secs(1));
+    let scenario = scenario.into_document();
+
     let name = format!(
         "on-request-{:08x}.json",
         xxh3_64(scenario.to_string().as_bytes()) as u32

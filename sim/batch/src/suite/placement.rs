@@ -4,13 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
-use serde_json::{Value, json};
 
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
@@ -256,7 +256,7 @@ impl<'a> Placement<'a> {
         &self,
         deployment: &TestDeployment,
         script: &FailoverScript,
-    ) -> (Value, Option<Time>) {
+    ) -> (ScenarioDraft, Option<Time>) {
         let kind = self.kind;
         // A slow timer needs one period to fail, and further ones to show whether it goes on.
         let periods = self
@@ -320,9 +320,9 @@ impl<'a> Placement<'a> {
             let faults_until = Duration(saved.limits.heal_at.0) + delay;
             let load_until =
                 (Duration(saved.limits.load_until.0) + delay).max(faults_until + observation);
-            scenario["timeline"] = steps::write(&steps);
-            scenario["phases"]["faults_until"] = json!(faults_until);
-            scenario["phases"]["load_until"] = json!(load_until);
+            scenario.set_timeline(&steps);
+            scenario.set_phase(RunPhase::FaultsUntil, faults_until);
+            scenario.set_phase(RunPhase::LoadUntil, load_until);
         }
         (scenario, kind.works_until)
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
+use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
@@ -16,7 +17,7 @@ use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use rebound_trial::whole_run::ProgramHabits;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::TestOptions;
@@ -239,10 +240,10 @@ impl Placement<'_> {
 
     /// Executes the program for as long as in `plan`, but without faults.
     fn long_control(&self, options: &TestOptions, plan: &Plan) -> Result<RunSpec, Error> {
-        let mut scenario = plan.runnable_fields();
-        scenario.remove("timeline");
+        let mut scenario = ScenarioDraft::of_runnable_fields(plan);
+        scenario.remove_timeline();
         options
-            .case(self.program, &scenario.into(), "the control")?
+            .case(self.program, &scenario.into_document(), "the control")?
             .recorded()
     }
 
@@ -279,17 +280,18 @@ impl Placement<'_> {
         let (deployment, failover) = (&options.deployment, self.failover);
         let script = deployment.script(failover).expect("the failover fits");
         let (mut scenario, works_until) = self.scenario(deployment, &script);
-        scenario["name"] = format!("{}-{}", deployment.mode().name(), failover.name()).into();
+        scenario.set_name(&format!("{}-{}", deployment.mode().name(), failover.name()));
         saved_seed::write(
-            &mut scenario,
+            scenario.document_mut(),
             options.seed,
             &format!("{SAVED_BY_TEST} {}", failover.name()),
             "a result of rebound test",
         );
         if options.limits.is_given() {
-            scenario["reproduces"]["limits"] = json!(options.limits);
+            scenario.set_saved_limits(options.limits);
         }
-        scenario["description"] = script.description.into();
+        scenario.set_description(&script.description);
+        let scenario = scenario.into_document();
 
         let trial = Trial {
             plan: self.case(options, &scenario)?.plan,

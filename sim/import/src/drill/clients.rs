@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_sim::client::{ClientLibraryPreset, PRESETS, preset};
+use rebound_sim::scenario::draft::ClientGroupDraft;
 use rebound_sim::scenario::{hint, quoted};
 use rebound_trial::observation::PROBE_THINK;
 use serde_json::{Value, json};
@@ -55,7 +56,7 @@ pub fn groups(
     mode: DeploymentMode,
     options: &ImportOptions,
     notes: &mut ImportNotes,
-) -> Result<Vec<Value>, String> {
+) -> Result<Vec<ClientGroupDraft>, String> {
     let mut counts = BTreeMap::<&str, u32>::new();
     for (reported, count) in connections(deployment, options, notes) {
         let preset = match &options.client {
@@ -85,7 +86,12 @@ pub fn groups(
         } else {
             format!("app-{}", groups.len() + 1)
         };
-        groups.extend((count > 0).then(|| json!({"name": name, "count": count, "policy": policy})));
+        if count > 0 {
+            let mut group = ClientGroupDraft::new(&name);
+            group.set_count(count);
+            group.set_policy(policy.into());
+            groups.push(group);
+        }
         left -= count;
     }
     Ok(groups)
@@ -235,15 +241,12 @@ fn connections(
 
 /// Gives the groups the observed rate, as far as a run of `seconds` stays short.
 pub fn add_pace(
-    groups: &mut [Value],
+    groups: &mut [ClientGroupDraft],
     deployment: &ImportedDeployment,
     seconds: u64,
     notes: &mut ImportNotes,
 ) {
-    let clients: u64 = groups
-        .iter()
-        .filter_map(|group| group["count"].as_u64())
-        .sum();
+    let clients: u64 = groups.iter().filter_map(ClientGroupDraft::count).sum();
     // A replica also counts the commands of its primary.
     let primaries = deployment
         .server_infos
@@ -278,11 +281,8 @@ pub fn add_pace(
         );
         (think, text)
     };
-    for group in groups
-        .iter_mut()
-        .filter(|group| group["workload"]["pace"].is_null())
-    {
-        group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": think}});
+    for group in groups.iter_mut().filter(|group| !group.has_pace()) {
+        group.set_think_time_text(&think);
         notes.assume(format!("{text} (--set pace.closed.think=DURATION)."));
     }
 }
@@ -290,18 +290,22 @@ pub fn add_pace(
 /// Returns a writer and a reader with the library of `group`. A client that hangs in a read sends no
 /// write, and a slow one may miss an outage, so these two add to what the group shows.
 pub fn probes(
-    group: &Value,
+    group: &ClientGroupDraft,
     deployment: &ImportedDeployment,
     options: &ImportOptions,
-) -> [Value; 2] {
-    let prompt = prompt_policy(&group["policy"], deployment).filter(|_| options.client.is_none());
+) -> [ClientGroupDraft; 2] {
+    let policy = match prompt_policy(group.policy(), deployment) {
+        Some(prompt) if options.client.is_none() => prompt,
+        _ => group.policy().clone(),
+    };
+
     [("writer", "set"), ("reader", "get")].map(|(role, command)| {
         let mut probe = group.clone();
-        probe["name"] = format!("{}-{role}", group["name"].as_str().unwrap_or_default()).into();
-        probe["count"] = 1.into();
-        probe["policy"] = prompt.as_ref().unwrap_or(&group["policy"]).clone();
-        probe["workload"] =
-            json!({"mix": {command: 1}, "pace": {"closed": {"workers": 1, "think": PROBE_THINK}}});
+        probe.set_name(&format!("{}-{role}", group.name()));
+        probe.set_count(1);
+        probe.set_policy(policy.clone());
+        probe.set_only_command(command);
+        probe.set_think_time(PROBE_THINK);
         probe
     })
 }

@@ -1,6 +1,6 @@
 //! The clients of a drill whose library is only a guess.
 
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_trial::measure::Trial;
 use serde_json::Value;
 
@@ -26,10 +26,10 @@ pub fn guessed_library(scenario: &Value) -> Option<&str> {
 /// Returns the drill in which those clients retry promptly, so that it shows the servers' own outage.
 pub fn with_prompt_clients(drill: &Trial) -> Option<Trial> {
     let (index, policy) = guessed_group(&drill.plan.written)?;
-    let mut scenario = Value::clone(&drill.plan.written);
-    scenario["clients"][index]["policy"] = policy.clone();
+    let mut scenario = ScenarioDraft::of(&drill.plan);
+    scenario.edit_client_group(index, |group| group.set_policy(policy.clone()));
 
-    let plan = parse(&scenario.to_string(), &drill.plan.path).ok()?;
+    let plan = scenario.validate(&drill.plan.path).ok()?;
     Some(Trial {
         plan: plan.into(),
         ..*drill

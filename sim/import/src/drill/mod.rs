@@ -15,8 +15,11 @@ mod versions;
 mod warnings;
 
 use itertools::Itertools;
+use rebound_engine::Duration;
 use rebound_sim::client::preset;
-use rebound_sim::scenario::{Plan, escape, mask_passwords, parse, truncate};
+use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
+use rebound_sim::scenario::steps::NameList;
+use rebound_sim::scenario::{Plan, escape, mask_passwords, truncate};
 use rebound_trial::catalogue::FailoverIntent;
 use rebound_trial::platform::PlatformReport;
 use serde_json::{Value, json};
@@ -37,7 +40,7 @@ use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
 /// The assumed speed at which a server saves or loads its data, in bytes per millisecond.
 const DISK_RATE: u64 = 100_000;
 /// The assumed time from a pod's exit until its replacement listens.
-const POD_START: &str = "10s";
+const POD_START: Duration = Duration::secs(10);
 /// The longest run that a scenario allows, in seconds.
 const LONGEST_RUN: u64 = 3_600;
 /// The name of a proxy in the scenario.
@@ -105,38 +108,26 @@ pub fn build(
         pace: options.pace,
         has_scripts: options.has_scripts,
     };
+
+    let mut scenario = ScenarioDraft::from(document);
     let name = escape(options.name.as_deref().unwrap_or(drill.drill_name()));
-    document["name"] = json!(truncate(&name, 90));
-    document["source"] = format!("rebound init --drill {}", drill.drill_name()).into();
-    add_machine_times(&mut document, deployment, drill, options, notes);
-    let mut groups = clients::groups(
-        deployment,
-        proxy.map_or(mode, |_| DeploymentMode::Standalone),
-        options,
-        notes,
-    )?;
-    for group in &mut groups {
-        if mode == DeploymentMode::Cluster {
-            let nodes = document["nodes"].as_array().into_iter().flatten();
-            let primaries = nodes.filter(|node| node["replica_of"].is_null());
-            group["start"] = primaries.map(|node| node["name"].clone()).collect();
-        } else if proxy.is_some() {
-            group["start"] = PROXY.into();
-        }
-    }
-    document["clients"] = groups.into();
+    scenario.set_name(&truncate(&name, 90));
+    scenario.set_source(&format!("rebound init --drill {}", drill.drill_name()));
+    add_machine_times(&mut scenario, deployment, drill, options, notes);
+    add_clients(&mut scenario, deployment, mode, proxy, options, notes)?;
     if let Some(platform) = deployment.platform {
-        steps::move_to_platform(&mut document, platform);
+        steps::move_to_platform(&mut scenario, platform);
     }
-    let new_addresses = servers.move_pods(&mut document, drill, options, notes);
-    let plan = load(&document)?
+    let new_addresses = servers.move_pods(scenario.document_mut(), drill, options, notes);
+
+    let plan = validate(&scenario)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
-    let mut document = Value::clone(&plan.written);
+    let mut scenario = ScenarioDraft::of(&plan);
     check_reboot_period(deployment, &plan, drill, options, notes);
     servers.check_probes(&plan, drill, notes);
     proxy.inspect(|it| it.check_capacity(plan.clients().into(), notes));
-    add_caveats(&mut document, drill, notes);
+    add_caveats(&mut scenario, drill, notes);
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
         notes
@@ -149,13 +140,41 @@ pub fn build(
     if drill.is_rolling() {
         rollout::note_pace(&parameters, notes);
     }
-    add_drill(&mut document, deployment, options, &plan, timeline, notes);
+    add_drill(&mut scenario, deployment, options, &plan, timeline, notes);
     Ok(ImportedDrill {
-        plan: load(&document)?,
+        plan: validate(&scenario)?,
         intent,
         positions,
         containers,
     })
+}
+
+/// Adds the client groups, and the addresses at which they start.
+fn add_clients(
+    scenario: &mut ScenarioDraft,
+    deployment: &ImportedDeployment,
+    mode: DeploymentMode,
+    proxy: Option<&ImportedProxy>,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) -> Result<(), String> {
+    // Behind a proxy, clients see one server.
+    let client_mode = if proxy.is_some() {
+        DeploymentMode::Standalone
+    } else {
+        mode
+    };
+    scenario.set_client_groups(clients::groups(deployment, client_mode, options, notes)?);
+
+    let start = if mode == DeploymentMode::Cluster {
+        NameList::Several(scenario.primaries())
+    } else if proxy.is_some() {
+        NameList::One(PROXY.to_owned())
+    } else {
+        return Ok(());
+    };
+    scenario.edit_client_groups(|group| group.set_start(&start));
+    Ok(())
 }
 
 /// Adds the proxy through which the clients connect, if there is one, and returns it.
@@ -248,32 +267,25 @@ fn doubt_problems(containers: &[(String, ContainerFacts)], notes: &mut ImportNot
 }
 
 /// Adds the known problems and the unknowns.
-fn add_caveats(document: &mut Value, drill: FailoverKind, notes: &mut ImportNotes) {
+fn add_caveats(scenario: &mut ScenarioDraft, drill: FailoverKind, notes: &mut ImportNotes) {
     if !notes.problems.is_empty() {
-        document["known_problems"] = notes
-            .problems
-            .iter()
-            .map(|problem| escape(&problem.text))
-            .unique()
-            .collect();
+        let problems = notes.problems.iter().map(|problem| escape(&problem.text));
+        scenario.set_known_problems(problems.unique().collect());
     }
+
     let mut unknowns = notes.unknowns.clone();
     unknowns.retain(|unknown| unknown.scope.includes(drill));
     for unknown in &mut unknowns {
         unknown.text = escape(&unknown.text);
     }
     if !unknowns.is_empty() {
-        document["unknowns"] = json!(
-            unknowns
-                .iter()
-                .unique_by(|unknown| &unknown.text)
-                .collect_vec()
-        );
+        let distinct = unknowns.iter().unique_by(|unknown| &unknown.text);
+        scenario.set_unknowns(&distinct.collect_vec());
     }
 }
 
-fn load(document: &Value) -> Result<Plan, String> {
-    parse(&document.to_string(), "the scenario").map_err(|error| {
+fn validate(scenario: &ScenarioDraft) -> Result<Plan, String> {
+    scenario.validate("the scenario").map_err(|error| {
         format!(
             "the files give no valid scenario: {}: {}",
             error.path, error.message
@@ -283,7 +295,7 @@ fn load(document: &Value) -> Result<Plan, String> {
 
 /// Adds the times that depend on the machine and on the size of the dataset.
 fn add_machine_times(
-    document: &mut Value,
+    scenario: &mut ScenarioDraft,
     deployment: &ImportedDeployment,
     drill: FailoverKind,
     options: &ImportOptions,
@@ -292,7 +304,7 @@ fn add_machine_times(
     if (drill.is_rolling() || drill == FailoverKind::AllPodsRestart)
         && !options.overrides_key("boot")
     {
-        document["config"]["boot"] = POD_START.into();
+        scenario.set_setting("boot", POD_START);
         notes.assume_within(
             "the boot time",
             ["boot=1s", "boot=60s"].map(Variation::set),
@@ -325,7 +337,7 @@ fn add_machine_times(
         Some(bytes) => {
             let time = format!("{}ms", bytes / DISK_RATE);
             for name in ["dataset-load", "snapshot-save", "snapshot-load"] {
-                document["config"][name] = json!(time);
+                scenario.set_setting(name, &time);
             }
             notes.assume_within("the speed of the disks", [bytes / DISK_RATE / 4, bytes / DISK_RATE * 2].map(|millis| disk_times(&format!("{millis}ms"))), format!("The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
                  snapshot-save and snapshot-load).",
@@ -345,7 +357,7 @@ fn add_machine_times(
 
 /// Adds the steps, and the phases and pace that fit them.
 fn add_drill(
-    document: &mut Value,
+    scenario: &mut ScenarioDraft,
     deployment: &ImportedDeployment,
     options: &ImportOptions,
     plan: &Plan,
@@ -371,33 +383,29 @@ fn add_drill(
                     inconclusive.";
         notes.assume(text);
     }
-    document["description"] = timeline.script.description.into();
-    document["timeline"] = rebound_sim::scenario::steps::write(&timeline.steps);
-    document["phases"] = json!({
-        "faults_until": format!("{}s", timeline.ends_at.min(load_until)),
-        "load_until": format!("{load_until}s"),
-        "settle_within": format!("{settle}s"),
-    });
+
+    let faults_until = timeline.ends_at.min(load_until);
+    scenario.set_description(&timeline.script.description);
+    scenario.set_timeline(&timeline.steps);
+    scenario.set_phase(RunPhase::FaultsUntil, Duration::secs(faults_until));
+    scenario.set_phase(RunPhase::LoadUntil, Duration::secs(load_until));
+    scenario.set_phase(RunPhase::SettleWithin, Duration::secs(settle));
+
     if plan.unsimulated_setting().is_some() {
         // A replica of Redis 8 that cannot log in retries at once, which takes minutes to simulate. A
         // server's cron dials at most ten times a second.
-        document["budget"]["max_reconnects"] = (10 * (load_until + settle)).into();
+        scenario.set_max_reconnects(10 * (load_until + settle));
     }
-    let mut groups = document["clients"].as_array().cloned().unwrap_or_default();
     if timeline.moves_service {
-        document["names"] = json!([{"name": SERVICE, "leads_to": plan.nodes[0].name}]);
-        groups
-            .iter_mut()
-            .for_each(|group| group["start"] = SERVICE.into());
+        scenario.set_endpoint(SERVICE, &plan.nodes[0].name);
     }
+
+    let mut groups = scenario.client_groups();
     clients::add_pace(&mut groups, deployment, load_until, notes);
-    document["clients"] = groups
+    let probes = groups
         .iter()
-        .cloned()
-        .chain(
-            groups
-                .iter()
-                .flat_map(|group| clients::probes(group, deployment, options)),
-        )
-        .collect();
+        .flat_map(|group| clients::probes(group, deployment, options))
+        .collect_vec();
+    groups.extend(probes);
+    scenario.set_client_groups(groups);
 }

@@ -1,6 +1,7 @@
 //! Places a failover of the catalogue in an imported deployment, and gives it enough time.
 
 use rebound_engine::Duration;
+use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::NodeId;
@@ -9,7 +10,6 @@ use rebound_trial::platform::{Platform, endpoint_failover_time};
 use rebound_trial::site::{
     DEMOTION_TIME, FailoverSite, failover_time, replicas_of, successor_among,
 };
-use serde_json::{Value, json};
 
 use super::error::DrillError;
 use crate::drill::rollout;
@@ -78,15 +78,13 @@ pub fn check_platform(
 }
 
 /// Puts the servers and clients of a scenario on a managed service.
-pub fn move_to_platform(document: &mut Value, platform: Platform) {
-    platform.host(document, SERVICE);
+pub fn move_to_platform(scenario: &mut ScenarioDraft, platform: Platform) {
+    platform.host(scenario, SERVICE);
 
     // A record that was cached at time 0 would expire just as the failover ends, which is the best
     // case. Clients that arrive shortly before the fault wait for most of the TTL.
-    if document["dns"].get("records").is_some() {
-        for group in document["clients"].as_array_mut().into_iter().flatten() {
-            group["arrive"] = json!(Duration::secs(START - 2));
-        }
+    if scenario.has_dns_records() {
+        scenario.edit_client_groups(|group| group.set_arrival(Duration::secs(START - 2)));
     }
 }
 

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use rebound_client::WorkloadPace;
 use rebound_engine::Duration;
+use rebound_scenario::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_scenario::scenario::steps::{self, StepSpec};
 use rebound_scenario::scenario::{ActionKind, Plan, ScenarioError, parse};
 use rebound_server::valkey::Behaviour;
-use serde_json::Value;
 
 use crate::catalogue::FailoverKind::{self, *};
 use crate::catalogue::{FailoverIntent, FailoverScript};
@@ -214,19 +214,18 @@ impl BenchmarkCase {
                     .map(|it| format!("  - {{name: replica-{it}, replica_of: shard-{it}-0}}\n")),
             );
         }
-        let load = |text: &str| {
-            parse(text, &format!("{name}.yaml")).expect("a built-in deployment is valid")
-        };
-        let plan = load(&format!(
-            "{servers}{}{}",
-            client(&load(&servers)),
-            self.readers
-        ));
+
+        let path = format!("{name}.yaml");
+        let load = |text: &str| parse(text, &path).expect("a built-in deployment is valid");
+        let clients = client(&load(&servers));
+        let plan = load(&format!("{servers}{clients}{}", self.readers));
 
         // By default, real servers idle for 5 s of every warm-up before the first resync.
-        let mut scenario = Value::clone(&plan.written);
-        scenario["config"]["repl-diskless-sync-delay"] = "0s".into();
-        load(&scenario.to_string())
+        let mut scenario = ScenarioDraft::of(&plan);
+        scenario.set_setting("repl-diskless-sync-delay", Duration::ZERO);
+        scenario
+            .validate(&path)
+            .expect("a built-in deployment is valid")
     }
 
     /// Adds the failover to `deployment`. Commands will find the resulting scenario at `path`.
@@ -239,7 +238,7 @@ impl BenchmarkCase {
         builds: &[&'static Behaviour],
         path: &str,
     ) -> Result<PreparedCase, ScenarioError> {
-        let mut scenario = Value::clone(&deployment.written);
+        let mut scenario = ScenarioDraft::of(deployment);
         let mut timeline = steps::read(deployment);
         let mut intent = FailoverIntent {
             moves_primary: true,
@@ -253,12 +252,13 @@ impl BenchmarkCase {
                 ..StepSpec::default()
             }));
             intent = script.intent;
-            scenario["description"] = match self.victims {
-                1 => script.description.into(),
-                all => format!("{} So do {} other primaries.", script.description, all - 1).into(),
+            let description = match self.victims {
+                1 => script.description,
+                all => format!("{} So do {} other primaries.", script.description, all - 1),
             };
+            scenario.set_description(&description);
         }
-        scenario["timeline"] = steps::write(&timeline);
+        scenario.set_timeline(&timeline);
 
         // An open command keeps the run going until the servers recover, so the load can end early.
         // Only a primary that returns needs more: its writes are lost when it is demoted.
@@ -271,15 +271,11 @@ impl BenchmarkCase {
             load_until += DEMOTION_TIME;
         }
         let settle_within = failover_time(deployment).unwrap_or_default() + PATIENCE;
-        for (phase, time) in [
-            ("faults_until", faults_until),
-            ("load_until", load_until),
-            ("settle_within", settle_within),
-        ] {
-            scenario["phases"][phase] = time.to_string().into();
-        }
+        scenario.set_decimal_phase(RunPhase::FaultsUntil, faults_until);
+        scenario.set_decimal_phase(RunPhase::LoadUntil, load_until);
+        scenario.set_decimal_phase(RunPhase::SettleWithin, settle_within);
 
-        let plan = Arc::new(parse(&scenario.to_string(), path)?);
+        let plan = Arc::new(scenario.validate(path)?);
         Ok(PreparedCase {
             name: self.name.to_owned(),
             event: self.event,

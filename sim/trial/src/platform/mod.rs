@@ -7,10 +7,11 @@ mod profiles;
 mod report;
 
 use rebound_engine::Duration;
+use rebound_scenario::scenario::draft::{DnsRecordDraft, ScenarioDraft};
 use rebound_scenario::scenario::{Plan, ScenarioOverride};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use strum::{IntoStaticStr, VariantArray};
 
 pub(crate) use profiles::PlatformProfile;
@@ -91,31 +92,31 @@ impl Platform {
 
     /// Moves a scenario to the service. Without a cluster, its clients start at the name `endpoint`,
     /// which leads to its first node. A cluster keeps the settings that it states.
-    pub fn host(self, scenario: &mut Value, endpoint: &str) {
-        let profile = self.profile();
-        scenario["dns"] = json!({"domain": self.domain()});
+    pub fn host(self, scenario: &mut ScenarioDraft, endpoint: &str) {
+        const NODE_TIMEOUT: &str = "cluster-node-timeout";
+        const FULL_COVERAGE: &str = "cluster-require-full-coverage";
 
-        if scenario["cluster"].is_object() {
-            for (name, default) in [
-                ("cluster-node-timeout", json!(profile.node_timeout.value)),
-                (
-                    "cluster-require-full-coverage",
-                    json!(profile.requires_full_coverage.value),
-                ),
-            ] {
-                if scenario["config"][name].is_null() {
-                    scenario["config"][name] = default;
-                }
+        let profile = self.profile();
+        scenario.reset_dns(&self.domain());
+
+        if scenario.has_cluster() {
+            if !scenario.has_setting(NODE_TIMEOUT) {
+                scenario.set_setting(NODE_TIMEOUT, profile.node_timeout.value);
+            }
+            if !scenario.has_setting(FULL_COVERAGE) {
+                scenario.set_setting(FULL_COVERAGE, profile.requires_full_coverage.value);
             }
             return;
         }
 
-        scenario["names"] = json!([{"name": endpoint, "leads_to": scenario["nodes"][0]["name"]}]);
+        let primary = scenario.first_node().unwrap_or_default().to_owned();
+        scenario.set_endpoint(endpoint, &primary);
         if let Some(ttl) = profile.record_ttl.value {
-            scenario["dns"]["records"] = json!([{"name": endpoint, "ttl": ttl}]);
-        }
-        for group in scenario["clients"].as_array_mut().into_iter().flatten() {
-            group["start"] = endpoint.into();
+            scenario.set_dns_records(&[DnsRecordDraft {
+                name: endpoint.to_owned(),
+                ttl: Some(ttl),
+                ..DnsRecordDraft::default()
+            }]);
         }
     }
 
