@@ -63,8 +63,10 @@ pub struct PlacementResult {
 
 /// Returns the arguments for a command that is meant to run after the program has changed.
 pub(super) fn arguments_without_hash(plan: &Plan) -> String {
-    let mut options = plan.override_texts();
-    options.retain(|it| !it.starts_with("--program-hash "));
+    let settings = plan.overrides.iter().map(ToString::to_string);
+    let options: Vec<String> = settings
+        .chain(plan.program_options_without_hashes())
+        .collect();
     scenario_arguments(&plan.path, &options)
 }
 

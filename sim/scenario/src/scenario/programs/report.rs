@@ -99,6 +99,19 @@ impl Plan {
 
     /// Returns the options that select the programs, each followed by its unquoted value.
     pub fn program_options(&self) -> Vec<String> {
+        let mut options = self.program_options_without_hashes();
+
+        let programs = self.program_reports();
+        if !programs.is_empty() {
+            let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
+            options.push(format!("--program-hash {}", hashes.join(",")));
+        }
+        options
+    }
+
+    /// Like [`program_options`](Self::program_options), but also fits programs that have changed.
+    #[doc(hidden)]
+    pub fn program_options_without_hashes(&self) -> Vec<String> {
         let programs = self.program_reports();
         let option =
             |program: &ProgramReport| format!("--program {}={}", program.group, program.command);
@@ -114,9 +127,6 @@ impl Plan {
             for mapping in &first.address_map {
                 options.push(format!("--map {mapping}"));
             }
-
-            let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
-            options.push(format!("--program-hash {}", hashes.join(",")));
         }
         options
     }
