@@ -38,9 +38,9 @@ pub struct ManagedProcess {
 pub struct RolloutPod {
     pub server: ManagedProcess,
     pub sidecars: Vec<ManagedProcess>,
-    /// The time from its restart until its first probe.
+    /// The time from its restart until its readiness probe first runs.
     pub delay: Option<Duration>,
-    /// The state of the server in which the probe succeeds.
+    /// The state of the server in which the readiness probe succeeds.
     pub ready_when: Option<AwaitedState>,
     pub needs_healthy_cluster: bool,
     /// The time for which it must have been ready.

@@ -142,7 +142,7 @@ impl FailoverResult {
                 age.map_or(New, |age| if age == 0 { Ongoing } else { Regressed }),
             )
         }));
-        // Fewer placements, or none that was judged, do not show that a failure is gone.
+        // Fewer combinations, or none that was judged, do not show that a failure is gone.
         let is_decided = !matches!(
             self.result(),
             TrialResult::NotTested | TrialResult::Inconclusive

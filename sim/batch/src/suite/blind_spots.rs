@@ -11,7 +11,7 @@ use rebound_sim::valkey::ExternalRequestId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::placement::request_pattern;
+use super::combination::request_pattern;
 
 /// An effect that only an assertion in the program can show.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -11,7 +11,7 @@ use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use serde::Deserialize;
 
-use super::placement::{Placement, RequestKind};
+use super::combination::{Combination, RequestKind};
 use super::trial::{SAVED_BY_TEST, arguments_without_hash};
 use super::{FailoverResult, TestDeployment, TestError, TestOptions};
 use crate::saved_seed;
@@ -75,28 +75,28 @@ impl KeptTest {
             Ok(_) | Err(_) => (&self.longer, self.longer.control(0)?),
         };
         let mut row = program.failovers.remove(0);
-        let mut all = Placement::all(0, row.failover, &control);
+        let mut all = Combination::all(0, row.failover, &control);
         let stage = trigger
             .map(|it| it.stage)
             .filter(|stage| all.iter().any(|it| it.stage == *stage));
         all.retain(|it| stage.is_none_or(|stage| it.stage == stage));
         let (same, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| is_saved(it.kind));
-        let run = |placement| {
-            Placement {
+        let run = |combination| {
+            Combination {
                 saved: Some(saved),
-                ..placement
+                ..combination
             }
             .run(options)
         };
-        for placement in same {
-            row.add(&run(placement)?);
+        for combination in same {
+            row.add(&run(combination)?);
         }
         if row.result() != TrialResult::NotTested {
             return Ok((row, None));
         }
-        // A program may fail after a fault during its start, so those placements prove nothing.
-        for placement in others.into_iter().filter(|it| !it.is_at_start()) {
-            row.add(&run(placement)?);
+        // A program may fail after a fault during its start, so those combinations prove nothing.
+        for combination in others.into_iter().filter(|it| !it.is_at_start()) {
+            row.add(&run(combination)?);
         }
         Ok((row, trigger.map(|it| &*it.pattern)))
     }

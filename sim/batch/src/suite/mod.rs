@@ -1,15 +1,15 @@
 //! `rebound test`: takes programs through a fixed suite of failovers, placed at their own requests.
 //!
-//! A control run without faults shows a program's kinds of request. Each placement is then an
+//! A control run without faults shows a program's kinds of request. Each combination is then an
 //! ordinary scenario, so every other command can replay, shrink or keep it.
 
 mod acceptance;
 mod blind_spots;
+mod combination;
 mod deployment;
 mod kept;
 mod on_request;
 mod opened_files;
-mod placement;
 mod report;
 mod state;
 mod trial;
@@ -39,11 +39,11 @@ use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};
+use combination::{Combination, ControlRequests};
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
 pub use on_request::{OnRequestReport, test_on_request};
 use opened_files::OpenedFiles;
-use placement::{ControlRequests, Placement};
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub(crate) use state::TestCheckpointState;
@@ -60,7 +60,7 @@ pub struct TestOptions {
     /// The folder in which printed commands expect the scenarios of findings.
     pub folder: PathBuf,
     pub threads: usize,
-    /// The time after which only the first placement of each failover is started.
+    /// The time after which only the first combination of each failover is started.
     pub max_time: Option<Duration>,
     pub shard: Option<Shard>,
     pub resume: Option<PathBuf>,
@@ -148,7 +148,7 @@ impl TestOptions {
             .map(|_| OpenedFiles::of_control(&used.files));
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
         let end = last_contact(&case.plan);
-        let (kinds, final_requests) = placement::kinds(
+        let (kinds, final_requests) = combination::kinds(
             &clients.program_requests(),
             case.plan.limits.load_until,
             end,
@@ -168,7 +168,7 @@ impl TestOptions {
         let results = self.failovers.iter().map(|&failover| {
             self.empty_result(
                 failover,
-                Placement::all(index, failover, &kinds).len() as u64,
+                Combination::all(index, failover, &kinds).len() as u64,
             )
         });
         let pops = kinds.kinds.iter().filter(|it| it.may_pop());
@@ -193,12 +193,12 @@ impl TestOptions {
         ))
     }
 
-    fn empty_result(&self, failover: FailoverKind, placements: u64) -> FailoverResult {
+    fn empty_result(&self, failover: FailoverKind, combinations: u64) -> FailoverResult {
         let script = self.deployment.script(failover);
         FailoverResult {
             failover,
             verdict: Verdict::Inconclusive,
-            placements,
+            placements: combinations,
             runs: 0,
             result: Some(TrialResult::NotTested),
             description: script.map(|script| script.description).unwrap_or_default(),
@@ -311,23 +311,23 @@ pub fn test(
         |index| Ok(options.control(index)),
     )?;
     let (programs, kinds): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
-    let mut placements = Vec::new();
+    let mut combinations = Vec::new();
     for (program, kinds) in kinds.iter().enumerate() {
-        placements.extend(
+        combinations.extend(
             options
                 .failovers
                 .iter()
-                .flat_map(|failover| Placement::all(program, *failover, kinds)),
+                .flat_map(|failover| Combination::all(program, *failover, kinds)),
         );
     }
-    placements.compact_sort_by_key(|placement| placement.round);
+    combinations.compact_sort_by_key(|combination| combination.round);
 
-    let state = options.empty_state(programs, Seeds(0..placements.len() as u64))?;
+    let state = options.empty_state(programs, Seeds(0..combinations.len() as u64))?;
     let may_start = |index: &usize| {
-        placements[*index].round == 0
+        combinations[*index].round == 0
             || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };
-    let work = |index: usize| placements[index].run(options);
+    let work = |index: usize| combinations[index].run(options);
     let (state, ended) = state.run(
         options.threads,
         options.resume.as_deref(),

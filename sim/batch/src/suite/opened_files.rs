@@ -9,7 +9,7 @@ use rebound_sim::scenario::escape;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
-/// The files on which the result of a placement depends.
+/// The files on which the result of a combination depends.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct OpenedFiles {
     /// One hash for all files of the control. It also changes if the program now opens other files.
@@ -43,7 +43,7 @@ impl OpenedFiles {
         }
     }
 
-    /// Returns the files of a placement, given those of its control.
+    /// Returns the files of a combination, given those of its control.
     pub(super) fn further_files<'a>(
         &self,
         paths: impl Iterator<Item = &'a PathBuf>,
@@ -68,7 +68,7 @@ impl OpenedFiles {
         self.hashes.extend(control.hashes.clone());
     }
 
-    /// Describes a difference between the placements of one program, as a clause. A pass with one
+    /// Describes a difference between the combinations of one program, as a clause. A pass with one
     /// version of a module says nothing about another.
     pub(super) fn conflict<'a>(all: impl Iterator<Item = &'a OpenedFiles>) -> Option<String> {
         let (mut controls, mut known) = (BTreeSet::new(), BTreeMap::new());

@@ -1,4 +1,4 @@
-//! The report that follows from the finished placements of a test.
+//! The report that follows from the finished combinations of a test.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use rebound_trial::figures::FailoverFigures;
 
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
-use super::trial::{PlacementResult, add_new_repeats, file_name};
+use super::trial::{CombinationResult, add_new_repeats, file_name};
 use crate::advice::client::ClientProfile;
 use crate::checkpoint::CheckpointedJobState;
 use crate::trials::{TrialBatch, TrialOutline};
@@ -22,7 +22,7 @@ fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
 }
 
 impl FailoverResult {
-    pub(super) fn add(&mut self, trial: &PlacementResult) {
+    pub(super) fn add(&mut self, trial: &CombinationResult) {
         let length = |figures: Option<FailoverFigures>| figures.map(|it| it.outage().severity());
         if self.runs == 0 || length(trial.figures) > length(self.worst) {
             self.scenario.clone_from(&trial.scenario);
@@ -72,17 +72,17 @@ impl TestCheckpointState {
 }
 
 impl TrialOutline for TestReport {
-    type Row = PlacementResult;
+    type Row = CombinationResult;
 
     const KIND: &str = "rebound.test-state";
     const JOB: &str = "test";
     const PARTS: &str = "combinations";
 
-    fn has_failed(row: &PlacementResult) -> bool {
+    fn has_failed(row: &CombinationResult) -> bool {
         !row.failures.is_empty()
     }
 
-    fn reuse(&mut self, rows: &[PlacementResult]) -> usize {
+    fn reuse(&mut self, rows: &[CombinationResult]) -> usize {
         for (index, row) in rows.iter().enumerate() {
             let Some((files, program)) = row.files.as_ref().zip(self.programs.get_mut(row.program))
             else {
@@ -102,7 +102,7 @@ impl TrialOutline for TestReport {
         rows.len()
     }
 
-    fn conflict(&self, rows: &[PlacementResult]) -> Option<String> {
+    fn conflict(&self, rows: &[CombinationResult]) -> Option<String> {
         let why = (0..self.programs.len()).find_map(|program| {
             let own = rows.iter().filter(|row| row.program == program);
             OpenedFiles::conflict(own.filter_map(|row| row.files.as_ref()))
@@ -112,9 +112,9 @@ impl TrialOutline for TestReport {
         ))
     }
 
-    fn accepts(&self, rows: &[PlacementResult]) -> bool {
+    fn accepts(&self, rows: &[CombinationResult]) -> bool {
         // `merge` writes these files, so a checkpoint must not choose their names.
-        let has_own_names = |row: &PlacementResult| {
+        let has_own_names = |row: &CombinationResult| {
             let mut all = row.failures.iter().chain(&row.doubts).chain(&row.harms);
             all.all(|it| Path::new(&it.file).ends_with(file_name(row.failover, &it.scenario)))
         };

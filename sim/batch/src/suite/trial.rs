@@ -1,4 +1,4 @@
-//! Runs one placement as a trial, and gives each of its findings a scenario and commands.
+//! Runs one combination as a trial, and gives each of its findings a scenario and commands.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -21,8 +21,8 @@ use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::TestOptions;
+use super::combination::{Combination, WIND_DOWN};
 use super::opened_files::OpenedFiles;
-use super::placement::{Placement, WIND_DOWN};
 use super::report::{TestDiagnosis, TestFinding};
 use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
@@ -35,9 +35,9 @@ pub(super) const SAVED_BY_TEST: &str = "test";
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
 
-/// The result of one placement.
+/// The result of one combination.
 #[derive(Serialize, Deserialize)]
-pub struct PlacementResult {
+pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
     pub figures: Option<FailoverFigures>,
@@ -108,7 +108,7 @@ pub(super) fn file_name(failover: FailoverKind, scenario: &Value) -> String {
     format!("{}-{hash:08x}.json", failover.name())
 }
 
-impl Placement<'_> {
+impl Combination<'_> {
     fn case(&self, options: &TestOptions, scenario: &Value) -> Result<RunSpec, Error> {
         let file = options.folder.join(file_name(self.failover, scenario));
         let mut case = options.case(self.program, scenario, &file.to_string_lossy())?;
@@ -278,7 +278,7 @@ impl Placement<'_> {
         Some(files)
     }
 
-    pub(super) fn run(&self, options: &TestOptions) -> Result<PlacementResult, Error> {
+    pub(super) fn run(&self, options: &TestOptions) -> Result<CombinationResult, Error> {
         let (deployment, failover) = (&options.deployment, self.failover);
         let script = deployment.script(failover).expect("the failover fits");
         let (mut scenario, works_until) = self.scenario(deployment, &script);
@@ -300,7 +300,7 @@ impl Placement<'_> {
             behaviour: deployment.behaviour,
             intent: script.intent,
         };
-        let mut result = PlacementResult {
+        let mut result = CombinationResult {
             program: self.program,
             failover,
             figures: None,
@@ -337,7 +337,7 @@ impl Placement<'_> {
         };
 
         let first = &measured.runs[0];
-        // Another placement must not make up for a run that the program has ended with its traffic.
+        // Another combination must not make up for a run that the program has ended with its traffic.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
             result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
@@ -357,7 +357,7 @@ impl Placement<'_> {
     /// Judges a measured trial, and stores the first remark of each kind.
     fn add_judgement(
         &self,
-        result: &mut PlacementResult,
+        result: &mut CombinationResult,
         options: &TestOptions,
         measured: &MeasuredTrial,
         habits: ProgramHabits,
@@ -373,7 +373,7 @@ impl Placement<'_> {
         }
 
         for remark in judgement.explained() {
-            // A miss is no finding, because another placement may meet the program.
+            // A miss is no finding, because another combination may meet the program.
             if let TrialReason::Missed(miss) = &remark.reason {
                 if !measured.has_fault_stopped_program(&facts) {
                     result.not_judged.get_or_insert_with(|| miss.to_string());
@@ -393,7 +393,7 @@ impl Placement<'_> {
 
     fn add_remark(
         &self,
-        result: &mut PlacementResult,
+        result: &mut CombinationResult,
         remark: &TrialRemark,
         options: &TestOptions,
         measured: &MeasuredTrial,

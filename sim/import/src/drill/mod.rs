@@ -125,7 +125,7 @@ pub fn build(
         .map_err(|error| error.to_string())?;
     let mut scenario = ScenarioDraft::of(&plan);
     check_reboot_period(deployment, &plan, drill, options, notes);
-    servers.check_probes(&plan, drill, notes);
+    servers.check_container_probes(&plan, drill, notes);
     proxy.inspect(|it| it.check_capacity(plan.clients().into(), notes));
     add_caveats(&mut scenario, drill, notes);
     // A mismatch between guesses says nothing about the deployment.

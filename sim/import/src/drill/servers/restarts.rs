@@ -51,8 +51,13 @@ impl DrillServers {
         }
     }
 
-    /// Reports the probes of pods that a healthy server of `plan` may fail.
-    pub fn check_probes(&self, plan: &Plan, drill: FailoverKind, notes: &mut ImportNotes) {
+    /// Reports the container probes that a healthy server of `plan` may fail.
+    pub fn check_container_probes(
+        &self,
+        plan: &Plan,
+        drill: FailoverKind,
+        notes: &mut ImportNotes,
+    ) {
         let listens = |port: &u16| {
             *port == 26_379 && !self.sentinels.is_empty()
                 || self
@@ -104,17 +109,17 @@ impl DrillServers {
                 check_stop(facts, index < self.nodes.len(), notes);
             }
             let (place, name) = (&facts.place, &facts.workload);
-            let waits_for_probe = drill.is_rolling()
+            let waits_for_readiness = drill.is_rolling()
                 || drill == FailoverKind::AllPodsRestart
                     && facts.starts_in_order
                     && !options.has_scripts;
-            if let Some(probe) = facts
+            if let Some(place) = facts
                 .readiness
                 .opaque_probe
                 .as_ref()
-                .filter(|_| waits_for_probe && index < self.nodes.len())
+                .filter(|_| waits_for_readiness && index < self.nodes.len())
             {
-                notes.unread(UnreadKind::Field, probe, "readinessProbe");
+                notes.unread(UnreadKind::Field, place, "readinessProbe");
             }
             if facts.second_start == SecondStart::Exits && !options.has_scripts {
                 notes.problem_at(

@@ -1,4 +1,4 @@
-//! The kinds of request in a control run, and the order in which failovers are placed at them.
+//! The kinds of request in a control run, and their combinations with failovers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -194,7 +194,7 @@ pub(super) fn kinds(
 }
 
 /// One failover at one stage of one kind of request.
-pub(super) struct Placement<'a> {
+pub(super) struct Combination<'a> {
     pub program: usize,
     pub failover: FailoverKind,
     pub kind: &'a RequestKind,
@@ -202,12 +202,12 @@ pub(super) struct Placement<'a> {
     /// A saved scenario, whose steps replace those of the catalogue.
     pub saved: Option<&'a Plan>,
     pub stage: RequestStage,
-    /// Its index among the placements of its program and failover.
+    /// Its index among the combinations of its program and failover.
     pub round: usize,
 }
 
-impl<'a> Placement<'a> {
-    /// Returns the placements of a failover, the most revealing first.
+impl<'a> Combination<'a> {
+    /// Returns the combinations of a failover, the most revealing first.
     pub(super) fn all(
         program: usize,
         failover: FailoverKind,
@@ -220,7 +220,7 @@ impl<'a> Placement<'a> {
         let possible = pairs.filter(|(kind, stage)| {
             *stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty
         });
-        let mut all = Vec::from_iter(possible.map(|(kind, stage)| Placement {
+        let mut all = Vec::from_iter(possible.map(|(kind, stage)| Combination {
             program,
             failover,
             kind,
@@ -229,13 +229,13 @@ impl<'a> Placement<'a> {
             stage,
             round: 0,
         }));
-        all.compact_sort_by_key(Placement::is_at_start);
+        all.compact_sort_by_key(Combination::is_at_start);
         if failover == FailoverKind::Drill {
             all.truncate(1);
         }
         all.iter_mut()
             .enumerate()
-            .for_each(|(round, placement)| placement.round = round);
+            .for_each(|(round, combination)| combination.round = round);
         all
     }
 
