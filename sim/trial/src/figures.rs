@@ -50,7 +50,7 @@ impl OutageLength {
 
     /// Returns the longer of two outages. If either is a lower bound, so is the result.
     pub fn worst(self, other: Self) -> Self {
-        match std::cmp::max_by_key(self, other, |it| it.severity()) {
+        match std::cmp::max_by_key(self, other, |length| length.severity()) {
             Self::Ns(nanos) if !(self.ends() && other.ends()) => Self::AtLeastNs(nanos),
             longer @ (Self::Ns(_)
             | Self::AtLeastNs(_)

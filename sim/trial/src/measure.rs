@@ -71,20 +71,29 @@ impl Trial {
             && self
                 .behaviour
                 .binaries()
-                .is_some_and(|it| it.builds().len() < 2)
+                .is_some_and(|binaries| binaries.builds().len() < 2)
     }
 
     /// Returns the reason why no run of it could be judged, with the remedy.
     pub fn obstacle(&self) -> Option<String> {
-        let unknowns = self.plan.describe_unknowns(self.behaviour);
-        let needs_servers =
-            why_real_servers(&self.plan).filter(|_| self.behaviour.binaries().is_none());
-        (self.plan.describe_known_problems())
-            .or(unknowns.and_then(|(skips_hook, text)| skips_hook.then_some(text)))
-            .or(needs_servers.map(|why| format!("It needs --server, because {why}.")))
-            .or(self
-                .lacks_binary()
-                .then(|| "It needs --server once for each version.".to_owned()))
+        if let Some(problems) = self.plan.describe_known_problems() {
+            return Some(problems);
+        }
+        if let Some((skips_hook, text)) = self.plan.describe_unknowns(self.behaviour)
+            && skips_hook
+        {
+            return Some(text);
+        }
+
+        if self.behaviour.binaries().is_none()
+            && let Some(why) = why_real_servers(&self.plan)
+        {
+            return Some(format!("It needs --server, because {why}."));
+        }
+        if self.lacks_binary() {
+            return Some("It needs --server once for each version.".to_owned());
+        }
+        None
     }
 
     /// Returns the same trial with a longer load after its faults, unless that would be too long.
@@ -103,46 +112,51 @@ impl Trial {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
         let followed_for = follow_program(&mut runs[0], &execute)?;
         let mut figures = runs[0].tally().figures();
-        let least = self
-            .intent
-            .arbitrary_length
-            .filter(|_| runs[0].is_complete());
-        for end in least.map_or(Vec::new(), |least| fault_ends(&runs[0], least)) {
-            let open = Vec::from_iter(
-                runs[0]
-                    .outages
-                    .iter()
-                    .filter(|it| it.ended && spans(it, end.at)),
-            );
-            if open.is_empty() {
+
+        let ends = match self.intent.arbitrary_length {
+            Some(least) if runs[0].is_complete() => fault_ends(&runs[0], least),
+            _ => Vec::new(),
+        };
+
+        // An outage that ends after a fault may have needed that end. A longer fault tells.
+        for end in ends {
+            let outlasting: Vec<&ExplainedOutage> = runs[0]
+                .outages
+                .iter()
+                .filter(|outage| outage.ended && spans(outage, end.at))
+                .collect();
+            if outlasting.is_empty() {
                 continue;
             }
-            let longer = prolonged(&runs[0], end.at)
-                .map(|plan| execute(Arc::new(plan)))
-                .transpose()?;
-            for outage in open {
+
+            let longer = match prolonged(&runs[0], end.at) {
+                Some(plan) => Some(execute(Arc::new(plan))?),
+                None => None,
+            };
+            for outage in outlasting {
                 let length = whole_length(outage, end, longer.as_ref());
                 figures.include(&MeasuredOutage::new(outage, length));
             }
             let Some(longer) = longer else { continue };
+
             // The counts of a fault that only the trial ends would measure its arbitrary length.
             if !figures.outage().ends_with_fault() {
                 figures = figures.worst(longer.tally().figures());
             } else if figures.lost_writes == Some(0) {
                 // A loss that only the longer fault causes still refutes "none".
-                figures.lost_writes = figures
-                    .lost_writes
-                    .max(longer.tally().figures().lost_writes);
+                let lost_writes = longer.tally().figures().lost_writes;
+                figures.lost_writes = figures.lost_writes.max(lost_writes);
             }
+
             // No client is to blame for giving up on servers that stayed down.
-            if longer
+            let has_failed_over = longer
                 .promoted_at
-                .is_some_and(|at| at < end.at + PROLONGATION)
-                || figures.outage().ends()
-            {
+                .is_some_and(|at| at < end.at + PROLONGATION);
+            if has_failed_over || figures.outage().ends() {
                 runs.push(longer);
             }
         }
+
         Ok(MeasuredTrial {
             runs,
             figures,
@@ -163,7 +177,11 @@ fn follow_program<E>(
     let is_open = run.plan.programs().is_some()
         && run.tally().figures().outage() == OutageLength::NeverEnds
         && !run.has_no_primary();
-    let Some(plan) = is_open.then(|| with_longer_load(&run.plan)).flatten() else {
+    if !is_open {
+        return Ok(None);
+    }
+
+    let Some(plan) = with_longer_load(&run.plan) else {
         return Ok(None);
     };
     let longer = execute(Arc::new(plan))?;
@@ -193,19 +211,24 @@ fn whole_length(
     let Some(longer) = longer.filter(|run| run.report.stopped.is_none()) else {
         return OutageLength::AtLeastNs(outage.length_ns());
     };
-    let same = longer
-        .outages
-        .iter()
-        .filter(|it| (&it.group, it.of_writes) == (&outage.group, outage.of_writes));
-    same.map(|later| {
+
+    let mut worst = OutageLength::Ns(outage.length_ns());
+    for later in &longer.outages {
+        if later.group != outage.group || later.of_writes != outage.of_writes {
+            continue;
+        }
+
         // A very long timeout outlasts both faults, but does not grow with them.
         let has_grown = later.length_ns() > outage.length_ns() + REACTION_TIME.0;
-        let needs_end = !later.ended || has_grown && spans(later, end.at + PROLONGATION);
-        match (needs_end, end.is_restart) {
-            (false, _) => OutageLength::Ns(later.length_ns()),
-            (true, true) => OutageLength::UntilRestarted,
-            (true, false) => OutageLength::UntilHealed,
-        }
-    })
-    .fold(OutageLength::Ns(outage.length_ns()), OutageLength::worst)
+        let follows_fault = has_grown && spans(later, end.at + PROLONGATION);
+        let length = if later.ended && !follows_fault {
+            OutageLength::Ns(later.length_ns())
+        } else if end.is_restart {
+            OutageLength::UntilRestarted
+        } else {
+            OutageLength::UntilHealed
+        };
+        worst = worst.worst(length);
+    }
+    worst
 }

@@ -1,6 +1,7 @@
 //! The record of one run of a trial, and the sink that collects it.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::Arc;
 
 use rebound_diagnosis::diagnosis::DiagnosedOutage;
@@ -64,7 +65,7 @@ impl TrialRun {
         self.extensions
             .programs
             .iter()
-            .flat_map(|it| &it.executions)
+            .flat_map(|program| &program.executions)
     }
 
     /// Returns the number of messages that subscribers missed, in order of their publication time.
@@ -123,7 +124,9 @@ pub(crate) fn count_findings(report: &RunReport, cause: Cause) -> u64 {
 /// Returns the last time at which the program of a recorded run had a connection or tried for one.
 pub fn last_contact(plan: &Plan) -> Time {
     let departures = plan.visit.iter().flat_map(|clients| clients.departures());
-    departures.map(|it| it.at).fold(Time::ZERO, Time::max)
+    departures
+        .map(|departure| departure.at)
+        .fold(Time::ZERO, Time::max)
 }
 
 /// The sink that collects a [`TrialRun`].
@@ -183,23 +186,22 @@ impl TrialObserver {
         repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
     ) -> Result<TrialRun, E> {
         let plan = self.state.plan;
-        let mut recorder = OutageRecorder::new(&plan, self.outages.iter().map(|it| &it.0));
+        let outages = self.outages.iter().map(|(outage, _)| outage);
+        let mut recorder = OutageRecorder::new(&plan, outages);
         if !self.outages.is_empty() {
             repeat(&report, &mut recorder)?;
         }
-        let outages = Vec::from_iter(self.outages.iter().map(|(outage, busy_since)| {
+
+        let mut outages = Vec::new();
+        for (outage, busy_since) in &self.outages {
             let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
             // An outage is dated from the loss of service, but not across a long think time.
             if Time(explained.since_ns) + SILENCE < *busy_since {
-                explained.since_ns = busy_since.0;
-                for phase in &mut explained.phases {
-                    let early = (busy_since.0.saturating_sub(phase.since_ns)).min(phase.length_ns);
-                    phase.since_ns += early;
-                    phase.length_ns -= early;
-                }
+                postpone_start(&mut explained, *busy_since);
             }
-            explained
-        }));
+            outages.push(explained);
+        }
+
         Ok(TrialRun {
             plan,
             report,
@@ -215,26 +217,55 @@ impl TrialObserver {
     }
 }
 
+/// Lets an outage begin at `start`, and cuts the earlier time from its phases.
+fn postpone_start(outage: &mut ExplainedOutage, start: Time) {
+    outage.since_ns = start.0;
+    for phase in &mut outage.phases {
+        let early = start.0.saturating_sub(phase.since_ns).min(phase.length_ns);
+        phase.since_ns += early;
+        phase.length_ns -= early;
+    }
+}
+
+/// Returns the period in which a client was busy with failures around `outage`, given all its outages.
+/// A client that hangs in a read sends no write, but it is not thinking either.
+fn busy_period(outage: &ClientOutage, of_client: &[ClientOutage]) -> Range<Time> {
+    let mut busy = outage.since..outage.until;
+    for other in of_client {
+        if other.since <= busy.end + SILENCE && busy.start <= other.until + SILENCE {
+            busy = busy.start.min(other.since)..busy.end.max(other.until);
+        }
+    }
+    busy
+}
+
 impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
-        if self.follows_state
-            || self.promoted_at.is_none() && matches!(record.event, Event::Node(..))
-        {
+        let may_be_promotion =
+            self.promoted_at.is_none() && matches!(record.event, Event::Node(..));
+        if self.follows_state || may_be_promotion {
             self.state.observe(record);
         }
+
         match record.event {
             Event::Node(id, _) if self.promoted_at.is_none() => {
                 let is_promoted = self.state.node(id).promoted_at == record.at;
-                self.promoted_at =
-                    (is_promoted && !self.step_times.is_empty()).then_some(record.at);
+                if is_promoted && !self.step_times.is_empty() {
+                    self.promoted_at = Some(record.at);
+                }
             }
             Event::Fault { kind, from, .. } => {
-                let restarts = matches!(kind, FaultKind::Restart | FaultKind::HostUp);
-                self.restarted_at = self.restarted_at.or(restarts.then_some(record.at));
                 self.has_fault = true;
+
                 let node = self.state.plan.node_at(from);
-                self.dead_hosts.retain(|it| !restarts || Some(*it) != node);
-                (self.dead_hosts).extend(node.filter(|_| kind == FaultKind::HostDown));
+                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
+                    self.restarted_at.get_or_insert(record.at);
+                    self.dead_hosts.retain(|dead| Some(*dead) != node);
+                } else if kind == FaultKind::HostDown
+                    && let Some(node) = node
+                {
+                    self.dead_hosts.push(node);
+                }
             }
             Event::Sentinel { what, .. } => {
                 self.has_fault |= what.is_process_event() && record.at > Time::ZERO
@@ -248,36 +279,45 @@ impl Sink for TrialObserver {
     }
 
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        let modelled = outages.filter(|it| !self.state.plan.is_external(it.client));
-        let ends = modelled.map(|it| ((it.client.0, it.kind as usize, it.since), it.until));
+        let modelled = outages.filter(|outage| !self.state.plan.is_external(outage.client));
+        let ends = modelled.map(|outage| {
+            (
+                (outage.client.0, outage.kind as usize, outage.since),
+                outage.until,
+            )
+        });
         self.served_again = ends.collect();
     }
 
+    /// Keeps the longest ended and the longest open outage of each group and kind of command.
+    /// Each outage of a real client counts separately.
     fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        let (plan, mut worst) = (&self.state.plan, BTreeMap::new());
-        let length = |it: &ClientOutage| it.until.since(it.since);
-        for own in Vec::from_iter(outages).chunk_by(|one, next| one.client == next.client) {
-            for mut outage in own.iter().copied() {
-                // A client that hangs in a read sends no write, but it is not thinking either.
-                let (mut since, mut until) = (outage.since, outage.until);
-                for other in own {
-                    if other.since <= until + SILENCE && since <= other.until + SILENCE {
-                        (since, until) = (since.min(other.since), until.max(other.until));
-                    }
+        let plan = &self.state.plan;
+        let length = |outage: &ClientOutage| outage.until.since(outage.since);
+        let outages: Vec<ClientOutage> = outages.collect();
+
+        let mut worst = BTreeMap::new();
+        for of_client in outages.chunk_by(|outage, next| outage.client == next.client) {
+            for mut outage in of_client.iter().copied() {
+                let client = outage.client;
+                let kind = outage.kind as usize;
+
+                // The outage includes think time only while its client was busy anyway.
+                let busy = busy_period(&outage, of_client);
+                if let Some(&served_at) = self.served_again.get(&(client.0, kind, outage.since)) {
+                    outage.until = served_at.min(busy.end);
                 }
-                let (client, kind) = (outage.client, outage.kind as usize);
-                if let Some(&at) = self.served_again.get(&(client.0, kind, outage.since)) {
-                    outage.until = at.min(until);
-                }
+
                 let (group, index) = plan.group_of(client.0);
                 let member = plan.is_external(client).then_some((index, outage.since));
-                let known = worst.entry((group, member, kind, outage.has_ended));
-                let known = known.or_insert((outage, since));
-                if length(&outage) > length(&known.0) {
-                    *known = (outage, since);
+                let key = (group, member, kind, outage.has_ended);
+                let longest = worst.entry(key).or_insert((outage, busy.start));
+                if length(&outage) > length(&longest.0) {
+                    *longest = (outage, busy.start);
                 }
             }
         }
+
         self.outages = worst.into_values().collect();
     }
 

@@ -21,29 +21,47 @@ pub struct FaultEnd {
 /// Returns the ends of the run's faults that lasted for `least` or outlasted a promotion, in order.
 pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
     use ActionKind::{Crash, HostDown, Restart, Terminate};
+
     let steps = steps::read(&run.plan);
-    let due = (run.step_times.iter()).filter_map(|(index, at)| Some((steps.get(*index)?, *at)));
-    let is = |step: &StepSpec, kinds: &[ActionKind]| {
-        step.action.iter().any(|it| kinds.contains(&it.kind()))
+    let timed_steps = run
+        .step_times
+        .iter()
+        .filter_map(|(index, at)| Some((steps.get(*index)?, *at)));
+    let has_kind = |step: &StepSpec, kinds: &[ActionKind]| {
+        step.action
+            .as_ref()
+            .is_some_and(|action| kinds.contains(&action.kind()))
     };
-    let deaths = due
-        .clone()
-        .filter(|(step, _)| is(step, &[Crash, HostDown, Terminate]));
-    let mut ends = Vec::from_iter(due.filter_map(|(step, due)| {
+    let last_death_until = |time: Time| {
+        timed_steps
+            .clone()
+            .filter(|(step, at)| has_kind(step, &[Crash, HostDown, Terminate]) && *at <= time)
+            .map(|(_, at)| at)
+            .max()
+    };
+
+    let mut ends = Vec::new();
+    for (step, due) in timed_steps.clone() {
         // A `restart` at a time of its own ends the fault of an earlier step.
-        let fault = if is(step, &[Restart]) && step.at.or(step.after).is_some() {
-            deaths
-                .clone()
-                .map(|(_, at)| at)
-                .filter(|at| *at <= due)
-                .max()?..due
+        let has_own_time = step.at.is_some() || step.after.is_some();
+        let fault = if has_kind(step, &[Restart]) && has_own_time {
+            last_death_until(due).map(|death| death..due)
         } else {
-            due..due + *step.action.clone()?.length_mut()?
+            let mut action = step.action.clone();
+            let length = action.as_mut().and_then(ActionSpec::length_mut);
+            length.map(|length| due..due + *length)
         };
-        let (at, is_restart) = (fault.end, is(step, &[Crash, HostDown, Restart]));
-        let has_promoted = run.promoted_at.is_some_and(|it| fault.contains(&it));
-        (has_promoted || at.since(fault.start) >= least).then_some(FaultEnd { at, is_restart })
-    }));
+        let Some(fault) = fault else { continue };
+
+        let has_promoted = run.promoted_at.is_some_and(|at| fault.contains(&at));
+        if has_promoted || fault.end.since(fault.start) >= least {
+            ends.push(FaultEnd {
+                at: fault.end,
+                is_restart: has_kind(step, &[Crash, HostDown, Restart]),
+            });
+        }
+    }
+
     ends.sort();
     ends.dedup_by_key(|end| end.at);
     ends
@@ -64,12 +82,17 @@ pub fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
     for (&index, &due) in &run.step_times {
         let step = steps.get_mut(index)?;
         let time = if due < end {
+            // A fault that is still in force at `end` lasts longer.
             let length = step.action.as_mut().and_then(ActionSpec::length_mut);
             length.filter(|length| due + **length >= end)
         } else {
-            (step.at.as_mut()).or(step.after.as_mut().filter(|delay| due < end + **delay))
+            // A later step moves, unless its delay began after `end`.
+            let delay = step.after.as_mut().filter(|delay| due < end + **delay);
+            step.at.as_mut().or(delay)
         };
-        time.into_iter().for_each(|time| *time += PROLONGATION);
+        if let Some(time) = time {
+            *time += PROLONGATION;
+        }
     }
 
     let mut scenario = ScenarioDraft::of(plan);

@@ -18,7 +18,7 @@ pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
 
     let lost = (failover == FailoverKind::SilentHostAndSentinel)
         .then_some(InstanceId::Sentinel(SentinelId(0)));
-    let detection = plan.detection_time_among(|it| Some(it) != lost);
+    let detection = plan.detection_time_among(|instance| Some(instance) != lost);
     detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)
 }
 
@@ -44,11 +44,17 @@ impl<'a> FailoverSite<'a> {
         let name = plan
             .groups
             .first()
-            .and_then(|it| plan.dns_name_at(it.start[0]));
+            .and_then(|group| plan.dns_name_at(group.start[0]));
         let is_manual = plan.cluster.is_none() && plan.sentinel.is_none();
+
         // A client that knows one address cannot find a successor, so the same node returns.
-        let downtime = (is_manual && name.is_none() || replica.is_none())
-            .then(|| plan.detection_time().unwrap_or(OPERATOR_DELAY).times(2));
+        let has_fixed_address = is_manual && name.is_none();
+        let downtime = if has_fixed_address || replica.is_none() {
+            Some(plan.detection_time().unwrap_or(OPERATOR_DELAY).times(2))
+        } else {
+            None
+        };
+
         FailoverSite {
             plan,
             behaviour,

@@ -43,20 +43,23 @@ impl RequestLog {
         RequestLog(
             plan.visit
                 .iter()
-                .flat_map(|it| it.program_requests())
+                .flat_map(|recording| recording.program_requests())
                 .collect(),
         )
     }
 
     pub fn rhythm(&self, pattern: &str) -> RequestRhythm {
-        let (pattern, stage, node) = (pattern.to_owned(), RequestStage::BeforeExecution, None);
-        let kind = RequestTrigger {
-            pattern,
-            stage,
-            node,
+        let trigger = RequestTrigger {
+            pattern: pattern.to_owned(),
+            stage: RequestStage::BeforeExecution,
+            node: None,
         };
-        let own = self.0.iter().filter(|it| kind.matches(it, NodeId(0)));
-        RequestRhythm::new(kind.pattern.clone(), own.map(|it| it.sent_at).collect())
+        let requests = self
+            .0
+            .iter()
+            .filter(|request| trigger.matches(request, NodeId(0)));
+        let times = requests.map(|request| request.sent_at).collect();
+        RequestRhythm::new(trigger.pattern, times)
     }
 
     /// Returns the rhythm of each command and key that occurs more than once.
@@ -78,24 +81,30 @@ impl RequestLog {
         kinds: impl Iterator<Item = &'a str>,
         until: Time,
     ) -> Vec<RequestRhythm> {
-        let mut all = Vec::from_iter(kinds.map(|it| self.rhythm(it)));
-        let is_steady = |it: &RequestRhythm| {
-            it.count > 4 && it.longest_gap.times(it.count as u64) < it.last.since(it.first).times(2)
+        let mut work: Vec<RequestRhythm> = kinds.map(|pattern| self.rhythm(pattern)).collect();
+
+        // At a steady pace, the longest gap is less than about twice the average one.
+        let is_steady = |rhythm: &RequestRhythm| {
+            let span = rhythm.last.since(rhythm.first);
+            rhythm.count > 4 && rhythm.longest_gap.times(rhythm.count as u64) < span.times(2)
         };
-        all.extend(self.by_key().filter(is_steady).take(MAX_KEYS));
-        all.retain(|it| it.count > 1 && it.last + it.longest_gap >= until);
-        all
+        work.extend(self.by_key().filter(is_steady).take(MAX_KEYS));
+
+        work.retain(|rhythm| rhythm.count > 1 && rhythm.last + rhythm.longest_gap >= until);
+        work
     }
 
     /// Returns whether the command of `stopped` went on with a key that `control` never repeats, as
     /// after a change of leader.
     pub fn has_replaced(&self, stopped: &RequestRhythm, control: &RequestLog) -> bool {
-        let known = BTreeSet::from_iter(control.by_key().map(|it| it.pattern));
-        self.by_key().any(|it| {
-            it.pattern.split(' ').next() == stopped.pattern.split(' ').next()
-                && it.first > stopped.last
-                && it.count > 4
-                && !known.contains(&it.pattern)
+        let known: BTreeSet<String> = control.by_key().map(|rhythm| rhythm.pattern).collect();
+        let command = stopped.pattern.split(' ').next();
+
+        self.by_key().any(|rhythm| {
+            rhythm.pattern.split(' ').next() == command
+                && rhythm.first > stopped.last
+                && rhythm.count > 4
+                && !known.contains(&rhythm.pattern)
         })
     }
 
@@ -104,8 +113,8 @@ impl RequestLog {
         let subscriptions = self
             .0
             .iter()
-            .filter(|it| it.risk == RequestRisk::Subscribes);
-        subscriptions.rev().find_map(|it| it.node)
+            .filter(|request| request.risk == RequestRisk::Subscribes);
+        subscriptions.rev().find_map(|request| request.node)
     }
 }
 

@@ -82,12 +82,16 @@ impl RolloutWorkload {
     fn all_at_once(&self, version: Option<&str>) -> Vec<StepSpec> {
         let sidecars = self.pods.iter().flat_map(|pod| &pod.sidecars);
         let processes = self.pods.iter().map(|pod| &pod.server).chain(sidecars);
-        let (last, others): (Vec<_>, Vec<_>) = processes.partition(|it| it.stops_last);
-        let mut steps = Vec::from_iter(others.iter().map(|it| first(it.terminate())));
-        steps.extend(others.iter().map(|it| it.wait_for_exit()));
+        let (last, others): (Vec<_>, Vec<_>) = processes.partition(|process| process.stops_last);
+
+        let mut steps = Vec::new();
+        steps.extend(others.iter().map(|process| first(process.terminate())));
+        steps.extend(others.iter().map(|process| process.wait_for_exit()));
+
         let step = if steps.is_empty() { first } else { then };
-        steps.extend(last.iter().map(|it| step(it.terminate())));
-        steps.extend(last.iter().map(|it| it.wait_for_exit()));
+        steps.extend(last.iter().map(|process| step(process.terminate())));
+        steps.extend(last.iter().map(|process| process.wait_for_exit()));
+
         for (index, pod) in self.pods.iter().enumerate() {
             if self.starts_in_order && index > 0 {
                 self.pods[index - 1].wait_until_ready(&mut steps);
@@ -101,20 +105,25 @@ impl RolloutWorkload {
     /// Replaces each pod once the previous one is ready, unless they stop together.
     fn update(&self, version: Option<&str>) -> Vec<StepSpec> {
         // Sentinels keep their version, as they do in a server's pod.
-        let version = version.filter(|_| self.has_servers());
+        let version = if self.has_servers() { version } else { None };
         if self.stops_together {
             return self.all_at_once(version);
         }
+
         let mut steps = Vec::new();
         for pod in self.pods.iter().rev() {
             let name = &*pod.server.name;
+
             let step = if steps.is_empty() { first } else { then };
             steps.push(step(pod.server.terminate()));
             for sidecar in &pod.sidecars {
-                steps.extend(sidecar.stops_last.then(|| pod.server.wait_for_exit()));
+                if sidecar.stops_last {
+                    steps.push(pod.server.wait_for_exit());
+                }
                 steps.push(then(sidecar.terminate()));
             }
             steps.extend(pod.sidecars.iter().map(ManagedProcess::wait_for_exit));
+
             steps.push(once(name, Stopped, restart(name, version)));
             steps.extend(pod.sidecars.iter().map(ManagedProcess::restart));
             pod.wait_until_ready(&mut steps);
@@ -125,20 +134,26 @@ impl RolloutWorkload {
 
 impl Rollout<'_> {
     pub(crate) fn all_at_once(&self) -> Vec<StepSpec> {
-        Vec::from_iter(self.workloads.iter().flat_map(|it| it.all_at_once(None)))
+        self.workloads
+            .iter()
+            .flat_map(|workload| workload.all_at_once(None))
+            .collect()
     }
 
     pub(crate) fn update(&self) -> Vec<StepSpec> {
-        (self
-            .workloads
+        self.workloads
             .iter()
-            .flat_map(|it| it.update(self.upgrade_to)))
-        .collect()
+            .flat_map(|workload| workload.update(self.upgrade_to))
+            .collect()
     }
 
     /// Returns the order of an update, as a phrase that follows "restarted".
     pub(crate) fn describe_order(&self) -> String {
-        let servers = Vec::from_iter(self.workloads.iter().filter(|it| it.has_servers()));
+        let servers: Vec<&RolloutWorkload> = self
+            .workloads
+            .iter()
+            .filter(|workload| workload.has_servers())
+            .collect();
         let mut order = match &servers[..] {
             [only] if only.stops_together => "all at once".to_owned(),
             [RolloutWorkload { pods, .. }] => {
@@ -147,6 +162,7 @@ impl Rollout<'_> {
             }
             all => format!("in {} workloads at the same time", all.len()),
         };
+
         if servers.len() < self.workloads.len() {
             order.push_str(", while the Sentinels restart too");
         }

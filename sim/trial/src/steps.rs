@@ -36,9 +36,13 @@ pub fn once<'a>(
     is: AwaitedState,
     action: impl Into<Option<ActionSpec>>,
 ) -> StepSpec {
-    let (node, within) = (node.into().map(str::to_owned), None);
+    let node = node.into().map(str::to_owned);
     StepSpec {
-        wait_for: Some(WaitSpec { node, is, within }),
+        wait_for: Some(WaitSpec {
+            node,
+            is,
+            within: None,
+        }),
         ..then(action)
     }
 }
@@ -49,8 +53,10 @@ pub fn optional(mut step: StepSpec) -> StepSpec {
 }
 
 pub fn command(node: &str, text: impl Into<String>) -> ActionSpec {
-    let (node, run) = (node.to_owned(), vec![text.into()]);
-    ActionSpec::Command { node, run }
+    ActionSpec::Command {
+        node: node.to_owned(),
+        run: vec![text.into()],
+    }
 }
 
 /// Returns a command that only real servers have.
@@ -64,8 +70,10 @@ pub fn send<'a>(node: &str, words: impl IntoIterator<Item = &'a str>) -> ActionS
 }
 
 pub fn point(name: &str, node: &str) -> ActionSpec {
-    let (name, to) = (name.to_owned(), NameList::One(node.to_owned()));
-    ActionSpec::Point { name, to }
+    ActionSpec::Point {
+        name: name.to_owned(),
+        to: NameList::One(node.to_owned()),
+    }
 }
 
 pub fn terminate(node: &str, grace: Option<Duration>) -> ActionSpec {

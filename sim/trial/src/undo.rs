@@ -3,6 +3,7 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{InSync, Primary, Ready};
 use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::steps::StepSpec;
 use rebound_server::valkey::{Behaviour, NodeId};
 
 use crate::catalogue::{FailoverIntent, FailoverKind, FailoverScript, LONG_FAULT, OTHER_PRIMARY};
@@ -21,46 +22,23 @@ impl FailoverSite<'_> {
         intent: FailoverIntent,
         struck: NodeId,
     ) -> FailoverScript {
-        let (old, old_address) = (self.primary, self.address_of(struck));
-        let mut steps = match self.successor() {
-            _ if kind == FailoverKind::SlotMigration && self.behaviour.binaries().is_some() => {
-                return self.slot_migration(OTHER_PRIMARY, old);
-            }
-            _ if kind == FailoverKind::SlotMigration => [old, OTHER_PRIMARY]
-                .map(|it| then(command(it, "CLUSTER SETSLOT request/slot STABLE")))
-                .into(),
-            _ if kind == FailoverKind::RetiredNode => {
-                let others = self.plan.buses().filter(|it| *it != struck);
-                let meet = |it| {
-                    then(command(
-                        self.plan.node_name(it),
-                        format!("CLUSTER MEET {old_address}"),
-                    ))
-                };
-                [after(FORGET_BAN, None)]
-                    .into_iter()
-                    .chain(others.map(meet))
-                    .chain([after(Duration::secs(2), None)])
-                    .collect()
-            }
-            _ if !intent.moves_primary || failover_time(self.plan).is_some() => Vec::new(),
-            // Without the rewrite, a later restart would bring back a node's former role.
-            Ok((new, address)) if self.has_operator => vec![
-                once(old, Ready, command(old, format!("REPLICAOF {address}"))),
-                then(command(old, "CONFIG REWRITE")),
-                then(command(new, "CONFIG REWRITE")),
-            ],
-            // The clients know only the old primary's address.
-            Ok((new, _)) => vec![
-                once(
-                    old,
-                    InSync,
-                    command(new, format!("FAILOVER TO {old_address}")),
-                ),
-                once(old, Primary, None),
-            ],
-            Err(_) => Vec::new(),
+        let old = self.primary;
+        if kind == FailoverKind::SlotMigration && self.behaviour.binaries().is_some() {
+            return self.slot_migration(OTHER_PRIMARY, old);
+        }
+
+        let mut steps = if kind == FailoverKind::SlotMigration {
+            // The model's migration has stayed open.
+            let cancel = |node| then(command(node, "CLUSTER SETSLOT request/slot STABLE"));
+            vec![cancel(old), cancel(OTHER_PRIMARY)]
+        } else if kind == FailoverKind::RetiredNode {
+            self.rejoin_cluster(struck)
+        } else if intent.moves_primary && failover_time(self.plan).is_none() {
+            self.restore_replication(struck)
+        } else {
+            Vec::new()
         };
+
         if kind == FailoverKind::LongOutage && intent.moves_primary {
             steps.extend(self.set_detection_time(None));
         }
@@ -71,11 +49,45 @@ impl FailoverSite<'_> {
         } else if kind == FailoverKind::Partition {
             steps.push(after(self.fault_length + Duration::secs(1), None));
         }
+
         if !steps.is_empty() {
             // A sequence needs a first step that can run at once.
             steps.insert(0, optional(first(command(old, "PING"))));
         }
         FailoverScript::new("The operator repairs the deployment.", steps)
+    }
+
+    /// Returns the steps in which all other nodes meet a node that they have forgotten.
+    fn rejoin_cluster(&self, retired: NodeId) -> Vec<StepSpec> {
+        let meet = format!("CLUSTER MEET {}", self.address_of(retired));
+
+        let mut steps = vec![after(FORGET_BAN, None)];
+        for node in self.plan.buses().filter(|node| *node != retired) {
+            steps.push(then(command(self.plan.node_name(node), &meet)));
+        }
+        steps.push(after(Duration::secs(2), None));
+        steps
+    }
+
+    /// Returns the steps that leave standalone servers with one primary, which the clients can find.
+    fn restore_replication(&self, struck: NodeId) -> Vec<StepSpec> {
+        let old = self.primary;
+        let Ok((new, new_address)) = self.successor() else {
+            return Vec::new();
+        };
+
+        if self.has_operator {
+            // Without the rewrite, a later restart would bring back a node's former role.
+            vec![
+                once(old, Ready, command(old, format!("REPLICAOF {new_address}"))),
+                then(command(old, "CONFIG REWRITE")),
+                then(command(new, "CONFIG REWRITE")),
+            ]
+        } else {
+            // The clients know only the old primary's address.
+            let fail_back = command(new, format!("FAILOVER TO {}", self.address_of(struck)));
+            vec![once(old, InSync, fail_back), once(old, Primary, None)]
+        }
     }
 }
 
@@ -90,15 +102,18 @@ impl FailoverScript {
         let mut steps = Vec::new();
         for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
             let replicas = replicas_of(id);
-            let commands = replicas
-                .into_iter()
-                .flat_map(|count| ["FLUSHALL".to_owned(), format!("WAIT {count} 0")]);
-            steps.extend(commands.map(|it| first(command(&node.name, it))));
+            if let Some(count) = replicas {
+                steps.push(first(command(&node.name, "FLUSHALL")));
+                steps.push(first(command(&node.name, format!("WAIT {count} 0"))));
+            }
+
             if behaviour.binaries().is_some() {
                 let flush = |what| first(send(&node.name, [what, "FLUSH"]));
                 steps.push(flush("SCRIPT"));
-                // Redis 6.2 has no functions.
-                steps.extend(replicas.map(|_| optional(flush("FUNCTION"))));
+                if replicas.is_some() {
+                    // Redis 6.2 has no functions.
+                    steps.push(optional(flush("FUNCTION")));
+                }
             }
         }
         FailoverScript::new("The operator deletes all data.", steps)

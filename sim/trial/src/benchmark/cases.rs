@@ -206,13 +206,13 @@ impl BenchmarkCase {
     pub fn deployment(&self) -> Plan {
         let name = self.name.replace('/', "-");
         let mut servers = format!("name: {name}\nversion: \"9.1\"{}\n", self.deployment);
+
         // The cost of a cluster grows with the square of its size, so only the victims get replicas.
         if self.victims > 1 {
             servers += "nodes:\n";
-            servers.extend(
-                (0..self.victims)
-                    .map(|it| format!("  - {{name: replica-{it}, replica_of: shard-{it}-0}}\n")),
-            );
+            for shard in 0..self.victims {
+                servers += &format!("  - {{name: replica-{shard}, replica_of: shard-{shard}-0}}\n");
+            }
         }
 
         let path = format!("{name}.yaml");

@@ -70,7 +70,10 @@ impl FailoverSite<'_> {
     /// cluster cannot elect, or attaches the other replicas to the new primary.
     pub(super) fn service_repairs(&self) -> Vec<StepSpec> {
         let plan = self.plan;
-        let (Some(_), Some((successor, name))) = (Platform::of(plan), self.replica) else {
+        if Platform::of(plan).is_none() {
+            return Vec::new();
+        }
+        let Some((successor, name)) = self.replica else {
             return Vec::new();
         };
 

@@ -143,7 +143,7 @@ impl FailoverKind {
 
     /// Returns the failovers that `command` offers.
     pub fn all_of(command: TrialCommand) -> impl Iterator<Item = FailoverKind> + Clone {
-        (Self::VARIANTS.iter().copied()).filter(move |it| it.name_in(command).is_some())
+        (Self::VARIANTS.iter().copied()).filter(move |kind| kind.name_in(command).is_some())
     }
 
     /// Returns whether `test` runs it by default, or `init` for `--drill all`. These sets never grow,
@@ -269,13 +269,17 @@ impl FailoverSite<'_> {
             return script;
         }
 
-        let (plan, primary, lasts) = (self.plan, self.primary, self.fault_length);
+        let plan = self.plan;
+        let primary = self.primary;
+        let lasts = self.fault_length;
+        let span = in_seconds(lasts);
+        let node = primary.to_owned();
         let is_automatic = failover_time(plan).is_some();
-        let (span, node) = (in_seconds(lasts), primary.to_owned());
         let zone = self
             .zone
             .map(|zone| format!("zone/{zone}"))
             .ok_or("needs zones");
+
         Ok(match kind {
             Planned => self.planned()?,
             PlannedFailover => self.planned_as_usual()?,
@@ -294,31 +298,13 @@ impl FailoverSite<'_> {
             LaggingReplica if !self.can_fail_over() => {
                 return Err("needs a replica that takes over");
             }
-            LaggingReplica => {
-                let mut script = self.crash(RestartPolicy::Never);
-                script.steps.iter_mut().for_each(|step| step.then = true);
-                script.steps[0].after = Some(Duration::secs(1));
-                script
-                    .steps
-                    .insert(0, first(cut(primary, &["nodes"], lasts)));
-                script.description = format!("Replication stalls for 1 s. {}", script.description);
-                script
-            }
+            LaggingReplica => self.lagging_replica(),
             SilentHost if self.has_one_host => {
                 self.power_off("and all other processes lose their host", zone?)
             }
             SilentHost => self.power_off("loses its host", node),
             SilentHostAndSentinel if plan.sentinel.is_none() => return Err("needs Sentinel"),
-            SilentHostAndSentinel => {
-                let mut script =
-                    self.power_off("and the first Sentinel each lose their host", node);
-                let (node, lasts) = ("sentinel/0".to_owned(), self.downtime);
-                // That Sentinel may share the primary's machine.
-                script
-                    .steps
-                    .push(optional(then(ActionSpec::HostDown { node, lasts })));
-                script
-            }
+            SilentHostAndSentinel => self.silent_host_and_sentinel(),
             ZoneLoss if self.replica.is_none() && plan.cluster.is_none() => {
                 return Err("needs a second node");
             }
@@ -341,7 +327,11 @@ impl FailoverSite<'_> {
                 return Err("needs Sentinel or a cluster");
             }
             SplitBrain => {
-                let others = &["nodes", "sentinel"][..=plan.sentinel.iter().len()];
+                let others: &[&str] = if plan.sentinel.is_some() {
+                    &["nodes", "sentinel"]
+                } else {
+                    &["nodes"]
+                };
                 self.fault(
                     &format!("is cut off from everything but its clients for {span} (split-brain)"),
                     cut(primary, others, lasts),
@@ -366,25 +356,56 @@ impl FailoverSite<'_> {
         })
     }
 
+    /// Cuts the primary off from the other nodes, and crashes it one second later.
+    fn lagging_replica(&self) -> FailoverScript {
+        let mut script = self.crash(RestartPolicy::Never);
+        for step in &mut script.steps {
+            step.then = true;
+        }
+        script.steps[0].after = Some(Duration::secs(1));
+
+        let stall = cut(self.primary, &["nodes"], self.fault_length);
+        script.steps.insert(0, first(stall));
+        script.description = format!("Replication stalls for 1 s. {}", script.description);
+        script
+    }
+
+    fn silent_host_and_sentinel(&self) -> FailoverScript {
+        let predicate = "and the first Sentinel each lose their host";
+        let mut script = self.power_off(predicate, self.primary.to_owned());
+
+        // That Sentinel may share the primary's machine.
+        script.steps.push(optional(then(ActionSpec::HostDown {
+            node: "sentinel/0".to_owned(),
+            lasts: self.downtime,
+        })));
+        script
+    }
+
     /// Returns a fault of the primary, and the response of the operator if there is one.
     fn fault(&self, predicate: &str, mut action: ActionSpec) -> FailoverScript {
         let length = action.length_mut().copied();
         let mut steps = vec![first(action)];
-        if let (true, Ok((replica, address))) = (self.has_operator, self.successor()) {
-            steps.push(after(
-                self.operator_delay(),
-                command(replica, "REPLICAOF NO ONE"),
-            ));
+
+        // The operator promotes the replica, and demotes the old primary if that returns.
+        if self.has_operator
+            && let Ok((replica, address)) = self.successor()
+        {
+            let promote = command(replica, "REPLICAOF NO ONE");
+            steps.push(after(self.operator_delay(), promote));
             steps.extend(self.repoint(replica));
-            let demote = command(self.primary, format!("REPLICAOF {address}"));
-            steps.extend(length.map(|_| once(self.primary, Ready, demote)));
+            if length.is_some() {
+                let demote = command(self.primary, format!("REPLICAOF {address}"));
+                steps.push(once(self.primary, Ready, demote));
+            }
         }
         steps.extend(self.service_repairs());
+
         let mut script = FailoverScript::new(format!("The {} {predicate}.", self.subject()), steps);
         script.intent.arbitrary_length = length;
-        script.moving_primary(
-            self.can_fail_over() && length.is_none_or(|_| length >= failover_time(self.plan)),
-        )
+
+        let outlasts_failover = length.is_none() || length >= failover_time(self.plan);
+        script.moving_primary(self.can_fail_over() && outlasts_failover)
     }
 
     fn repoint(&self, replica: &str) -> Option<StepSpec> {
@@ -401,18 +422,20 @@ impl FailoverSite<'_> {
             node: node.to_owned(),
             restart_after,
         };
-        let outcome = restart_after.map_or("stays stopped".to_owned(), |delay| {
-            format!("restarts after {}", in_seconds(delay))
-        });
+        let outcome = match restart_after {
+            Some(delay) => format!("restarts after {}", in_seconds(delay)),
+            None => "stays stopped".to_owned(),
+        };
+
+        // The companions crash together with the primary, before any response.
         let mut script = self.fault(&format!("crashes, and {outcome}"), kill(self.primary));
-        script
-            .steps
-            .splice(1..1, self.companions.iter().map(|node| first(kill(node))));
+        let other_crashes = self.companions.iter().map(|node| first(kill(node)));
+        script.steps.splice(1..1, other_crashes);
+
         // A restart policy is part of the deployment, so its delay is a real part of the outage.
-        script
-            .intent
-            .arbitrary_length
-            .take_if(|_| policy != RestartPolicy::Unstated);
+        if policy != RestartPolicy::Unstated {
+            script.intent.arbitrary_length = None;
+        }
         script
     }
 
@@ -434,8 +457,10 @@ impl FailoverSite<'_> {
 
     /// Returns the safest planned failover that the servers have.
     fn planned(&self) -> ScriptOrMisfit {
-        let (primary, (replica, address)) = (self.primary, self.successor()?);
+        let primary = self.primary;
+        let (replica, address) = self.successor()?;
         let by_sentinel = |failover| ActionSpec::Sentinel { failover };
+
         Ok(if self.plan.cluster.is_some() {
             self.hand_over(
                 "CLUSTER FAILOVER",
@@ -490,7 +515,9 @@ impl FailoverSite<'_> {
     }
 
     fn slow_hand_over(&self) -> ScriptOrMisfit {
-        let (mut script, (replica, _)) = (self.planned()?, self.successor()?);
+        let mut script = self.planned()?;
+        let (replica, _) = self.successor()?;
+
         let stall = ActionSpec::Clog(path(self.primary, &[replica], Duration::secs(2)));
         script.description += " Both nodes are replicas for 2 s.";
         script.steps.push(StepSpec {
@@ -505,8 +532,10 @@ impl FailoverSite<'_> {
     }
 
     fn retired_node(&self) -> ScriptOrMisfit {
-        let (mut script, primary) = (self.planned()?, self.primary);
+        let primary = self.primary;
+        let mut script = self.planned()?;
         script.description += " That node shuts down, and is forgotten.";
+
         script
             .steps
             .push(once(primary, Replica, terminate(primary, None)));
@@ -518,6 +547,7 @@ impl FailoverSite<'_> {
         Ok(script)
     }
 
+    /// Moves the request's slot from `source` to `target`.
     pub(crate) fn slot_migration(&self, source: &str, target: &str) -> FailoverScript {
         let set_slot = |node, state, peer| {
             command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
@@ -526,11 +556,15 @@ impl FailoverSite<'_> {
             first(set_slot(target, "IMPORTING", source)),
             once(None, Accepted, set_slot(source, "MIGRATING", target)),
         ];
+
         // The model has no `MIGRATE`, so its migration stays open.
         if self.behaviour.binaries().is_some() {
             let id = format!("<id:{target}>");
             let access = self.plan.access_of(InstanceId::Node(NodeId(0)));
-            let login = access.required_password.iter().flat_map(|it| ["AUTH", it]);
+            let login = access
+                .required_password
+                .iter()
+                .flat_map(|password| ["AUTH", password]);
             let words = ["EVAL", MIGRATE_KEYS, "0", "request/slot", &id]
                 .into_iter()
                 .chain(login);
@@ -540,13 +574,20 @@ impl FailoverSite<'_> {
                 once(None, Accepted, set_slot(source, "NODE", target)),
             ]);
         }
-        let description = self.behaviour.binaries().map_or("The request's slot begins to move. The model redirects only new keys: pass --server to move the others.", |_| "The request's slot moves to another shard, key by key.");
+
+        let description = if self.behaviour.binaries().is_some() {
+            "The request's slot moves to another shard, key by key."
+        } else {
+            "The request's slot begins to move. The model redirects only new keys: pass --server to move the others."
+        };
         FailoverScript::new(description, steps)
     }
 
     fn rolling_restart(&self) -> FailoverScript {
-        let what = (self.rollout.upgrade_to)
-            .map_or("restarted".to_owned(), |it| format!("upgraded to {it}"));
+        let what = match self.rollout.upgrade_to {
+            Some(version) => format!("upgraded to {version}"),
+            None => "restarted".to_owned(),
+        };
         let order = self.rollout.describe_order();
         let description = format!("The servers are {what} {order}. Each gets SIGTERM.");
         FailoverScript::new(description, self.rollout.update())
@@ -558,22 +599,27 @@ impl FailoverSite<'_> {
         if plan.timeline.is_empty() {
             return Err("needs a scenario with a timeline");
         }
+
         let description = plan.written["description"].as_str();
         let mut script = FailoverScript::new(
             description.unwrap_or("The scenario's own timeline runs."),
             steps::read(plan),
         );
         let length = failover_time(plan).unwrap_or(OPERATOR_DELAY);
-        (script.intent.arbitrary_length, script.intent.is_custom) = (Some(length), true);
-        let is_disabled =
-            (plan.timeline.iter()).any(|step| disables_a_primary(plan, &step.action, length));
-        let is_requested = plan.timeline.iter().any(|step| {
-            let mut commands = step.action.commands().iter().map(|it| it.kind());
-            step.action.kind() == ActionKind::Sentinel
-                || commands
-                    .any(|it| matches!(it, CommandKind::Failover | CommandKind::ClusterFailover))
+        script.intent.arbitrary_length = Some(length);
+        script.intent.is_custom = true;
+
+        let mut actions = plan.timeline.iter().map(|step| &step.action);
+        let is_requested = actions.clone().any(|action| {
+            let mut commands = action.commands().iter().map(|command| command.kind());
+            action.kind() == ActionKind::Sentinel
+                || commands.any(|kind| {
+                    matches!(kind, CommandKind::Failover | CommandKind::ClusterFailover)
+                })
         });
-        Ok(script.moving_primary(is_requested || is_disabled && failover_time(plan).is_some()))
+        let is_automatic = failover_time(plan).is_some()
+            && actions.any(|action| disables_a_primary(plan, action, length));
+        Ok(script.moving_primary(is_requested || is_automatic))
     }
 }
 
