@@ -37,47 +37,47 @@ fn spelled(kind: ReasonKind) -> &'static str {
 impl FromStr for AcceptedFailure {
     type Err = String;
 
+    /// Reads `FAILOVER` or `FAILOVER:CHECK`.
     fn from_str(text: &str) -> Result<AcceptedFailure, String> {
-        let (name, check) = text.split_once(':').unzip();
-        let (name, all) = (
-            name.unwrap_or(text).trim(),
-            FailoverKind::all_of(TrialCommand::Test),
-        );
-        let failover = all
-            .clone()
-            .find(|kind| kind.is_called(name, TrialCommand::Test))
-            .ok_or_else(|| {
-                no_such(
-                    "failover",
-                    "failovers",
-                    name,
-                    &Vec::from_iter(all.map(FailoverKind::name)),
-                )
-            })?;
-        let check = check.map(str::trim).map(|name| {
-            acceptable_checks()
-                .find(|kind| spelled(*kind) == name.trim_start_matches('-'))
-                .ok_or_else(|| {
-                    no_such(
-                        "acceptable check",
-                        "checks",
-                        name,
-                        &Vec::from_iter(acceptable_checks().map(spelled)),
-                    )
-                })
-        });
+        let (failover, check) = match text.split_once(':') {
+            Some((failover, check)) => (failover, Some(check)),
+            None => (text, None),
+        };
+
         Ok(AcceptedFailure {
-            failover,
-            check: check.transpose()?,
+            failover: failover_named(failover.trim())?,
+            check: check.map(|name| check_named(name.trim())).transpose()?,
         })
     }
+}
+
+fn failover_named(name: &str) -> Result<FailoverKind, String> {
+    let failovers = || FailoverKind::all_of(TrialCommand::Test);
+    failovers()
+        .find(|kind| kind.is_called(name, TrialCommand::Test))
+        .ok_or_else(|| {
+            let names: Vec<_> = failovers().map(FailoverKind::name).collect();
+            no_such("failover", "failovers", name, &names)
+        })
+}
+
+/// Finds an acceptable check. A limit may keep the dashes of its option.
+fn check_named(name: &str) -> Result<ReasonKind, String> {
+    acceptable_checks()
+        .find(|kind| spelled(*kind) == name.trim_start_matches('-'))
+        .ok_or_else(|| {
+            let names: Vec<_> = acceptable_checks().map(spelled).collect();
+            no_such("acceptable check", "checks", name, &names)
+        })
 }
 
 impl fmt::Display for AcceptedFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.failover.name())?;
-        self.check
-            .map_or(Ok(()), |it| write!(f, ":{}", spelled(it)))
+        if let Some(check) = self.check {
+            write!(f, ":{}", spelled(check))?;
+        }
+        Ok(())
     }
 }
 
@@ -91,39 +91,53 @@ impl FailoverResult {
         })
     }
 
+    /// Moves the failures and doubts that `values` cover to `accepted`, and notes the unused values.
     fn accept(&mut self, values: &[AcceptedFailure]) {
         let before = self.clone();
+
         // A failover's name accepts a failure with the doubts that accompany it, but no mere doubt.
         let covers = |value: &AcceptedFailure, finding: &TestFinding| {
-            before.acceptance_of(finding).is_some_and(|own| {
-                own == *value || value.check.is_none() && !before.failures.is_empty()
-            })
+            let accepts_all = value.check.is_none() && !before.failures.is_empty();
+            before
+                .acceptance_of(finding)
+                .is_some_and(|exact| exact == *value || accepts_all)
         };
-        let own = values.iter().filter(|it| it.failover == before.failover);
+        let values = values
+            .iter()
+            .filter(|value| value.failover == before.failover);
+
         for list in [&mut self.failures, &mut self.doubts] {
-            (self.accepted)
-                .extend(list.extract_if(.., |it| own.clone().any(|value| covers(value, it))));
+            let covered = list.extract_if(.., |finding| {
+                values.clone().any(|value| covers(value, finding))
+            });
+            self.accepted.extend(covered);
         }
         self.update_verdict();
+
         // A row that is undecided, or that fails for another reason, may hide the accepted failure.
         if self.result() <= TrialResult::Accepted {
-            let unused = own.filter(|value| !self.accepted.iter().any(|it| covers(value, it)));
+            let unused =
+                values.filter(|value| !self.accepted.iter().any(|finding| covers(value, finding)));
             self.unused_accepts = unused.map(ToString::to_string).collect();
         }
     }
 
-    /// A doubt that has become a failure is a new failure.
+    /// Returns whether this earlier row has `finding`. A doubt that has become a failure is new.
     fn knows(&self, finding: &TestFinding, is_failure: bool) -> bool {
-        let doubts = self.doubts.iter().filter(|_| !is_failure);
+        let doubts: &[TestFinding] = if is_failure { &[] } else { &self.doubts };
         let accepted = self
             .accepted
             .iter()
-            .filter(|it| !(is_failure && it.is_doubt));
+            .filter(|known| !(is_failure && known.is_doubt));
+        let mut candidates = self.failures.iter().chain(accepted).chain(doubts);
+
         // Release `4180439` stored neither a result nor causes.
-        let mut all = self.failures.iter().chain(accepted).chain(doubts);
-        all.any(|it| it.is_like(finding) || self.result.is_none() && it.check == finding.check)
+        let lacks_causes = self.result.is_none();
+        candidates
+            .any(|known| known.is_like(finding) || (lacks_causes && known.check == finding.check))
     }
 
+    /// Labels each failure and doubt as new, ongoing or regressed, and adds the resolved failures.
     /// `earlier` has this row of each earlier report that ran it, oldest first.
     fn changes_since(&self, earlier: &[&FailoverResult]) -> Vec<FailureChange> {
         let change = |finding: &TestFinding, status| FailureChange {
@@ -131,31 +145,34 @@ impl FailoverResult {
             cause: finding.cause.clone(),
             status,
         };
-        let open = self.failures.iter().chain(&self.doubts).enumerate();
-        let mut changes = Vec::from_iter(open.map(|(index, finding)| {
-            let age = earlier
-                .iter()
-                .rev()
-                .position(|it| it.knows(finding, index < self.failures.len()));
-            change(
-                finding,
-                age.map_or(New, |age| if age == 0 { Ongoing } else { Regressed }),
-            )
-        }));
+
+        let mut changes = Vec::new();
+        for (findings, is_failure) in [(&self.failures, true), (&self.doubts, false)] {
+            for finding in findings {
+                let mut newest_first = earlier.iter().rev();
+                let status = match newest_first.position(|row| row.knows(finding, is_failure)) {
+                    None => New,
+                    Some(0) => Ongoing,
+                    Some(_) => Regressed,
+                };
+                changes.push(change(finding, status));
+            }
+        }
+
         // Fewer combinations, or none that was judged, do not show that a failure is gone.
         let is_decided = !matches!(
             self.result(),
             TrialResult::NotTested | TrialResult::Inconclusive
         );
-        if let Some(last) = earlier
-            .last()
-            .filter(|last| is_decided && self.runs >= last.runs.min(self.placements))
+        if let Some(last) = earlier.last()
+            && is_decided
+            && self.runs >= last.runs.min(self.placements)
         {
-            let gone = last
-                .failures
-                .iter()
-                .filter(|old| self.findings().all(|it| it.check != old.check));
-            changes.extend(gone.map(|it| change(it, Resolved)));
+            for old in &last.failures {
+                if self.findings().all(|finding| finding.check != old.check) {
+                    changes.push(change(old, Resolved));
+                }
+            }
         }
         changes
     }
@@ -164,14 +181,21 @@ impl FailoverResult {
 impl TestReport {
     /// Moves the failures that `values` name to `accepted`, and corrects the verdicts.
     pub fn accept(&mut self, values: &[AcceptedFailure]) {
-        let rows = self.programs.iter_mut().flat_map(|it| &mut it.failovers);
-        rows.for_each(|row| row.accept(values));
+        for program in &mut self.programs {
+            for row in &mut program.failovers {
+                row.accept(values);
+            }
+        }
         self.update_verdict();
     }
 
     /// Labels the failures and doubts by comparing them with `earlier` reports, oldest first.
     pub fn compare_with(&mut self, earlier: &[TestReport]) {
-        for program in self.programs.iter_mut().filter(|_| !earlier.is_empty()) {
+        if earlier.is_empty() {
+            return;
+        }
+
+        for program in &mut self.programs {
             for row in &mut program.failovers {
                 let same = earlier
                     .iter()
@@ -179,7 +203,8 @@ impl TestReport {
                     .filter(|(other, old)| {
                         other.name == program.name && old.failover == row.failover && old.runs > 0
                     });
-                row.changes = row.changes_since(&Vec::from_iter(same.map(|(_, old)| old)));
+                let earlier_rows: Vec<&FailoverResult> = same.map(|(_, old)| old).collect();
+                row.changes = row.changes_since(&earlier_rows);
             }
         }
     }

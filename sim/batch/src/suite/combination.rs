@@ -65,7 +65,7 @@ impl ControlRequests {
         let patterns = self.kinds.iter().map(|kind| &*kind.pattern);
         patterns
             .filter(|pattern| RequestTrigger::matches_label(pattern, label))
-            .max_by_key(|it| it.len())
+            .max_by_key(|pattern| pattern.len())
             .or(label.split(' ').next())
             .unwrap_or(label)
     }
@@ -74,44 +74,52 @@ impl ControlRequests {
 /// Replaces each UUID or hash with `*`. A part of one may have no digit.
 fn without_identifiers(key: &str) -> String {
     const MIN_LENGTH: usize = 20;
+
     let is_part = |word: &str| {
         word.chars()
-            .all(|it| it.is_ascii_hexdigit() || !it.is_alphanumeric())
+            .all(|letter| letter.is_ascii_hexdigit() || !letter.is_alphanumeric())
     };
-    let words = Vec::from_iter(key.split_inclusive(|it: char| !it.is_alphanumeric()));
-    let runs = words.chunk_by(|one, next| one.ends_with('-') && is_part(one) && is_part(next));
-    String::from_iter(runs.map(<[&str]>::concat).map(|run| {
-        let rest = run.trim_start_matches(|it: char| it.is_ascii_hexdigit() || it == '-');
+
+    // Each word keeps its separator. Hexadecimal words that hyphens join form one run.
+    let words: Vec<&str> = key
+        .split_inclusive(|letter: char| !letter.is_alphanumeric())
+        .collect();
+    let runs = words.chunk_by(|word, next| word.ends_with('-') && is_part(word) && is_part(next));
+
+    let mut pattern = String::new();
+    for run in runs.map(<[&str]>::concat) {
+        let rest =
+            run.trim_start_matches(|letter: char| letter.is_ascii_hexdigit() || letter == '-');
         if run.len() - rest.len() < MIN_LENGTH {
-            return run;
+            pattern += &run;
+        } else {
+            pattern += if run.ends_with('-') { "*-" } else { "*" };
+            pattern += rest;
         }
-        format!("*{}{rest}", if run.ends_with('-') { "-" } else { "" })
-    }))
+    }
+    pattern
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
 fn key_pattern(key: &str, depth: usize) -> String {
     let key = without_identifiers(key);
-    let mut segments = Vec::from_iter(key.splitn(depth + 1, ':'));
-    if let Some(rest) = segments.get_mut(depth).filter(|_| !key.is_empty()) {
+    let mut segments: Vec<&str> = key.splitn(depth + 1, ':').collect();
+    if !key.is_empty()
+        && let Some(rest) = segments.get_mut(depth)
+    {
         *rest = "*";
     }
+    let shortened = segments.join(":");
+
     let mut pattern = String::new();
-    for piece in segments
-        .join(":")
-        .split_inclusive(|letter: char| !letter.is_alphanumeric())
-    {
+    for piece in shortened.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
         let separator = piece.trim_start_matches(char::is_alphanumeric);
         let word = &piece[..piece.len() - separator.len()];
-        pattern.extend([
-            if word.contains(char::is_numeric) {
-                "*"
-            } else {
-                word
-            },
-            separator,
-        ]);
+        let has_digit = word.contains(char::is_numeric);
+        pattern += if has_digit { "*" } else { word };
+        pattern += separator;
     }
+
     // The parts of a UUID or of a date are one value.
     while let Some(parts) = ["*-*", "*.*", "**", "*…"]
         .into_iter()
@@ -127,26 +135,28 @@ pub(super) fn request_pattern(request: &ProgramRequest) -> String {
     request.label(&key_pattern(&request.key, MAX_DEPTH))
 }
 
+/// Groups requests by their command and the pattern of their key.
 fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> {
-    let (mut by_command, mut by_pattern) =
-        (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+    let mut by_command = BTreeMap::<_, Vec<_>>::new();
     for request in requests {
         by_command
             .entry(request.label(""))
             .or_default()
             .push(request);
     }
+
+    let mut by_pattern = BTreeMap::<_, Vec<_>>::new();
     for alike in by_command.into_values() {
-        let is_coarse = |depth: &usize| {
-            BTreeSet::from_iter(
-                alike
-                    .iter()
-                    .map(|request| key_pattern(&request.key, *depth)),
-            )
-            .len()
-                <= MAX_PATTERNS
+        // Each command gets the finest patterns of which there are not too many.
+        let has_few_patterns = |depth: &usize| {
+            let patterns: BTreeSet<String> = alike
+                .iter()
+                .map(|request| key_pattern(&request.key, *depth))
+                .collect();
+            patterns.len() <= MAX_PATTERNS
         };
-        let depth = (1..=MAX_DEPTH).rev().find(is_coarse).unwrap_or(0);
+        let depth = (1..=MAX_DEPTH).rev().find(has_few_patterns).unwrap_or(0);
+
         for request in alike {
             by_pattern
                 .entry(request.label(&key_pattern(&request.key, depth)))
@@ -166,23 +176,32 @@ pub(super) fn kinds(
 ) -> (Vec<RequestKind>, Vec<String>) {
     let started = requests.first().map_or(Time::ZERO, |first| first.sent_at) + WARM_UP;
     let is_late = |time: Time| time >= started && time + WIND_DOWN > load_until;
-    let (mut kinds, mut late) = (Vec::new(), Vec::new());
+    // A short job or a test suite ends before the load does.
+    let is_long_running = is_late(end);
+
+    let mut kinds = Vec::new();
+    let mut late = Vec::new();
     for (pattern, alike) in group(requests) {
-        let timely = alike
+        // The best example follows the program's start, and has succeeded.
+        let example = alike
             .into_iter()
-            .filter(|request| !is_late(request.sent_at));
-        match timely.min_by_key(|request| (request.sent_at < started, request.failed_or_empty)) {
-            None => late.push(pattern),
-            Some(example) => kinds.push(RequestKind {
-                pattern,
-                example: example.clone(),
-                not_before: (example.sent_at >= started)
-                    .then_some(Duration::millis(started.nanos() / 1_000_000)),
-                works_until: is_late(end).then_some(Time(load_until.0 - WIND_DOWN.0)),
-                is_setup: example.sent_at < started && is_late(end),
-            }),
-        }
+            .filter(|request| !is_late(request.sent_at))
+            .min_by_key(|request| (request.sent_at < started, request.failed_or_empty));
+        let Some(example) = example else {
+            late.push(pattern);
+            continue;
+        };
+
+        let is_after_start = example.sent_at >= started;
+        kinds.push(RequestKind {
+            pattern,
+            example: example.clone(),
+            not_before: is_after_start.then_some(Duration::millis(started.nanos() / 1_000_000)),
+            works_until: is_long_running.then_some(Time(load_until.0 - WIND_DOWN.0)),
+            is_setup: is_long_running && !is_after_start,
+        });
     }
+
     kinds.compact_sort_by_key(|kind| {
         (
             kind.is_setup,
@@ -213,29 +232,34 @@ impl<'a> Combination<'a> {
         failover: FailoverKind,
         control: &'a ControlRequests,
     ) -> Vec<Self> {
-        let pairs = failover
-            .stages()
-            .iter()
-            .flat_map(|stage| control.kinds.iter().map(move |kind| (kind, *stage)));
-        let possible = pairs.filter(|(kind, stage)| {
-            *stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty
-        });
-        let mut all = Vec::from_iter(possible.map(|(kind, stage)| Combination {
-            program,
-            failover,
-            kind,
-            control,
-            saved: None,
-            stage,
-            round: 0,
-        }));
+        let mut all = Vec::new();
+        for &stage in failover.stages() {
+            for kind in &control.kinds {
+                let is_possible =
+                    stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty;
+                if is_possible {
+                    all.push(Combination {
+                        program,
+                        failover,
+                        kind,
+                        control,
+                        saved: None,
+                        stage,
+                        round: 0,
+                    });
+                }
+            }
+        }
         all.compact_sort_by_key(Combination::is_at_start);
+
+        // A drill has its own timeline, which no request triggers.
         if failover == FailoverKind::Drill {
             all.truncate(1);
         }
-        all.iter_mut()
-            .enumerate()
-            .for_each(|(round, combination)| combination.round = round);
+
+        for (round, combination) in all.iter_mut().enumerate() {
+            combination.round = round;
+        }
         all
     }
 
@@ -258,30 +282,20 @@ impl<'a> Combination<'a> {
         script: &FailoverScript,
     ) -> (ScenarioDraft, Option<Time>) {
         let kind = self.kind;
-        // A slow timer needs one period to fail, and further ones to show whether it goes on.
-        let periods = self
-            .control
-            .regular_work
-            .iter()
-            .map(|it| it.longest_gap.times(3));
-        let observation = periods
-            .fold(Duration::secs(8), Ord::max)
-            .min(Duration::secs(600));
-        let observation = Duration::secs(observation.0 / 1_000_000_000);
+        let observation = self.observation_time();
+
         if self.failover == FailoverKind::Drill {
-            let arrival = deployment.arrival_for_drill(
-                kind.example.sent_at
-                    + if kind.is_setup {
-                        WARM_UP
-                    } else {
-                        Duration::ZERO
-                    },
-            );
-            let until = kind
+            let mut meeting_point = kind.example.sent_at;
+            if kind.is_setup {
+                meeting_point += WARM_UP;
+            }
+            let arrival = deployment.arrival_for_drill(meeting_point);
+            let works_until = kind
                 .works_until
-                .map(|it| Time(it.0 - PROGRAM_START.0) + arrival);
-            return (deployment.own_scenario(arrival, observation), until);
+                .map(|until| Time(until.0 - PROGRAM_START.0) + arrival);
+            return (deployment.own_scenario(arrival, observation), works_until);
         }
+
         let trigger = StepSpec {
             when: Some(TriggerSpec {
                 request: Some(kind.pattern.clone()),
@@ -300,31 +314,57 @@ impl<'a> Combination<'a> {
             observation,
         );
         if let Some(saved) = self.saved {
-            let (mut steps, mut delay) = (steps::read(saved), Duration::ZERO);
-            for step in steps
-                .iter_mut()
-                .filter(|it| it.when.iter().any(|when| when.request.is_some()))
-            {
-                let later = kind
-                    .example
-                    .sent_at
-                    .0
-                    .saturating_sub(step.not_before.unwrap_or(PROGRAM_START).0);
-                delay = Duration::secs(later / 1_000_000_000);
+            self.use_saved_steps(&mut scenario, saved, &trigger, observation);
+        }
+        (scenario, kind.works_until)
+    }
+
+    /// Returns the time for which the load continues after the faults have healed, in whole seconds.
+    fn observation_time(&self) -> Duration {
+        // A slow timer needs one period to fail, and further ones to show whether it goes on.
+        let longest = self
+            .control
+            .regular_work
+            .iter()
+            .map(|rhythm| rhythm.longest_gap.times(3))
+            .fold(Duration::secs(8), Ord::max)
+            .min(Duration::secs(600));
+        Duration::secs(longest.0 / 1_000_000_000)
+    }
+
+    /// Gives `scenario` the timeline and phases of `saved`, with `trigger` in place of its request.
+    fn use_saved_steps(
+        &self,
+        scenario: &mut ScenarioDraft,
+        saved: &Plan,
+        trigger: &StepSpec,
+        observation: Duration,
+    ) {
+        let mut steps = steps::read(saved);
+        let mut delay = Duration::ZERO;
+        for step in &mut steps {
+            let waits_for_request = step
+                .when
+                .as_ref()
+                .is_some_and(|when| when.request.is_some());
+            if waits_for_request {
+                let saved_start = step.not_before.unwrap_or(PROGRAM_START);
+                let later_ns = self.kind.example.sent_at.0.saturating_sub(saved_start.0);
+                delay = Duration::secs(later_ns / 1_000_000_000);
                 *step = StepSpec {
                     action: step.action.take(),
                     ..trigger.clone()
                 };
             }
-            // The saved fault may be a prolonged one, so its phases move with the request.
-            let faults_until = Duration(saved.limits.heal_at.0) + delay;
-            let load_until =
-                (Duration(saved.limits.load_until.0) + delay).max(faults_until + observation);
-            scenario.set_timeline(&steps);
-            scenario.set_phase(RunPhase::FaultsUntil, faults_until);
-            scenario.set_phase(RunPhase::LoadUntil, load_until);
         }
-        (scenario, kind.works_until)
+        scenario.set_timeline(&steps);
+
+        // The saved fault may be a prolonged one, so its phases move with the request.
+        let faults_until = Duration(saved.limits.heal_at.0) + delay;
+        let load_until =
+            (Duration(saved.limits.load_until.0) + delay).max(faults_until + observation);
+        scenario.set_phase(RunPhase::FaultsUntil, faults_until);
+        scenario.set_phase(RunPhase::LoadUntil, load_until);
     }
 }
 

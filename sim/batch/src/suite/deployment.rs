@@ -252,7 +252,11 @@ impl TestDeployment {
     /// Returns the start of a program such that the drill's own fault meets it at the point that the
     /// control reached at `time`. A short program would otherwise end before that fault.
     pub(super) fn arrival_for_drill(&self, time: Time) -> Duration {
-        let steps = self.plan.timeline.iter().filter(|it| !stops_sentinel(it));
+        let steps = self
+            .plan
+            .timeline
+            .iter()
+            .filter(|step| !stops_sentinel(step));
         let times = steps.filter_map(|step| match step.occasion {
             StepTiming::At(at) => Some(at + step.after),
             StepTiming::When { .. } | StepTiming::Then(_) => None,

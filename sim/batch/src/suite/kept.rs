@@ -26,19 +26,24 @@ pub(crate) struct KeptTest {
 impl KeptTest {
     /// Returns `None` unless `test` saved the scenario, and `plan` has one program.
     pub fn of(plan: &Arc<Plan>, behaviour: &'static Behaviour, seed: u64) -> Option<KeptTest> {
-        let scenario = Arc::clone(plan.without_programs());
-        let (_, symptom) = saved_seed::read(plan).filter(|_| plan.program_reports().len() == 1)?;
+        let (_, symptom) = saved_seed::read(plan)?;
+        if plan.program_reports().len() != 1 {
+            return None;
+        }
+
         let name = match symptom.strip_prefix(SAVED_BY_TEST)? {
             // Release `4180439` had the failover only in the scenario's name, after the mode.
             "" => plan.name.split_once('-')?.1,
             rest => rest.strip_prefix(' ')?,
         };
         let failover = FailoverKind::deserialize(serde_json::Value::from(name)).ok()?;
-        let with_duration = |duration| TestOptions {
+
+        let scenario = Arc::clone(plan.without_programs());
+        let with_duration = |duration: Duration| TestOptions {
             deployment: TestDeployment {
                 plan: Arc::clone(&scenario),
                 behaviour,
-                duration,
+                duration: duration.max(Duration::secs(5)),
             },
             programs: vec![("the program".to_owned(), Arc::clone(plan))],
             failovers: vec![failover],
@@ -50,9 +55,13 @@ impl KeptTest {
             shard: None,
             resume: None,
         };
-        let (load_until, deadline) = (scenario.limits.load_until, scenario.limits.deadline);
-        let durations = [deadline.since(load_until), Duration(load_until.0)];
-        let [options, longer] = durations.map(|it| with_duration(it.max(Duration::secs(5))));
+
+        // `test` saves the duration of its control as the time to settle.
+        let limits = &scenario.limits;
+        let options = with_duration(limits.deadline.since(limits.load_until));
+        let longer = with_duration(Duration(limits.load_until.0));
+
+        // The failover must fit the deployment.
         options.deployment.script(failover).ok()?;
         Some(KeptTest { options, longer })
     }
@@ -61,26 +70,39 @@ impl KeptTest {
     /// request instead, and the saved one is returned too.
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
         let saved = &*self.options.deployment.plan;
-        let trigger = saved.request_triggers().next().map(|(_, it)| it);
+        let trigger = saved.request_triggers().next().map(|(_, trigger)| trigger);
+
         // A request that the program now sends only while it starts is no longer the saved one.
-        let was_regular = steps::read(saved).iter().any(|it| it.not_before.is_some());
+        let was_regular = steps::read(saved)
+            .iter()
+            .any(|step| step.not_before.is_some());
+        let is_drill = self.options.failovers == [FailoverKind::Drill];
         let is_saved = |kind: &RequestKind| {
-            self.options.failovers == [FailoverKind::Drill]
-                || trigger.is_some_and(|it| it.pattern == kind.pattern)
-                    && (!was_regular || kind.not_before.is_some())
+            let has_pattern = trigger.is_some_and(|trigger| trigger.pattern == kind.pattern);
+            let has_become_setup = was_regular && kind.not_before.is_none();
+            is_drill || (has_pattern && !has_become_setup)
         };
+
         let (options, (mut program, control)) = match self.options.control(0) {
             Ok(short) if short.1.kinds.iter().any(is_saved) => (&self.options, short),
             // A program that now starts more slowly reaches its work only in a longer control.
             Ok(_) | Err(_) => (&self.longer, self.longer.control(0)?),
         };
         let mut row = program.failovers.remove(0);
+
+        // The saved stage is kept, unless no present request has it.
         let mut all = Combination::all(0, row.failover, &control);
-        let stage = trigger
-            .map(|it| it.stage)
-            .filter(|stage| all.iter().any(|it| it.stage == *stage));
-        all.retain(|it| stage.is_none_or(|stage| it.stage == stage));
-        let (same, others): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| is_saved(it.kind));
+        if let Some(trigger) = trigger
+            && all
+                .iter()
+                .any(|combination| combination.stage == trigger.stage)
+        {
+            all.retain(|combination| combination.stage == trigger.stage);
+        }
+        let (same, others): (Vec<_>, Vec<_>) = all
+            .into_iter()
+            .partition(|combination| is_saved(combination.kind));
+
         let run = |combination| {
             Combination {
                 saved: Some(saved),
@@ -94,11 +116,14 @@ impl KeptTest {
         if row.result() != TrialResult::NotTested {
             return Ok((row, None));
         }
+
         // A program may fail after a fault during its start, so those combinations prove nothing.
-        for combination in others.into_iter().filter(|it| !it.is_at_start()) {
-            row.add(&run(combination)?);
+        for combination in others {
+            if !combination.is_at_start() {
+                row.add(&run(combination)?);
+            }
         }
-        Ok((row, trigger.map(|it| &*it.pattern)))
+        Ok((row, trigger.map(|trigger| &*trigger.pattern)))
     }
 
     /// Returns the command that tests and explains this failover.

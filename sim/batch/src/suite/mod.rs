@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use rebound_engine::{CompactSort, Time};
-use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, Verdict};
+use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, RunReport, Verdict};
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
@@ -91,6 +91,20 @@ pub enum TestError {
     Job(#[from] Error),
 }
 
+/// Returns the finding of a control run that keeps its program from being tested.
+fn control_obstacle(report: &RunReport) -> Option<&Finding> {
+    let prevents_test = |finding: &&Finding| {
+        finding.owner() == Owner::Client
+            || finding.cause == Cause::NoCommands.name()
+            || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
+            || report.commands.served == 0
+    };
+
+    // A command that the model lacks is the cause of any other finding.
+    let obstacles = report.findings.iter().filter(prevents_test);
+    obstacles.min_by_key(|finding| finding.check != CheckId::NotSimulated)
+}
+
 impl TestOptions {
     fn case(&self, program: usize, scenario: &Value, path: &str) -> Result<RunSpec, Error> {
         let plan =
@@ -105,24 +119,12 @@ impl TestOptions {
     /// Runs a program without faults, and returns its empty results and its kinds of request.
     fn control(&self, index: usize) -> Result<(TestedProgram, ControlRequests), TestError> {
         let name = self.programs[index].0.clone();
-        let case = self
-            .case(
-                index,
-                &self.deployment.control().into_document(),
-                "the control",
-            )?
-            .recorded()?;
+        let scenario = self.deployment.control().into_document();
+        let case = self.case(index, &scenario, "the control")?.recorded()?;
         let (report, mut extensions) = case.run_extended(&mut NoTrace)?;
         let mut program = extensions.programs.swap_remove(0);
-        let prevents_test = |finding: &&Finding| {
-            finding.owner() == Owner::Client
-                || finding.cause == Cause::NoCommands.name()
-                || [CheckId::NotSimulated, CheckId::BudgetExceeded].contains(&finding.check)
-                || report.commands.served == 0
-        };
-        // A command that the model lacks is the cause of any other finding.
-        let obstacles = report.findings.iter().filter(prevents_test);
-        if let Some(finding) = obstacles.min_by_key(|it| it.check != CheckId::NotSimulated) {
+
+        if let Some(finding) = control_obstacle(&report) {
             return Err(TestError::Control {
                 name,
                 finding: Box::new(finding.clone()),
@@ -133,45 +135,42 @@ impl TestOptions {
         if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
             return Err(TestError::NoCalls(name));
         }
-        let used = program
-            .executions
-            .drain(..)
-            .next()
-            .unwrap_or_default()
-            .dependencies;
+        let first_execution = program.executions.drain(..).next().unwrap_or_default();
+        let used = first_execution.dependencies;
         if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
             return Err(TestError::FixedAddress(name));
         }
-        let files = self
-            .resume
-            .as_ref()
-            .map(|_| OpenedFiles::of_control(&used.files));
+
+        // The control's requests decide where the failovers are placed.
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
-        let end = last_contact(&case.plan);
         let (kinds, final_requests) = combination::kinds(
             &clients.program_requests(),
             case.plan.limits.load_until,
-            end,
+            last_contact(&case.plan),
         );
-        let requests = Vec::from_iter(kinds.iter().map(|kind| kind.pattern.clone()));
-        let until = kinds.iter().find_map(|kind| kind.works_until);
+        let requests: Vec<String> = kinds.iter().map(|kind| kind.pattern.clone()).collect();
+        let works_until = kinds.iter().find_map(|kind| kind.works_until);
         let regular_work = RequestLog::of(&case.plan).regular_work(
-            requests.iter().map(|it| &**it),
-            until.unwrap_or(Time::NEVER),
+            requests.iter().map(String::as_str),
+            works_until.unwrap_or(Time::NEVER),
         );
-        let kinds = ControlRequests {
+
+        let mut files = None;
+        if self.resume.is_some() {
+            files = Some(OpenedFiles::of_control(&used.files));
+        }
+        let control = ControlRequests {
             kinds,
             regular_work,
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, &used),
         };
+
         let results = self.failovers.iter().map(|&failover| {
-            self.empty_result(
-                failover,
-                Combination::all(index, failover, &kinds).len() as u64,
-            )
+            let combinations = Combination::all(index, failover, &control);
+            self.empty_result(failover, combinations.len() as u64)
         });
-        let pops = kinds.kinds.iter().filter(|it| it.may_pop());
+        let pops = control.kinds.iter().filter(|kind| kind.may_pop());
         Ok((
             TestedProgram {
                 name,
@@ -179,7 +178,7 @@ impl TestOptions {
                 requests,
                 final_requests,
                 failovers: results.collect(),
-                pops: pops.map(|it| it.pattern.clone()).collect(),
+                pops: pops.map(|kind| kind.pattern.clone()).collect(),
                 blind_spots: Some(blind_spots::find(&case.plan)),
                 replay_options: Some(TestReplayOptions {
                     folder: self.folder.to_string_lossy().into_owned(),
@@ -189,7 +188,7 @@ impl TestOptions {
                 recipes: Vec::new(),
                 files: files.unwrap_or_default(),
             },
-            kinds,
+            control,
         ))
     }
 
@@ -224,53 +223,53 @@ impl TestOptions {
             .collect()
     }
 
-    fn empty_state(
-        &self,
-        programs: Vec<TestedProgram>,
-        all: Seeds,
-    ) -> Result<TestCheckpointState, Error> {
-        let behaviour = self.deployment.behaviour;
-        let inputs = [
-            (
-                "deployment",
-                json!(format!(
-                    "{}@{:032x}",
-                    self.deployment.plan.name, self.deployment.plan.hash
-                )),
-            ),
-            ("servers", json!(behaviour.name)),
-            (
-                "programs",
-                Value::from_iter(
-                    self.programs
-                        .iter()
-                        .map(|(name, plan)| json!([name, plan.program_options()])),
-                ),
-            ),
-            (
-                "requests",
-                Value::from_iter(programs.iter().map(|program| program.requests.clone())),
-            ),
+    /// Returns the inputs that a checkpoint stores to identify its test, each as JSON text.
+    fn checkpoint_inputs(&self, programs: &[TestedProgram]) -> BTreeMap<String, String> {
+        let plan = &self.deployment.plan;
+        let deployment = format!("{}@{:032x}", plan.name, plan.hash);
+        let commands = self
+            .programs
+            .iter()
+            .map(|(name, plan)| json!([name, plan.program_options()]));
+        let requests = programs.iter().map(|program| program.requests.clone());
+
+        let inputs: [(&str, Value); 9] = [
+            ("deployment", deployment.into()),
+            ("servers", self.deployment.behaviour.name.into()),
+            ("programs", commands.collect()),
+            ("requests", requests.collect()),
             ("failovers", json!(self.failovers)),
             ("limits", json!(self.limits)),
             ("--duration", json!(self.deployment.duration)),
             ("--keep", json!(self.folder.to_string_lossy())),
             ("--seed", json!(self.seed)),
         ];
+        inputs
+            .map(|(name, value)| (name.to_owned(), value.to_string()))
+            .into()
+    }
+
+    /// Returns the state before any combination has run. `all` has the indices of the combinations.
+    fn empty_state(
+        &self,
+        programs: Vec<TestedProgram>,
+        all: Seeds,
+    ) -> Result<TestCheckpointState, Error> {
         let too_many = |_| {
             Error::Input(format!(
                 "--shard: the test has {} combinations: expected at most as many shards",
                 all.count()
             ))
         };
+        let own = match self.shard {
+            Some(shard) => shard.seeds(&all).map_err(too_many)?,
+            None => all.clone(),
+        };
+
+        let behaviour = self.deployment.behaviour;
         Ok(TestCheckpointState {
-            inputs: inputs
-                .map(|(name, value)| (name.to_owned(), value.to_string()))
-                .into(),
-            own: self
-                .shard
-                .map_or(Ok(all.clone()), |shard| shard.seeds(&all))
-                .map_err(too_many)?,
+            inputs: self.checkpoint_inputs(&programs),
+            own,
             all,
             trials: Vec::new(),
             outline: TestReport {
@@ -302,23 +301,20 @@ pub fn test(
     options: &TestOptions,
     listener: &mut impl ProgressListener<TrialProgress>,
 ) -> Result<TestResult, TestError> {
-    let (began, pool) = (
-        Instant::now(),
-        Pool::new(options.threads, ResultOrder::OfJobs),
-    );
+    let began = Instant::now();
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let controls = pool.map(
         0..options.programs.len(),
         |index| Ok(options.control(index)),
     )?;
-    let (programs, kinds): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
+    let (programs, controls): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
+
+    // The order by rounds spreads a limited time over all programs and failovers.
     let mut combinations = Vec::new();
-    for (program, kinds) in kinds.iter().enumerate() {
-        combinations.extend(
-            options
-                .failovers
-                .iter()
-                .flat_map(|failover| Combination::all(program, *failover, kinds)),
-        );
+    for (program, control) in controls.iter().enumerate() {
+        for &failover in &options.failovers {
+            combinations.extend(Combination::all(program, failover, control));
+        }
     }
     combinations.compact_sort_by_key(|combination| combination.round);
 
@@ -335,16 +331,18 @@ pub fn test(
         work,
         listener,
     )?;
+
     let mut report = state.report();
     for (index, program) in report.programs.iter_mut().enumerate() {
-        for row in program.failovers.iter_mut().filter(|it| it.worst.is_some()) {
-            let scenario = row
-                .findings()
-                .map(|it| &it.scenario)
-                .chain(&row.scenario)
-                .next();
-            row.decisive_run =
-                scenario.and_then(|it| options.case(index, it, row.failover.name()).ok());
+        for row in &mut program.failovers {
+            if row.worst.is_none() {
+                continue;
+            }
+
+                        let of_finding = row.findings().next().map(|finding| &finding.scenario);
+            if let Some(scenario) = of_finding.or(row.scenario.as_ref()) {
+                row.decisive_run = options.case(index, scenario, row.failover.name()).ok();
+            }
         }
     }
     Ok((report, ended))

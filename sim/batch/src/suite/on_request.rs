@@ -99,9 +99,11 @@ impl Sink for FullTally<'_> {
             if bounces > 0 {
                 self.bounces.push((record.at, bounces.into()));
             }
-        } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event {
-            let node = self.plan.client_at(from).and(self.plan.node_at(to));
-            self.dials.extend(node.map(|it| (record.at, it)));
+        } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event
+            && self.plan.client_at(from).is_some()
+            && let Some(node) = self.plan.node_at(to)
+        {
+            self.dials.push((record.at, node));
         }
     }
 }
@@ -170,17 +172,19 @@ pub fn test_on_request(
         .as_ref()
         .expect("the run was on request");
 
+    // The remaining passes replay the recording, and start no process.
     let mut observer = TrialObserver::new(plan);
-    let mut tally = FullTally {
-        plan,
-        bounces: Vec::new(),
-        dials: Vec::new(),
-    };
     let results = case.run_extended(&mut observer)?;
     // The ends of the uncut outages must not lengthen the cut ones.
     observer.outages(&mut std::iter::empty());
     observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
     let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;
+
+    let mut tally = FullTally {
+        plan,
+        bounces: Vec::new(),
+        dials: Vec::new(),
+    };
     let controlled = ControlledRun {
         run: &run,
         log,
@@ -188,12 +192,12 @@ pub fn test_on_request(
         requests: plan
             .visit
             .iter()
-            .flat_map(|it| it.program_requests())
+            .flat_map(|recording| recording.program_requests())
             .collect(),
         failed_calls: observed
             .failed_calls
             .iter()
-            .map(|it| it.request.period.end)
+            .map(|call| call.request.period.end)
             .collect(),
         bounces: tally.bounces,
         dials: tally.dials,
@@ -207,8 +211,8 @@ pub fn test_on_request(
 
     let results = failovers
         .iter()
-        .map(|it| it.result)
-        .chain(remarks.iter().map(|it| it.result));
+        .map(|row| row.result)
+        .chain(remarks.iter().map(|remark| remark.result));
     let blind_spots = blind_spots::find(&case.plan);
     Ok(OnRequestReport {
         schema: "rebound.on-request/1",

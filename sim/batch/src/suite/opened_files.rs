@@ -27,7 +27,8 @@ fn source_of_bytecode(path: &str) -> Option<String> {
 
 /// Returns `None` for a file that cannot be read.
 fn hash_file(path: &str) -> Option<u64> {
-    let (mut file, mut hash) = (File::open(path).ok()?, Xxh3::new());
+    let mut file = File::open(path).ok()?;
+    let mut hash = Xxh3::new();
     io::copy(&mut file, &mut hash).ok()?;
     Some(hash.digest())
 }
@@ -35,8 +36,11 @@ fn hash_file(path: &str) -> Option<u64> {
 impl OpenedFiles {
     pub(super) fn of_control(paths: &BTreeSet<PathBuf>) -> OpenedFiles {
         let hashes = OpenedFiles::default().further_files(paths.iter()).hashes;
-        let contents = BTreeSet::from_iter(hashes.values().flatten());
-        let bytes = Vec::from_iter(contents.into_iter().flat_map(|it| it.to_le_bytes()));
+        let contents: BTreeSet<&u64> = hashes.values().flatten().collect();
+        let bytes: Vec<u8> = contents
+            .into_iter()
+            .flat_map(|hash| hash.to_le_bytes())
+            .collect();
         OpenedFiles {
             control: xxh3_64(&bytes),
             hashes,
@@ -50,16 +54,26 @@ impl OpenedFiles {
     ) -> OpenedFiles {
         // These describe the machine. The libraries that the loader finds have hashes of their own.
         let ignored = ["/proc", "/sys", "/etc/ld.so.cache"];
-        let stored = paths.filter(|it| !ignored.iter().any(|path| it.starts_with(path)));
         // Shards may run in different folders.
         let folder = std::env::current_dir().unwrap_or_default();
-        let further = stored
-            .map(|it| it.strip_prefix(&folder).unwrap_or(it).to_string_lossy())
-            .map(|it| source_of_bytecode(&it).map_or(it, Into::into))
-            .filter(|it| !self.hashes.contains_key(&**it));
+
+        let mut hashes = BTreeMap::new();
+        for path in paths {
+            if ignored.iter().any(|prefix| path.starts_with(prefix)) {
+                continue;
+            }
+
+            let relative = path.strip_prefix(&folder).unwrap_or(path).to_string_lossy();
+            let name = source_of_bytecode(&relative).unwrap_or_else(|| relative.into_owned());
+            if !self.hashes.contains_key(&name) {
+                let hash = hash_file(&name);
+                hashes.insert(name, hash);
+            }
+        }
+
         OpenedFiles {
             control: self.control,
-            hashes: further.map(|it| (it.to_string(), hash_file(&it))).collect(),
+            hashes,
         }
     }
 
@@ -71,7 +85,8 @@ impl OpenedFiles {
     /// Describes a difference between the combinations of one program, as a clause. A pass with one
     /// version of a module says nothing about another.
     pub(super) fn conflict<'a>(all: impl Iterator<Item = &'a OpenedFiles>) -> Option<String> {
-        let (mut controls, mut known) = (BTreeSet::new(), BTreeMap::new());
+        let mut controls = BTreeSet::new();
+        let mut known = BTreeMap::new();
         for files in all {
             controls.insert(files.control);
             for (path, hash) in &files.hashes {
@@ -80,8 +95,11 @@ impl OpenedFiles {
                 }
             }
         }
-        (controls.len() > 1)
-            .then(|| "the files that the program opens differ between the shards".to_owned())
+
+        if controls.len() > 1 {
+            return Some("the files that the program opens differ between the shards".to_owned());
+        }
+        None
     }
 
     /// Describes a change since these files were stored, as a clause.

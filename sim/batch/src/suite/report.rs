@@ -283,10 +283,10 @@ impl TestReport {
     /// Returns the verdict of the rows that have not failed.
     pub fn verdict_without_failures(&self) -> Verdict {
         // Another shard may judge a failover that this one has not.
-        let counts = |it: &FailoverResult| !self.is_finished_shard || !it.doubts.is_empty();
+        let counts = |row: &FailoverResult| !self.is_finished_shard || !row.doubts.is_empty();
         if self
             .results()
-            .any(|(_, it)| it.verdict == Verdict::Inconclusive && counts(it))
+            .any(|(_, row)| row.verdict == Verdict::Inconclusive && counts(row))
         {
             Verdict::Inconclusive
         } else {
@@ -296,11 +296,14 @@ impl TestReport {
 
     /// Derives the verdict from the rows.
     pub(super) fn update_verdict(&mut self) {
-        let failed = self
+        let has_failed = self
             .results()
-            .map(|(_, it)| it.verdict)
-            .find(|it| *it == Verdict::Flagged);
-        self.verdict = failed.unwrap_or(self.verdict_without_failures());
+            .any(|(_, row)| row.verdict == Verdict::Flagged);
+        self.verdict = if has_failed {
+            Verdict::Flagged
+        } else {
+            self.verdict_without_failures()
+        };
     }
 
     /// Returns the recipes of all programs, each once.
@@ -362,7 +365,7 @@ impl FailoverResult {
     pub fn harm(&self) -> Vec<String> {
         let measured = self.worst.into_iter().flat_map(FailoverFigures::harms);
         measured
-            .chain(self.harms.iter().filter_map(|it| it.summary.clone()))
+            .chain(self.harms.iter().filter_map(|harm| harm.summary.clone()))
             .collect()
     }
 

@@ -22,18 +22,23 @@ fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
 }
 
 impl FailoverResult {
+    /// Adds the result of one combination to the row of its failover.
     pub(super) fn add(&mut self, trial: &CombinationResult) {
-        let length = |figures: Option<FailoverFigures>| figures.map(|it| it.outage().severity());
+        // The row keeps the scenario with the longest outage.
+        let length =
+            |figures: Option<FailoverFigures>| figures.map(|figures| figures.outage().severity());
         if self.runs == 0 || length(trial.figures) > length(self.worst) {
             self.scenario.clone_from(&trial.scenario);
             self.execution.clone_from(&trial.execution);
         }
+
         self.runs += 1;
         self.worst = self
             .worst
             .into_iter()
             .chain(trial.figures)
             .reduce(FailoverFigures::worst);
+
         add_new(&mut self.failures, &trial.failures);
         add_new(&mut self.doubts, &trial.doubts);
         add_new(&mut self.harms, &trial.harms);
@@ -41,6 +46,7 @@ impl FailoverResult {
         if let Some(reason) = &trial.not_judged {
             *self.not_judged.entry(reason.clone()).or_default() += 1;
         }
+
         self.update_verdict();
     }
 }
@@ -93,11 +99,12 @@ impl TrialOutline for TestReport {
             if self.outdated.is_some() {
                 return index;
             }
-            let own = program
-                .failovers
-                .iter_mut()
-                .filter(|it| it.failover == row.failover);
-            own.for_each(|it| it.reused += 1);
+
+            for result in &mut program.failovers {
+                if result.failover == row.failover {
+                    result.reused += 1;
+                }
+            }
         }
         rows.len()
     }
@@ -116,11 +123,13 @@ impl TrialOutline for TestReport {
         // `merge` writes these files, so a checkpoint must not choose their names.
         let has_own_names = |row: &CombinationResult| {
             let mut all = row.failures.iter().chain(&row.doubts).chain(&row.harms);
-            all.all(|it| Path::new(&it.file).ends_with(file_name(row.failover, &it.scenario)))
+            all.all(|finding| {
+                Path::new(&finding.file).ends_with(file_name(row.failover, &finding.scenario))
+            })
         };
-        rows.iter().all(has_own_names)
-            && self
-                .results()
-                .all(|(_, it)| it.runs == 0 && it.findings().next().is_none())
+        let is_outline_empty = self
+            .results()
+            .all(|(_, row)| row.runs == 0 && row.findings().next().is_none());
+        rows.iter().all(has_own_names) && is_outline_empty
     }
 }

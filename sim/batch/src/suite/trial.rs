@@ -92,11 +92,11 @@ fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
 
 fn diagnose(run: &TrialRun, followed_for: Option<Duration>) -> TestDiagnosis {
     let mut outages = run.outages.clone();
-    outages.sort_by_key(|it| Reverse((it.owned_ns(Owner::Client), it.length_ns())));
+    outages.sort_by_key(|outage| Reverse((outage.owned_ns(Owner::Client), outage.length_ns())));
     outages.truncate(MAX_OUTAGES);
     TestDiagnosis {
         outages,
-        followed_ns: followed_for.map(|it| it.0),
+        followed_ns: followed_for.map(|time| time.0),
         execution: stored_execution(run),
         traffic: run.extensions.traffic.first().cloned(),
     }
@@ -213,31 +213,37 @@ impl Combination<'_> {
         options: &TestOptions,
         measured: &MeasuredTrial,
     ) -> Result<Vec<(String, RequestSilence)>, Error> {
-        let (plan, outage) = (&measured.runs[0].plan, Duration(measured.figures.outage_ns));
-        let (log, last) = (RequestLog::of(plan), plan.limits.load_until);
-        let suspects = Vec::from_iter(self.control.regular_work.iter().filter_map(|usual| {
-            let own = log.rhythm(&usual.pattern);
-            own.silence(
-                &RequestRhythm {
-                    last,
-                    ..usual.clone()
-                },
-                outage,
-            )
-            .and(Some(own))
-        }));
+        let plan = &measured.runs[0].plan;
+        let outage = Duration(measured.figures.outage_ns);
+        let log = RequestLog::of(plan);
+
+        // A further run is needed only if the work did not keep its usual rhythm until the end.
+        let mut suspects = Vec::new();
+        for usual in &self.control.regular_work {
+            let expected = RequestRhythm {
+                last: plan.limits.load_until,
+                ..usual.clone()
+            };
+            let actual = log.rhythm(&usual.pattern);
+            if actual.silence(&expected, outage).is_some() {
+                suspects.push(actual);
+            }
+        }
         if !measured.figures.recovered || suspects.is_empty() {
             return Ok(Vec::new());
         }
+
         // The first control was shorter, so the program may have done the same without a fault.
         let control = RequestLog::of(&self.long_control(options, plan)?.plan);
-        let abandoned = suspects
-            .into_iter()
-            .filter(|own| !log.has_replaced(own, &control));
-        Ok(Vec::from_iter(abandoned.filter_map(|own| {
-            let silence = own.silence(&control.rhythm(&own.pattern), outage)?;
-            Some((own.pattern, silence))
-        })))
+        let mut silences = Vec::new();
+        for suspect in suspects {
+            if !log.has_replaced(&suspect, &control)
+                && let Some(silence) = suspect.silence(&control.rhythm(&suspect.pattern), outage)
+            {
+                silences.push((suspect.pattern, silence));
+            }
+        }
+        Ok(silences)
     }
 
     /// Executes the program for as long as in `plan`, but without faults.
@@ -256,13 +262,20 @@ impl Combination<'_> {
         works_until: Option<Time>,
     ) -> Result<ProgramHabits, Error> {
         let wind_down = Time(run.plan.limits.load_until.0 - WIND_DOWN.0);
-        let has_failed = run.finding(CheckId::ProgramFailed).is_some();
-        let periods = self.control.regular_work.iter().map(|it| it.longest_gap);
+
+        // A test suite may have filled the first control, but its first test is no start-up.
+        let mut is_at_start = self.is_at_start();
+        if is_at_start && run.finding(CheckId::ProgramFailed).is_some() {
+            is_at_start = last_contact(&self.long_control(options, &run.plan)?.plan) >= wind_down;
+        }
+
+        let periods = self
+            .control
+            .regular_work
+            .iter()
+            .map(|rhythm| rhythm.longest_gap);
         Ok(ProgramHabits {
-            // A test suite may have filled the first control, but its first test is no start-up.
-            is_at_start: self.is_at_start()
-                && (!has_failed
-                    || last_contact(&self.long_control(options, &run.plan)?.plan) >= wind_down),
+            is_at_start,
             works_until: works_until.min(Some(wind_down)),
             think_time: periods.min().unwrap_or_default(),
         })
@@ -271,16 +284,23 @@ impl Combination<'_> {
     fn opened_files(&self, options: &TestOptions, runs: &[TrialRun]) -> Option<OpenedFiles> {
         let control = self.control.files.as_ref()?;
         let executions = runs.iter().flat_map(TrialRun::executions);
-        let mut files = control.further_files(executions.flat_map(|it| &it.dependencies.files));
-        if (self.round, self.failover) == (0, options.failovers[0]) {
+        let mut files =
+            control.further_files(executions.flat_map(|execution| &execution.dependencies.files));
+
+        // Only a program's first combination stores the files of the control.
+        if self.round == 0 && self.failover == options.failovers[0] {
             files.include(control);
         }
         Some(files)
     }
 
+    /// Builds the scenario of this combination, measures it and judges it.
     pub(super) fn run(&self, options: &TestOptions) -> Result<CombinationResult, Error> {
-        let (deployment, failover) = (&options.deployment, self.failover);
+        let deployment = &options.deployment;
+        let failover = self.failover;
         let script = deployment.script(failover).expect("the failover fits");
+
+        // The scenario can be saved, so it has all that `check` needs to repeat this test.
         let (mut scenario, works_until) = self.scenario(deployment, &script);
         scenario.set_name(&format!("{}-{}", deployment.mode().name(), failover.name()));
         saved_seed::write(
