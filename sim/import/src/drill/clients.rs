@@ -69,13 +69,14 @@ pub fn groups(
         *sum = sum.saturating_add(count);
     }
 
-    let total: u64 = counts.values().copied().map(u64::from).sum();
     // Each library also gets two probes.
-    let mut left = options
-        .clients
-        .map_or(total, u64::from)
-        .min(u64::from(MAX_CLIENTS) - 2 * counts.len() as u64);
-    let (wanted, mut groups) = (left, Vec::new());
+    let most = u64::from(MAX_CLIENTS) - 2 * counts.len() as u64;
+    let total: u64 = counts.values().copied().map(u64::from).sum();
+    let wanted = options.clients.map_or(total, u64::from).min(most);
+
+    // The libraries share the wanted number in their observed proportions.
+    let mut left = wanted;
+    let mut groups = Vec::new();
     for (policy, count) in counts
         .into_iter()
         .sorted_by_key(|(_, count)| Reverse(*count))
@@ -173,16 +174,17 @@ fn note_limits(preset: &ClientLibraryPreset, notes: &mut ImportNotes) {
 fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Value> {
     let name = policy.as_str()?;
     let mode = DeploymentMode::of_preset(preset(name)?);
+
     let mut reported = deployment
         .client_lists
         .iter()
         .flat_map(|list| list.libraries.keys())
         .filter_map(|library| library.nearest_preset(mode));
-    if preset_for(default_library(deployment), mode).ok()?.name != name
-        || reported.any(|(preset, _)| preset.name == name)
-    {
+    let is_default = preset_for(default_library(deployment), mode).ok()?.name == name;
+    if !is_default || reported.any(|(preset, _)| preset.name == name) {
         return None;
     }
+
     let mut prompt = match mode {
         DeploymentMode::Standalone if deployment.proxy.is_some() => {
             json!({"preset": "no-capa", "on_readonly": "leave"})
@@ -196,6 +198,7 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
             json!({"preset": "warm-cluster", "dial_backoff": {"low": "250ms", "base": "250ms", "high": "250ms"}})
         }
     };
+
     for timeout in ["command_timeout", "dial_timeout"] {
         prompt[timeout] = "500ms".into();
     }
@@ -218,24 +221,25 @@ fn connections(
         let most = counts.entry(library.clone()).or_default();
         *most = (*most).max(*count).min(MAX_CLIENTS);
     }
-    if counts.is_empty() {
-        let connected = deployment
-            .server_infos
-            .iter()
-            .filter_map(|info| info.number("connected_clients"))
-            .max();
-        // One connection is that of the `INFO` command itself.
-        let connected =
-            connected.filter(|connected| *connected > 1 && deployment.client_lists.is_empty());
-        let count = connected.map_or(DEFAULT_CLIENTS, |count| {
-            count.min(MAX_CLIENTS.into()) as u32
-        });
-        let origin = connected.map_or("", |_| ", as INFO reports");
-        if options.clients.is_none() {
-            notes.assume(format!("There are {count} clients{origin} (--clients)."));
-        }
-        counts.insert(ReportedLibrary::default(), count);
+    if !counts.is_empty() {
+        return counts;
     }
+
+    // Without `CLIENT LIST`, `INFO` may give the number. One connection is that command's own.
+    let infos = deployment.server_infos.iter();
+    let connected = infos
+        .filter_map(|info| info.number("connected_clients"))
+        .max();
+    let (count, origin) = match connected {
+        Some(count) if count > 1 && deployment.client_lists.is_empty() => {
+            (count.min(MAX_CLIENTS.into()) as u32, ", as INFO reports")
+        }
+        _ => (DEFAULT_CLIENTS, ""),
+    };
+    if options.clients.is_none() {
+        notes.assume(format!("There are {count} clients{origin} (--clients)."));
+    }
+    counts.insert(ReportedLibrary::default(), count);
     counts
 }
 
@@ -247,6 +251,7 @@ pub fn add_pace(
     notes: &mut ImportNotes,
 ) {
     let clients: u64 = groups.iter().filter_map(ClientGroupDraft::count).sum();
+
     // A replica also counts the commands of its primary.
     let primaries = deployment
         .server_infos
@@ -256,6 +261,7 @@ pub fn add_pace(
         .filter_map(|info| info.number("instantaneous_ops_per_sec"))
         .filter(|rate| *rate > IDLE_RATE)
         .reduce(u64::saturating_add);
+
     let (think, text) = if let Some(rate) = rate {
         let kept = rate.min(MAX_COMMANDS / seconds);
         let text = if kept < rate {
@@ -266,13 +272,8 @@ pub fn add_pace(
         } else {
             format!("Half of the {rate} commands per second that INFO reports are writes")
         };
-        (
-            format!(
-                "{}us",
-                (clients * 1_000_000 / kept).min(seconds * 1_000_000)
-            ),
-            text,
-        )
+        let think_micros = (clients * 1_000_000 / kept).min(seconds * 1_000_000);
+        (format!("{think_micros}us"), text)
     } else {
         let think = format!("{}ms", think_millis(clients, seconds));
         let text = format!(
@@ -281,6 +282,7 @@ pub fn add_pace(
         );
         (think, text)
     };
+
     for group in groups.iter_mut().filter(|group| !group.has_pace()) {
         group.set_think_time_text(&think);
         notes.assume(format!("{text} (--set pace.closed.think=DURATION)."));
@@ -332,9 +334,9 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibr
     let suffix = format!("-{mode}");
     let fitting = PRESETS
         .iter()
-        .filter(|it| DeploymentMode::of_preset(it) == mode);
+        .filter(|preset| DeploymentMode::of_preset(preset) == mode);
     let libraries: Vec<&str> = fitting
-        .map(|it| it.name.trim_end_matches(&suffix))
+        .map(|preset| preset.name.trim_end_matches(&suffix))
         .collect();
     Err(format!(
         "--client: {} has no preset for a {mode} deployment{}; `rebound policies` lists them",

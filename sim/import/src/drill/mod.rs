@@ -70,6 +70,8 @@ pub fn build(
     if options.position >= positions {
         return Err(format!("--position: expected a number below {positions}").into());
     }
+
+    // The servers keep the spelling of the user's files, so they are assembled as JSON.
     let mut document = servers.to_json(deployment, drill, options, notes)?;
     servers.check_connectivity(
         deployment,
@@ -91,13 +93,15 @@ pub fn build(
         doubt_problems(&containers, notes);
     }
     mask_passwords(&mut document);
-    let running = document["behaviour"]
-        .as_str()
-        .filter(|_| drill == FailoverKind::RollingUpgrade);
+
+    let upgrade_to = match document["behaviour"].as_str() {
+        Some(running) if drill == FailoverKind::RollingUpgrade => Some(versions::upgrade_target(
+            running, deployment, options, notes,
+        )?),
+        _ => None,
+    };
     let parameters = DrillParameters {
-        upgrade_to: running
-            .map(|version| versions::upgrade_target(version, deployment, options, notes))
-            .transpose()?,
+        upgrade_to,
         grace_periods: servers.grace_periods(),
         containers: containers.clone(),
         sidecar_sentinels: servers.sidecar_sentinels(),
@@ -120,20 +124,24 @@ pub fn build(
     }
     let new_addresses = servers.move_pods(scenario.document_mut(), drill, options, notes);
 
+    // The warnings and the steps depend on the defaults and on `--set`, which only a plan resolves.
     let plan = validate(&scenario)?
         .with_overrides(&options.overrides)
         .map_err(|error| error.to_string())?;
     let mut scenario = ScenarioDraft::of(&plan);
+
     check_reboot_period(deployment, &plan, drill, options, notes);
     servers.check_container_probes(&plan, drill, notes);
-    proxy.inspect(|it| it.check_capacity(plan.clients().into(), notes));
+    if let Some(proxy) = proxy {
+        proxy.check_capacity(plan.clients().into(), notes);
+    }
     add_caveats(&mut scenario, drill, notes);
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
-        notes
-            .warnings
-            .splice(..0, warnings::of_plan(&plan, parameters.sentinels_down));
+        let warnings = warnings::of_plan(&plan, parameters.sentinels_down);
+        notes.warnings.splice(..0, warnings);
     }
+
     let mut timeline = steps::timeline(drill, &plan, &parameters)?;
     new_addresses.assign(&mut timeline.steps);
     let intent = timeline.script.intent;
@@ -141,6 +149,7 @@ pub fn build(
         rollout::note_pace(&parameters, notes);
     }
     add_drill(&mut scenario, deployment, options, &plan, timeline, notes);
+
     Ok(ImportedDrill {
         plan: validate(&scenario)?,
         intent,
@@ -234,18 +243,27 @@ fn check_reboot_period(
     notes: &mut ImportNotes,
 ) {
     const NAME: &str = "master-reboot-down-after-period";
-    let is_hidden = deployment.service.sentinels.iter().any(|it| !it.has_file);
+    let is_hidden = deployment
+        .service
+        .sentinels
+        .iter()
+        .any(|sentinel| !sentinel.has_file);
     if !is_hidden || options.overrides_key(NAME) {
         return;
     }
+
+    let config = &plan.nodes[0].config;
+    let boots_undetected = Some(config.boot) < plan.detection_time();
+    let is_quick = drill == FailoverKind::QuickRestart || (drill.is_rolling() && boots_undetected);
+    if !is_quick {
+        return;
+    }
+
     let text =
         format!("No reply shows {NAME}, so the drill has 0. Pass sentinel.conf, or --set it.");
-    let config = &plan.nodes[0].config;
-    let is_quick = drill == FailoverKind::QuickRestart
-        || drill.is_rolling() && Some(config.boot) < plan.detection_time();
-    if is_quick && seconds(config.dataset_load) > 1 {
+    if seconds(config.dataset_load) > 1 {
         notes.unknown(text);
-    } else if is_quick {
+    } else {
         notes.assume_within(NAME, [Variation::Set(format!("{NAME}=100"))], text);
     }
 }
@@ -255,7 +273,7 @@ fn check_reboot_period(
 fn doubt_problems(containers: &[(String, ContainerFacts)], notes: &mut ImportNotes) {
     let is_about_scripts = containers
         .iter()
-        .all(|(_, it)| !it.is_uncertain || it.has_script_doubt);
+        .all(|(_, facts)| !facts.is_uncertain || facts.has_script_doubt);
     for problem in std::mem::take(&mut notes.problems) {
         let text = format!("{} This may follow from a wrong guess.", problem.warning);
         if is_about_scripts && problem.is_about_topology {
@@ -319,6 +337,7 @@ fn add_machine_times(
             "A server that restarts after a crash listens at once (--set boot=DURATION).",
         );
     }
+
     if !options.overrides_key("latency") {
         notes.assume_within(
             "the latency",
@@ -326,33 +345,52 @@ fn add_machine_times(
             "The network has the latency of one availability zone (--set latency=DURATION).",
         );
     }
+
+    add_disk_times(scenario, deployment, options, notes);
+}
+
+/// Adds the times in which a server saves and loads the dataset, if `INFO` reports a large one.
+fn add_disk_times(
+    scenario: &mut ScenarioDraft,
+    deployment: &ImportedDeployment,
+    options: &ImportOptions,
+    notes: &mut ImportNotes,
+) {
     let disk_times = |time: &str| {
         Variation::Set(format!(
             "dataset-load={time} snapshot-save={time} snapshot-load={time}"
         ))
     };
+
     let infos = deployment.server_infos.iter();
-    let bytes = infos.filter_map(|info| info.number("used_memory")).max();
-    match bytes.filter(|bytes| bytes / DISK_RATE >= 100) {
-        Some(bytes) => {
-            let time = format!("{}ms", bytes / DISK_RATE);
-            for name in ["dataset-load", "snapshot-save", "snapshot-load"] {
-                scenario.set_setting(name, &time);
-            }
-            notes.assume_within("the speed of the disks", [bytes / DISK_RATE / 4, bytes / DISK_RATE * 2].map(|millis| disk_times(&format!("{millis}ms"))), format!("The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
-                 snapshot-save and snapshot-load).",
-                bytes / 1_000_000,
-                DISK_RATE / 1_000
-            ));
+    let Some(bytes) = infos.filter_map(|info| info.number("used_memory")).max() else {
+        if !options.overrides_key("dataset-load") {
+            notes.assume_within(
+                "the size of the dataset",
+                [disk_times("10s")],
+                "The dataset is small and loads at once. Pass the output of INFO for its size, or \
+                 --set dataset-load=DURATION.",
+            );
         }
-        None if options.overrides_key("dataset-load") || bytes.is_some() => {}
-        None => notes.assume_within(
-            "the size of the dataset",
-            [disk_times("10s")],
-            "The dataset is small and loads at once. Pass the output of INFO for its size, or \
-             --set dataset-load=DURATION.",
-        ),
+        return;
+    };
+
+    let millis = bytes / DISK_RATE;
+    if millis < 100 {
+        return;
     }
+    for name in ["dataset-load", "snapshot-save", "snapshot-load"] {
+        scenario.set_setting(name, format!("{millis}ms"));
+    }
+
+    let other_speeds = [millis / 4, millis * 2].map(|millis| disk_times(&format!("{millis}ms")));
+    let text = format!(
+        "The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \
+         snapshot-save and snapshot-load).",
+        bytes / 1_000_000,
+        DISK_RATE / 1_000
+    );
+    notes.assume_within("the speed of the disks", other_speeds, text);
 }
 
 /// Adds the steps, and the phases and pace that fit them.

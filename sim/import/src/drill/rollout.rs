@@ -1,6 +1,5 @@
 //! The order and the pace in which a deployment's pods are replaced.
 
-use itertools::Itertools;
 use rebound_engine::{CompactSort, Duration};
 use rebound_sim::scenario::{AwaitedState, NodePlan, Plan};
 use rebound_trial::rollout::{ManagedProcess, Rollout, RolloutPod, RolloutWorkload};
@@ -34,6 +33,44 @@ fn ordinal(name: &str) -> Option<u64> {
     name.split('.').next()?.rsplit_once('-')?.1.parse().ok()
 }
 
+/// A process that a rollout replaces, together with its sidecars.
+struct RolloutMember<'a> {
+    name: String,
+    /// A Sentinel has the times of the first node.
+    node: &'a NodePlan,
+    grace_seconds: u64,
+}
+
+/// Returns the nodes, and the Sentinels that `drill` restarts and that are no sidecars.
+fn members<'a>(
+    plan: &'a Plan,
+    drill: FailoverKind,
+    parameters: &DrillParameters,
+) -> Vec<RolloutMember<'a>> {
+    let is_sidecar = |name: &str| {
+        parameters
+            .sidecar_sentinels
+            .iter()
+            .any(|(_, sentinel)| sentinel == name)
+    };
+    let sentinels = (0..running_sentinels(plan, parameters))
+        .map(|index| format!("sentinel/{index}"))
+        .filter(|name| !drill.is_rolling() || parameters.rolled_sentinels.contains(name))
+        .filter(|name| !is_sidecar(name))
+        .map(|name| (name, &plan.nodes[0]));
+
+    let nodes = plan.nodes.iter().map(|node| (node.name.clone(), node));
+    nodes
+        .chain(sentinels)
+        .zip(parameters.grace_periods.iter().cycle())
+        .map(|((name, node), &grace_seconds)| RolloutMember {
+            name,
+            node,
+            grace_seconds,
+        })
+        .collect()
+}
+
 /// Returns the workloads that `drill` replaces, and the seconds for which the slowest waits for pods.
 pub fn of_deployment<'a>(
     plan: &Plan,
@@ -41,101 +78,109 @@ pub fn of_deployment<'a>(
     parameters: &'a DrillParameters,
 ) -> (Rollout<'a>, u64) {
     let is_rolling = drill.is_rolling();
-    let sentinels = (0..running_sentinels(plan, parameters))
-        .map(|it| format!("sentinel/{it}"))
-        .filter(|name| !is_rolling || parameters.rolled_sentinels.contains(name))
-        .filter(|name| parameters.sidecar_sentinels.iter().all(|it| it.1 != *name));
-    let nodes = plan.nodes.iter().map(|it| (it.name.clone(), it));
-    let mut members = nodes
-        .chain(sentinels.map(|name| (name, &plan.nodes[0])))
-        .zip(parameters.grace_periods.iter().cycle())
-        .collect_vec();
-    let controlled = |name: &str| {
+    let controlled_pod = |name: &str| {
         parameters
             .pod_of(name)
-            .filter(|it| it.update != UpdateStrategy::Manual)
+            .filter(|facts| facts.update != UpdateStrategy::Manual)
     };
+    let workload_of =
+        |member: &RolloutMember<'_>| controlled_pod(&member.name).map(|facts| &facts.workload);
+
     // A rollout begins at the end, and an operator leaves the primaries for last.
-    members.compact_sort_by_key(|((name, node), _)| match controlled(name) {
+    let mut members = members(plan, drill, parameters);
+    members.compact_sort_by_key(|member| match controlled_pod(&member.name) {
         Some(facts) => (Some(&facts.workload), ordinal(&facts.host)),
-        None if name.contains(".svc") => (None, ordinal(name)),
-        None => (None, is_rolling.then_some(node.replica_of.is_some().into())),
+        None if member.name.contains(".svc") => (None, ordinal(&member.name)),
+        None => (
+            None,
+            is_rolling.then_some(member.node.replica_of.is_some().into()),
+        ),
     });
-    let (mut workloads, mut longest) = (Vec::new(), 0);
-    let workload_of = |name: &str| controlled(name).map(|it| &it.workload);
-    for members in
-        members.chunk_by(|(one, _), (next, _)| workload_of(&one.0) == workload_of(&next.0))
-    {
-        let pods = members
+
+    let mut workloads = Vec::new();
+    let mut longest = 0;
+    for members in members.chunk_by(|member, next| workload_of(member) == workload_of(next)) {
+        let (pods, seconds): (Vec<_>, Vec<u64>) = members
             .iter()
-            .map(|((name, node), grace)| pod(plan, name, node, **grace, parameters));
-        let (pods, seconds): (Vec<_>, Vec<u64>) = pods.unzip();
-        let facts = controlled(&pods[0].server.name);
+            .map(|member| pod(plan, member, parameters))
+            .unzip();
+        let facts = controlled_pod(&pods[0].server.name);
+
         // A run with scripts holds the later pods back itself.
-        let starts_in_order = facts.is_some_and(|it| it.starts_in_order) && !parameters.has_scripts;
+        let starts_in_order =
+            facts.is_some_and(|facts| facts.starts_in_order) && !parameters.has_scripts;
         if is_rolling || starts_in_order {
             longest = longest.max(seconds.iter().sum());
         }
-        let stops_together = facts.is_some_and(|it| it.update == UpdateStrategy::Recreate);
+
+        let stops_together = facts.is_some_and(|facts| facts.update == UpdateStrategy::Recreate);
         workloads.push(RolloutWorkload {
             pods,
             stops_together,
             starts_in_order,
         });
     }
-    let upgrade_to = parameters.upgrade_to.as_deref();
-    (
-        Rollout {
-            workloads,
-            upgrade_to,
-        },
-        longest,
-    )
+
+    let rollout = Rollout {
+        workloads,
+        upgrade_to: parameters.upgrade_to.as_deref(),
+    };
+    (rollout, longest)
 }
 
-/// Returns the pod of the process `name`, and the seconds that its replacement takes. A Sentinel
-/// has the times of any `node`.
-fn pod(
-    plan: &Plan,
-    name: &str,
-    node: &NodePlan,
-    grace: u64,
-    parameters: &DrillParameters,
-) -> (RolloutPod, u64) {
-    let pod = parameters.pod_of(name);
-    let readiness = pod.map(|facts| facts.readiness.clone()).unwrap_or_default();
-    let state = match (parameters.pace, pod) {
-        _ if name != node.name => ProbedState::Loaded,
+/// Returns the pod of a member with the conditions for its readiness, and the seconds that its
+/// replacement takes.
+fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) -> (RolloutPod, u64) {
+    let name = member.name.as_str();
+    let node = member.node;
+    let facts = parameters.pod_of(name);
+    let readiness = facts
+        .map(|facts| facts.readiness.clone())
+        .unwrap_or_default();
+
+    // The rollout goes on once the server has this state.
+    let is_sentinel = name != node.name;
+    let state = match (parameters.pace, facts) {
+        _ if is_sentinel => ProbedState::Loaded,
         (Some(RolloutPace::Immediate), _) => ProbedState::Loaded,
         (Some(RolloutPace::InSync), _) | (_, None) => ProbedState::InSync,
         (Some(RolloutPace::LateProbes) | None, Some(_)) => readiness.state,
     };
+
     let lateness = if parameters.pace == Some(RolloutPace::LateProbes) {
         readiness.period
     } else {
         0
     };
-    let hold: u64 = [lateness, readiness.confirmation, readiness.min_ready]
-        .map(u64::from)
-        .iter()
-        .sum();
+    let hold =
+        u64::from(lateness) + u64::from(readiness.confirmation) + u64::from(readiness.min_ready);
+    let delay = u64::from(readiness.delay);
+
     // Such a server listens for a while before it answers `PONG`.
     let listens_early = state == ProbedState::Listening
         && (node.config.dataset_load > Duration::ZERO || !node.config.replica_serve_stale_data);
-    let (delay, is_primary) = (u64::from(readiness.delay), node.replica_of.is_none());
-    let sidecars = (parameters.sidecar_sentinels.iter()).filter(|(server, _)| server == name);
+    let is_primary_without_pod = facts.is_none() && node.replica_of.is_none();
+    let ready_when = if state == ProbedState::InSync && !is_primary_without_pod {
+        Some(AwaitedState::InSync)
+    } else if listens_early {
+        None
+    } else {
+        Some(AwaitedState::Ready)
+    };
+    let waits_for_cluster = state == ProbedState::ClusterHealthy
+        || (state == ProbedState::InSync && is_primary_without_pod);
+
+    let sidecars = parameters
+        .sidecar_sentinels
+        .iter()
+        .filter(|(server, _)| server == name)
+        .map(|(_, sentinel)| parameters.process(sentinel, member.grace_seconds));
     let pod = RolloutPod {
-        server: parameters.process(name, grace),
-        sidecars: Vec::from_iter(sidecars.map(|(_, name)| parameters.process(name, grace))),
+        server: parameters.process(name, member.grace_seconds),
+        sidecars: sidecars.collect(),
         delay: (delay > 0 || listens_early).then_some(node.config.boot + Duration::secs(delay)),
-        ready_when: if state == ProbedState::InSync && (pod.is_some() || !is_primary) {
-            Some(AwaitedState::InSync)
-        } else {
-            (!listens_early).then_some(AwaitedState::Ready)
-        },
-        needs_healthy_cluster: plan.cluster.is_some()
-            && (state == ProbedState::ClusterHealthy
-                || pod.is_none() && is_primary && state == ProbedState::InSync),
+        ready_when,
+        needs_healthy_cluster: plan.cluster.is_some() && waits_for_cluster,
         hold: (hold > 0).then_some(Duration::secs(hold)),
     };
     let seconds = delay + hold + startup_seconds(node) + resync_seconds(node) + 2;

@@ -96,26 +96,33 @@ pub fn timeline(
 ) -> Result<DrillTimeline, DrillError> {
     let primary = NodeId(0);
     let replica = successor_among(plan, replicas_of(plan, primary));
-    let (node, name) = (&plan.nodes[usize::from(primary.0)], plan.node_name(primary));
+    let node = &plan.nodes[usize::from(primary.0)];
+    let name = plan.node_name(primary);
     let endpoint_time = endpoint_failover_time(plan);
     let has_endpoint = endpoint_time.is_some();
     let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
+
+    // Processes in the background of the primary's container end with it.
     let containers = &parameters.containers;
-    let own = (containers.iter()).find_map(|(process, facts)| (process == name).then_some(facts));
+    let container = containers
+        .iter()
+        .find(|(process, _)| process == name)
+        .map(|(_, facts)| facts);
     let ends_too = |other: &ContainerFacts| {
-        own.is_some_and(|own| {
-            !own.is_background
-                && other.is_background
-                && (&own.host, &own.container) == (&other.host, &other.container)
+        container.is_some_and(|facts| {
+            let is_same_container = facts.host == other.host && facts.container == other.container;
+            is_same_container && !facts.is_background && other.is_background
         })
     };
     let companions = containers.iter().filter(|(_, other)| ends_too(other));
-    let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
-    let moves_service = matches!(
+
+    // Without an automatic failover or a proxy, the clients follow a name that the drill moves.
+    let is_hand_over = matches!(
         drill,
         FailoverKind::PlannedFailover | FailoverKind::Failback
-    ) && failover == 0
-        && plan.names.is_empty();
+    );
+    let moves_service = is_hand_over && failover == 0 && plan.names.is_empty();
+    let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
 
     // A managed service builds a new replica, which takes longer than a drill.
@@ -130,7 +137,7 @@ pub fn timeline(
         has_one_host: parameters.has_one_host,
         fault_length: Duration::secs(failover + OVERRUN),
         downtime: returns.then_some(Duration::secs(failover + OVERRUN)),
-        restart_policy: own.map(|facts| facts.restart).unwrap_or_default(),
+        restart_policy: container.map(|facts| facts.restart).unwrap_or_default(),
         name: (moves_service || has_endpoint).then_some(SERVICE),
         has_operator: has_endpoint,
         rollout,
@@ -145,17 +152,21 @@ pub fn timeline(
     let script = site
         .script(kind)
         .map_err(|why| DrillError::DoesNotFit(drill, why))?;
+
     let at = |second, action| StepSpec {
         at: Some(Duration::secs(second)),
         action,
         ..StepSpec::default()
     };
-    let down = running_sentinels(plan, parameters)..plan.sentinels().count();
-    let mut steps = Vec::from_iter(down.map(|index| {
-        let (node, lasts) = (format!("sentinel/{index}"), None);
-        at(1, Some(ActionSpec::HostDown { node, lasts }))
-    }));
+    let mut steps = Vec::new();
+    // Sentinels that are down in the deployment go down before the drill starts.
+    for index in running_sentinels(plan, parameters)..plan.sentinels().count() {
+        let node = format!("sentinel/{index}");
+        steps.push(at(1, Some(ActionSpec::HostDown { node, lasts: None })));
+    }
     steps.extend(script.timeline(&at(START, None)));
+
+    // The faults take `length` seconds, and the servers begin to recover `delay` seconds later.
     let config = &node.config;
     let (length, delay) = if is_planned && !has_endpoint {
         (7, 0)
@@ -174,7 +185,7 @@ pub fn timeline(
     } else {
         let lengths = steps
             .iter_mut()
-            .filter_map(|it| it.action.as_mut()?.length_mut().copied());
+            .filter_map(|step| step.action.as_mut()?.length_mut().copied());
         (
             seconds(lengths.fold(site.fault_length.max(script.duration), Duration::max)),
             startup_seconds(node),

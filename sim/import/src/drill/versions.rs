@@ -68,7 +68,7 @@ pub fn of_image(
     let tag = settings
         .container
         .as_ref()
-        .and_then(|it| it.version.as_deref());
+        .and_then(|facts| facts.version.as_deref());
     tag.map(|tag| modelled(tag, notes))
         .transpose()
         .map_err(|why| {
@@ -132,17 +132,24 @@ pub fn upgrade_target(
         .filter_map(InfoOutput::version);
     let images = deployment
         .servers()
-        .filter_map(|it| it.container.as_ref()?.version.clone());
+        .filter_map(|server| server.container.as_ref()?.version.clone());
     let source = options.from.clone().or(reported.chain(images).next());
-    let is_redis = source.is_some_and(|it| it.contains("redis"))
+    let is_redis = source.is_some_and(|source| source.contains("redis"))
         || running.starts_with("redis")
         || is_before(running, FORK);
+
     let latest = if is_redis { "redis:latest" } else { "latest" };
     let to = modelled(options.to.as_deref().unwrap_or(latest), notes)
         .map_err(|why| format!("--to: {why}"))?;
-    let release =
-        |name: &str| Vec::from_iter(name.split(['-', '.']).flat_map(str::parse::<u32>).take(2));
-    if to == running || options.to.is_none() && release(running) > release(&to) {
+
+    let release = |name: &str| -> Vec<u32> {
+        name.split(['-', '.'])
+            .flat_map(str::parse)
+            .take(2)
+            .collect()
+    };
+    let is_unwanted_downgrade = options.to.is_none() && release(running) > release(&to);
+    if to == running || is_unwanted_downgrade {
         return Err(format!(
             "the servers already run {running}: pass another version with --to, or --drill rolling-restart"
         ));
@@ -154,7 +161,7 @@ pub fn upgrade_target(
 /// to 7.2. A major version alone stands for its last release.
 pub fn is_before(version: &str, release: (u32, u32)) -> bool {
     let parts = version.trim_start_matches("redis:").split(['.', '+']);
-    let mut numbers = parts.map_while(|it| it.parse::<u32>().ok());
+    let mut numbers = parts.map_while(|part| part.parse::<u32>().ok());
     numbers
         .next()
         .is_some_and(|major| (major, numbers.next().unwrap_or(u32::MAX)) < release)

@@ -57,10 +57,10 @@ impl DrillServers {
     }
 
     fn monitored(&self) -> impl Iterator<Item = PrimaryReference<'_>> {
-        self.sentinels.iter().filter_map(|it| {
-            let (host, port) = it.primary.as_ref()?;
+        self.sentinels.iter().filter_map(|sentinel| {
+            let (host, port) = sentinel.primary.as_ref()?;
             Some(PrimaryReference {
-                sender: &it.settings,
+                sender: &sentinel.settings,
                 setting: "sentinel monitor",
                 host,
                 port,
@@ -71,11 +71,11 @@ impl DrillServers {
     fn replicated(&self) -> impl Iterator<Item = PrimaryReference<'_>> {
         self.nodes
             .iter()
-            .filter(|it| it.replica_of.is_some())
-            .filter_map(|it| {
-                let (host, port) = it.settings.primary_address()?;
+            .filter(|node| node.replica_of.is_some())
+            .filter_map(|node| {
+                let (host, port) = node.settings.primary_address()?;
                 Some(PrimaryReference {
-                    sender: &it.settings,
+                    sender: &node.settings,
                     setting: "replicaof",
                     host,
                     port,
@@ -85,31 +85,39 @@ impl DrillServers {
 
     /// Returns whether all processes meet on one loopback interface, if the inputs show it.
     fn shares_loopback(&self, deployment: &ImportedDeployment) -> Option<bool> {
-        let containers = self.settings().flat_map(|it| &it.container);
+        let containers = self.settings().flat_map(|settings| &settings.container);
         if !containers
             .map(ContainerFacts::network_namespace)
             .all_equal()
         {
             return Some(false);
         }
+
         // A node that is named by its address has the form `IP:PORT`.
         let named = self
             .nodes
             .iter()
-            .filter_map(|it| Some(it.name.rsplit_once(':')?.0.trim_matches(['[', ']'])));
+            .filter_map(|node| Some(node.name.rsplit_once(':')?.0.trim_matches(['[', ']'])));
         let shown = deployment
             .server_infos
             .iter()
-            .filter_map(|it| it.get("master_host"));
-        let written = self.monitored().chain(self.replicated()).map(|it| it.host);
+            .filter_map(|info| info.get("master_host"));
+        let written = self
+            .monitored()
+            .chain(self.replicated())
+            .map(|reference| reference.host);
+
         written
             .chain(named)
             .chain(shown)
-            .filter(|it| !it.is_empty() && find_placeholder(it).is_none())
-            .map(|it| is_loopback(it) || it == "0.0.0.0")
+            .filter(|host| !host.is_empty() && find_placeholder(host).is_none())
+            .map(|host| is_loopback(host) || host == "0.0.0.0")
+            // All hosts must be local, and there is no answer without one.
             .min()
     }
 
+    /// Reports the settings that work only on one machine, unless all processes share one.
+    /// With `protects_despite_bind`, protected mode also applies to a server that has `bind`.
     fn check_loopback(
         &self,
         deployment: &ImportedDeployment,
@@ -126,13 +134,15 @@ impl DrillServers {
             }
             return;
         }
+
         for settings in self.settings() {
-            let may_hide_password = settings.has_include
-                || settings.has_hidden_users
-                    && (settings.network.get("aclfile").is_some()
-                        || deployment.shows_replication());
+            // Protected mode matters only without a password, and the inputs may not show one.
+            let may_have_users = settings.has_hidden_users
+                && (settings.network.get("aclfile").is_some() || deployment.shows_replication());
+            let may_hide_password = settings.has_include || may_have_users;
             let can_protect = !may_hide_password
                 && (protects_despite_bind || settings.network.get("bind").is_none());
+
             for (directive, mistake) in local_only_settings(settings, can_protect) {
                 let text = format!("`{}` {mistake}.", directive.name);
                 if shares_loopback.is_some() {
@@ -145,10 +155,11 @@ impl DrillServers {
                 }
             }
         }
+
         for reference in self
             .monitored()
             .chain(self.replicated())
-            .filter(|it| is_loopback(it.host))
+            .filter(|reference| is_loopback(reference.host))
         {
             notes.problem_at(
                 &reference.sender.place.file,
@@ -161,52 +172,56 @@ impl DrillServers {
         }
     }
 
+    /// Reports announced addresses that would keep Sentinel from finding a server.
     fn check_announcements(&self, notes: &mut ImportNotes) {
-        for settings in self
-            .nodes
-            .iter()
-            .map(|node| &node.settings)
-            .filter(|settings| settings.container.is_some() && !self.sentinels.is_empty())
-        {
+        let has_sentinels = !self.sentinels.is_empty();
+        let servers = self.nodes.iter().map(|node| &node.settings);
+
+        for settings in servers.clone() {
             let network = &settings.network;
-            if let Some(port) = network.get("replica-announce-port").filter(|port| {
-                port.value() != "0"
-                    && network.get("replica-announce-ip").is_none()
-                    && !network.may_listen_on(&port.value())
-            }) {
+            if has_sentinels
+                && settings.container.is_some()
+                && let Some(port) = network.get("replica-announce-port")
+                && port.value() != "0"
+                && network.get("replica-announce-ip").is_none()
+                && !network.may_listen_on(&port.value())
+            {
                 notes.unknown(port.error(
                     "the server announces its container's address with a port on which it does \
-                     not listen, but Sentinel reaches it in the drill. Announce its own port.",
+                 not listen, but Sentinel reaches it in the drill. Announce its own port.",
                 ));
             }
         }
-        if self.settings().any(|settings| {
-            [
+
+        let announces_address = |settings: &ImportedSettings| {
+            let names = [
                 "replica-announce-ip",
                 "cluster-announce-ip",
                 "sentinel announce-ip",
-            ]
-            .iter()
-            .any(|name| settings.network.get(name).is_some())
-        }) {
+            ];
+            names
+                .iter()
+                .any(|name| settings.network.get(name).is_some())
+        };
+        if self.settings().any(announces_address) {
             notes.assume("Each announced address leads to the process that announces it.");
         }
+
         // Nodes without a file of their own have a copy of another's settings.
-        let described = self.nodes.iter().map(|it| &it.settings).unique_by(|it| {
-            (
-                it.place.to_string(),
-                it.container.as_ref().map(|facts| facts.host.clone()),
-            )
+        let described = servers.unique_by(|settings| {
+            let host = settings.container.as_ref().map(|facts| facts.host.clone());
+            (settings.place.to_string(), host)
         });
-        let names = described
+        for name in described
             .filter_map(ImportedSettings::own_name)
-            .duplicates();
-        for name in names.filter(|it| !self.sentinels.is_empty() && find_placeholder(it).is_none())
+            .duplicates()
         {
-            notes.problem(format!(
-                "Several servers announce {name}, so Sentinel sees only one. Give each its own \
+            if has_sentinels && find_placeholder(&name).is_none() {
+                notes.problem(format!(
+                    "Several servers announce {name}, so Sentinel sees only one. Give each its own \
                  replica-announce-ip or replica-announce-port."
-            ));
+                ));
+            }
         }
     }
 
@@ -215,25 +230,30 @@ impl DrillServers {
         let Some(first) = self.monitored().next() else {
             return;
         };
+
         let fix = "Give `sentinel monitor` the primary's address in every file";
-        if self.monitored().any(|it| it.contradicts(&first)) {
+        if self.monitored().any(|other| other.contradicts(&first)) {
             notes.problem(format!(
                 "The Sentinels monitor different addresses, and agree on a failure only for the \
                  same one. {fix}."
             ));
-        } else if self.monitored().any(|it| it.host != first.host) {
+        } else if self.monitored().any(|other| other.host != first.host) {
             notes.warn(format!(
                 "The Sentinels name the primary differently. The drill assumes that the names \
                  have one address. {fix}."
             ));
         }
-        let is_replicated = self.replicated().map(|it| !it.contradicts(&first)).max();
+
+        let has_only_stray_replicas = self.replicated().next().is_some()
+            && self
+                .replicated()
+                .all(|reference| reference.contradicts(&first));
         // Only on loopback is the port certain not to be forwarded.
         let is_closed = is_loopback(first.host)
-            && deployment.primary.as_ref().is_some_and(|it| {
-                it.network.get("port").is_some() && !it.network.may_listen_on(first.port)
+            && deployment.primary.as_ref().is_some_and(|primary| {
+                primary.network.get("port").is_some() && !primary.network.may_listen_on(first.port)
             });
-        if is_replicated == Some(false) {
+        if has_only_stray_replicas {
             notes.problem(
                 "No replica replicates the address that the Sentinels monitor. Give \
                 replicaof and `sentinel monitor` the same address.",
@@ -245,15 +265,17 @@ impl DrillServers {
         }
     }
 
+    /// Reports processes that disagree about whether a connection between them uses TLS.
     fn check_tls(&self, notes: &mut ImportNotes) {
-        let nodes = self.nodes.iter().map(|it| &it.settings).collect_vec();
+        let nodes = self.nodes.iter().map(|node| &node.settings).collect_vec();
         // A Sentinel's reply does not show its TLS settings.
         let sentinels = self
             .sentinels
             .iter()
-            .filter(|it| it.shows_credentials)
-            .map(|it| &it.settings)
+            .filter(|sentinel| sentinel.shows_credentials)
+            .map(|sentinel| &sentinel.settings)
             .collect_vec();
+
         let uses_tls = |sender: &ImportedSettings| sender.network.flag("tls-replication");
         let mut report = |sender: &ImportedSettings, is_tls| {
             notes.problem_at(
@@ -267,6 +289,8 @@ impl DrillServers {
                 },
             );
         };
+
+        // A sender needs a port of its own kind at each process to which it may connect.
         for (senders, targets) in [
             (&nodes, &nodes),
             (&sentinels, &nodes),
@@ -281,20 +305,27 @@ impl DrillServers {
                 }
             }
         }
-        let in_files = self.monitored().filter(|_| !sentinels.is_empty());
-        for reference in in_files.chain(self.replicated()) {
-            if let (Some(is_tls), Ok(port)) =
-                (uses_tls(reference.sender), reference.port.parse::<u16>())
+
+        // An address in a file must not name the primary's port of the other kind.
+        let mut references = Vec::new();
+        if !sentinels.is_empty() {
+            references.extend(self.monitored());
+        }
+        references.extend(self.replicated());
+        for reference in references {
+            if let Some(is_tls) = uses_tls(reference.sender)
+                && let Ok(port) = reference.port.parse::<u16>()
                 && nodes[0].network.port(!is_tls) == Some(port)
                 && nodes[0].network.port(is_tls) != Some(port)
             {
                 report(reference.sender, is_tls);
             }
         }
+
         if self.mode == DeploymentMode::Cluster
             && !nodes
                 .iter()
-                .filter_map(|it| it.network.flag("tls-cluster"))
+                .filter_map(|settings| settings.network.flag("tls-cluster"))
                 .all_equal()
         {
             notes.problem(
@@ -304,27 +335,35 @@ impl DrillServers {
         }
     }
 
+    /// Reports Sentinels that meet a host name without being allowed to resolve it.
     fn check_host_names(&self, notes: &mut ImportNotes) {
         const SETTING: &str = "sentinel resolve-hostnames";
-        for sentinel in self.sentinels.iter().filter(|it| it.shows_credentials) {
-            let (settings, network) = (&sentinel.settings, &sentinel.settings.network);
-            let image = settings
+
+        for sentinel in self
+            .sentinels
+            .iter()
+            .filter(|sentinel| sentinel.shows_credentials)
+        {
+            let settings = &sentinel.settings;
+            let network = &settings.network;
+            let version = settings
                 .container
                 .as_ref()
-                .and_then(|it| it.version.as_deref());
-            if network.flag(SETTING) != Some(false) || image.is_some_and(|it| is_before(it, (6, 2)))
-            {
+                .and_then(|facts| facts.version.as_deref());
+            let predates_setting = version.is_some_and(|version| is_before(version, (6, 2)));
+            if network.flag(SETTING) != Some(false) || predates_setting {
                 continue;
             }
+
+            // An excerpt or a file with `include` may just not show the setting.
+            let has_general_settings = [SETTING, "port", "dir", "bind"]
+                .iter()
+                .any(|name| network.get(name).is_some());
             let is_whole_file = settings.container.is_some()
-                || network.get("include").is_none()
-                    && [SETTING, "port", "dir", "bind"]
-                        .iter()
-                        .any(|it| network.get(it).is_some());
-            if sentinel
-                .primary
-                .as_ref()
-                .is_some_and(|(host, _)| is_host_name(host))
+                || (network.get("include").is_none() && has_general_settings);
+
+            if let Some((host, _)) = &sentinel.primary
+                && is_host_name(host)
             {
                 if is_whole_file {
                     notes.problem_at(
@@ -341,12 +380,14 @@ impl DrillServers {
                     ));
                 }
             }
-            let mut announced = self.settings().filter_map(|it| {
-                it.network
+
+            let mut announced = self.settings().filter_map(|process| {
+                process
+                    .network
                     .get("replica-announce-ip")
-                    .or(it.network.get("sentinel announce-ip"))
+                    .or(process.network.get("sentinel announce-ip"))
             });
-            if is_whole_file && announced.any(|it| is_host_name(&it.value())) {
+            if is_whole_file && announced.any(|directive| is_host_name(&directive.value())) {
                 notes.problem_at(
                     &settings.place.file,
                     format!(
@@ -367,30 +408,35 @@ fn local_only_settings(
     const ANNOUNCES: &str = "is a loopback address, to which other machines cannot connect. \
         Announce the machine's address";
     let network = &settings.network;
-    let is_protected =
-        can_protect && network.flag("protected-mode") == Some(true) && !has_password(settings);
-    [
-        (
-            network.only_loopback("bind"),
+    let mut found = Vec::new();
+
+    if let Some(directive) = network.only_loopback("bind") {
+        found.push((
+            directive,
             "has only loopback addresses, so no other machine can connect. Add the machine's \
              address",
-        ),
-        (
-            network.get("protected-mode").filter(|_| is_protected),
+        ));
+    }
+
+    let is_protected =
+        can_protect && network.flag("protected-mode") == Some(true) && !has_password(settings);
+    if is_protected && let Some(directive) = network.get("protected-mode") {
+        found.push((
+            directive,
             "refuses other machines while the default user has no password. Set requirepass",
-        ),
-        (network.only_loopback("replica-announce-ip"), ANNOUNCES),
-        (
-            network
-                .only_loopback("cluster-announce-ip")
-                .filter(|_| settings.is_cluster()),
-            ANNOUNCES,
-        ),
-        (network.only_loopback("sentinel announce-ip"), ANNOUNCES),
-    ]
-    .into_iter()
-    .filter_map(|(directive, mistake)| Some((directive?, mistake)))
-    .collect()
+        ));
+    }
+
+    for (name, applies) in [
+        ("replica-announce-ip", true),
+        ("cluster-announce-ip", settings.is_cluster()),
+        ("sentinel announce-ip", true),
+    ] {
+        if applies && let Some(directive) = network.only_loopback(name) {
+            found.push((directive, ANNOUNCES));
+        }
+    }
+    found
 }
 
 /// Returns whether the default user lacks `nopass`. Its `user` line overrides `requirepass`.
@@ -401,8 +447,10 @@ fn has_password(settings: &ImportedSettings) -> bool {
         .and_then(Value::as_array)
         .into_iter()
         .flatten();
-    match users.find_map(|it| it.as_str()?.strip_prefix("default ")) {
-        Some(rules) => !rules.split(' ').any(|it| it.eq_ignore_ascii_case("nopass")),
+    match users.find_map(|line| line.as_str()?.strip_prefix("default ")) {
+        Some(rules) => !rules
+            .split(' ')
+            .any(|rule| rule.eq_ignore_ascii_case("nopass")),
         None => config.contains_key("requirepass"),
     }
 }

@@ -15,10 +15,12 @@ use crate::notes::ImportNotes;
 /// Returns the user, unless it is the default one, and the password with which a process logs in.
 fn login(settings: &ImportedSettings) -> Option<(Option<String>, String)> {
     let last_word = |keys: [&str; 2]| {
-        let line = keys.iter().find_map(|it| settings.server_config.get(*it))?;
+        let line = keys
+            .iter()
+            .find_map(|key| settings.server_config.get(*key))?;
         split_config_line(line.as_str()?)?.pop()
     };
-    let user = last_word(["masteruser", "sentinel auth-user"]).filter(|it| it != "default");
+    let user = last_word(["masteruser", "sentinel auth-user"]).filter(|user| user != "default");
     Some((user, last_word(["masterauth", "sentinel auth-pass"])?))
 }
 
@@ -28,8 +30,10 @@ pub(super) fn entries(settings: &ImportedSettings, key: &str) -> Vec<(String, Ve
     let lines = lines
         .into_iter()
         .flatten()
-        .filter_map(|it| split_config_line(it.as_str()?));
-    Vec::from_iter(lines.filter_map(|words| Some((words.first()?.clone(), words[1..].to_vec()))))
+        .filter_map(|line| split_config_line(line.as_str()?));
+    lines
+        .filter_map(|words| Some((words.first()?.clone(), words[1..].to_vec())))
+        .collect()
 }
 
 impl DrillServers {
@@ -39,31 +43,35 @@ impl DrillServers {
         deployment: &ImportedDeployment,
         notes: &mut ImportNotes,
     ) {
+        // A server that is known only from its replies gets the lines of another server's file.
         for key in ["user", "rename-command"] {
-            let shared = deployment
+            let Some(lines) = deployment
                 .servers()
-                .find_map(|it| it.server_config.get(key));
-            for own in self.nodes.iter_mut().map(|it| &mut it.settings) {
-                if let Some(lines) = shared.filter(|_| own.is_observed && own.container.is_none()) {
-                    own.server_config.entry(key).or_insert(lines.clone());
+                .find_map(|server| server.server_config.get(key))
+            else {
+                continue;
+            };
+            for node in &mut self.nodes {
+                let settings = &mut node.settings;
+                if settings.is_observed && settings.container.is_none() {
+                    settings.server_config.entry(key).or_insert(lines.clone());
                 }
             }
         }
-        let (has_replies, first) = (
-            deployment.servers().any(|it| it.is_observed),
-            &self.nodes[0].settings,
-        );
-        if has_replies && deployment.platform.is_none() && !first.server_config.contains_key("user")
-        {
+
+        let has_replies = deployment.servers().any(|server| server.is_observed);
+        let has_users = self.nodes[0].settings.server_config.contains_key("user");
+        if has_replies && deployment.platform.is_none() && !has_users {
             notes.assume(
                 "No ACL rule or renamed command hinders a failover. Replies show neither, so pass \
                  valkey.conf and the output of ACL LIST for yours.",
             );
         }
+
         // A mask matches no hash, but a connected replica has logged in with its password.
-        let replicas = self.nodes.iter().filter(|it| it.replica_of.is_some());
+        let replicas = self.nodes.iter().filter(|node| node.replica_of.is_some());
         let logins = replicas
-            .filter_map(|it| login(&it.settings))
+            .filter_map(|node| login(&node.settings))
             .unique()
             .collect_vec();
         for (user, password) in logins {
@@ -71,10 +79,11 @@ impl DrillServers {
                 self.accept(user.as_deref().unwrap_or("default"), &password);
             }
         }
+
         if self
             .sentinels
             .iter()
-            .any(|it| it.settings.is_observed && !it.has_file)
+            .any(|sentinel| sentinel.settings.is_observed && !sentinel.has_file)
         {
             let service = quote_config_word(&deployment.service.name);
             self.choose_sentinel_user(&service, notes);
@@ -84,34 +93,44 @@ impl DrillServers {
 
     /// Adds a password to the ACL user `name`, wherever that needs one.
     fn accept(&mut self, name: &str, password: &str) {
-        for own in self.nodes.iter_mut().map(|it| &mut it.settings) {
-            let user = entries(own, "user").into_iter().find(|it| it.0 == name);
-            if let Some(AclUser(rules)) =
-                user.map(|it| AclUser(it.1)).filter(AclUser::needs_password)
+        for node in &mut self.nodes {
+            let mut users = entries(&node.settings, "user").into_iter();
+            let user = users
+                .find(|(user, _)| user == name)
+                .map(|(_, rules)| AclUser(rules));
+            if let Some(user) = user
+                && user.needs_password()
             {
-                let words = chain!([name.to_owned()], rules, [format!(">{password}")]);
-                let line = words.map(|it| quote_config_word(&it)).join(" ");
-                access::add_line(&mut own.server_config, "user", &line);
+                let words = chain!([name.to_owned()], user.0, [format!(">{password}")]);
+                let line = words.map(|word| quote_config_word(&word)).join(" ");
+                access::add_line(&mut node.settings.server_config, "user", &line);
             }
         }
     }
 
     /// The Sentinels monitor the primary, so their user is one of those that may.
     fn choose_sentinel_user(&mut self, service: &str, notes: &mut ImportNotes) {
-        let users = entries(&self.nodes[0].settings, "user").into_iter();
-        let (able, unable): (Vec<_>, Vec<_>) = (users.map(|(name, rules)| (name, AclUser(rules))))
+        let (able, unable): (Vec<_>, Vec<_>) = entries(&self.nodes[0].settings, "user")
+            .into_iter()
+            .map(|(name, rules)| (name, AclUser(rules)))
             .filter(|(_, user)| user.may_monitor())
-            .partition(|(_, user)| SENTINEL_COMMANDS.iter().all(|it| user.may_run(*it)));
+            .partition(|(_, user)| {
+                SENTINEL_COMMANDS
+                    .iter()
+                    .all(|command| user.may_run(*command))
+            });
         if let Some((name, _)) = unable.first() {
             notes.unknown(format!("No reply shows the Sentinels' auth-user, and {name} may monitor the servers but not \
                  fail over. Pass sentinel.conf as well."));
         }
+
         let Some((name, _)) = able.first() else {
             return;
         };
         notes.assume(format!(
             "The Sentinels log in as {name}. Pass sentinel.conf to check that."
         ));
+
         self.accept(name, MASK);
         for sentinel in &mut self.sentinels {
             sentinel.shows_credentials = true;
@@ -128,17 +147,22 @@ impl DrillServers {
         }
     }
 
+    /// Tells the Sentinels the new names of the commands that they need, and notes that this is a guess.
     fn share_command_names(&mut self, service: &str, notes: &mut ImportNotes) {
         for (old, new) in entries(&self.nodes[0].settings, "rename-command") {
-            let mut needed = SENTINEL_COMMANDS.iter().flat_map(|it| it.0.split('|'));
-            if new == [""] || !needed.any(|it| it.eq_ignore_ascii_case(&old)) {
+            let mut needed = SENTINEL_COMMANDS
+                .iter()
+                .flat_map(|(command, _)| command.split('|'));
+            if new == [""] || !needed.any(|word| word.eq_ignore_ascii_case(&old)) {
                 continue;
             }
+
             notes.unknown(format!("No reply shows whether the Sentinels know the new name of {old}. Pass sentinel.conf \
                  as well."));
             let line = format!("{service} {old} {}", new.concat());
-            for own in self.sentinels.iter_mut().map(|it| &mut it.settings) {
-                access::add_line(&mut own.server_config, "sentinel rename-command", &line);
+            for sentinel in &mut self.sentinels {
+                let config = &mut sentinel.settings.server_config;
+                access::add_line(config, "sentinel rename-command", &line);
             }
         }
     }
@@ -152,26 +176,39 @@ impl DrillServers {
         let logins: Vec<_> = self
             .settings()
             .filter_map(login)
-            .unique_by(|it| it.0.clone())
+            .unique_by(|(user, _)| user.clone())
             .collect();
-        let is_unknown = deployment.servers().next().is_none();
+        let has_no_server_input = deployment.servers().next().is_none();
+
         // `CONFIG GET` does not show a password that only an ACL rule gives to the default user.
         let hides_password = deployment.shows_replication()
             && self.nodes.iter().all(|node| {
                 !node.settings.server_config.contains_key("requirepass")
                     && (node.replica_of.is_none() || login(&node.settings).is_some())
             });
-        let renames = self.sentinels.iter().find_map(|it| {
-            it.settings
+
+        // Each of the Sentinels' lines begins with the name of the service.
+        let sentinel_renames = self.sentinels.iter().find_map(|sentinel| {
+            sentinel
+                .settings
                 .server_config
                 .get("sentinel rename-command")?
                 .as_array()
         });
-        for settings in self.nodes.iter_mut().map(|it| &mut it.settings) {
-            let hides_users = is_unknown
-                || settings.has_hidden_users && !settings.server_config.contains_key("user");
-            let config = &mut settings.server_config;
-            for (user, password) in logins.iter().filter(|_| hides_users) {
+        let renames: Vec<&str> = sentinel_renames
+            .into_iter()
+            .flatten()
+            .filter_map(|line| Some(line.as_str()?.split_once(' ')?.1))
+            .collect();
+
+        for node in &mut self.nodes {
+            let config = &mut node.settings.server_config;
+            let hides_users = node.settings.has_hidden_users && !config.contains_key("user");
+            if !has_no_server_input && !hides_users {
+                continue;
+            }
+
+            for (user, password) in &logins {
                 if let Some(user) = user {
                     let line = [user, "on", &format!(">{password}"), "~*", "&*", "+@all"]
                         .map(quote_config_word)
@@ -181,25 +218,20 @@ impl DrillServers {
                         "The ACL users that replicas and Sentinels name exist, with all \
                          permissions. Pass the output of ACL LIST for yours.",
                     );
-                } else if is_unknown {
-                    config.extend(
-                        ["requirepass", "masterauth"]
-                            .map(|it| (it.to_owned(), quote_config_word(password).into())),
-                    );
+                } else if has_no_server_input {
+                    for key in ["requirepass", "masterauth"] {
+                        config.insert(key.to_owned(), quote_config_word(password).into());
+                    }
                     notes.assume(
                         "The servers have the Sentinels' auth-pass as requirepass and \
                          masterauth.",
                     );
+                } else if hides_password {
+                    config.insert("requirepass".to_owned(), quote_config_word(password).into());
                 }
             }
-            for (_, password) in logins
-                .iter()
-                .filter(|(user, _)| user.is_none() && hides_users && hides_password)
-            {
-                config.insert("requirepass".to_owned(), quote_config_word(password).into());
-            }
-            let renames = renames.filter(|_| hides_users).into_iter().flatten();
-            for (_, line) in renames.filter_map(|it| it.as_str()?.split_once(' ')) {
+
+            for line in &renames {
                 access::add_line(config, "rename-command", line);
                 notes.assume("The servers rename the commands that the Sentinels do.");
             }
@@ -273,43 +305,45 @@ impl DrillServers {
         else {
             return;
         };
-        for sentinel in self.sentinels.iter_mut().filter(|sentinel| {
-            !sentinel.shows_credentials
-                || sentinel.settings.is_uncertain()
-                    && !sentinel
-                        .settings
-                        .server_config
-                        .contains_key("sentinel auth-user")
-        }) {
-            let line = format!("{} {password}", quote_config_word(&deployment.service.name));
-            sentinel
+
+        for sentinel in &mut self.sentinels {
+            let has_user = sentinel
                 .settings
                 .server_config
-                .insert("sentinel auth-pass".to_owned(), line.into());
+                .contains_key("sentinel auth-user");
+            let is_guessed = sentinel.settings.is_uncertain() && !has_user;
+            if sentinel.shows_credentials && !is_guessed {
+                continue;
+            }
+
+            let line = format!("{} {password}", quote_config_word(&deployment.service.name));
+            let config = &mut sentinel.settings.server_config;
+            config.insert("sentinel auth-pass".to_owned(), line.into());
             notes.assume(
                 "The Sentinels have the servers' password as auth-pass. Pass \
                 sentinel.conf to check that.",
             );
         }
-        let settings = self.nodes.iter_mut().map(|node| &mut node.settings);
-        for guessed in settings.filter(|settings| {
-            settings.is_uncertain() && !settings.server_config.contains_key("masteruser")
-        }) {
-            guessed.server_config.extend(
-                ["requirepass", "masterauth"]
-                    .map(|name| (name.to_owned(), password.as_str().into())),
-            );
+
+        for node in &mut self.nodes {
+            let settings = &mut node.settings;
+            if settings.is_uncertain() && !settings.server_config.contains_key("masteruser") {
+                for key in ["requirepass", "masterauth"] {
+                    settings
+                        .server_config
+                        .insert(key.to_owned(), password.as_str().into());
+                }
+            }
         }
+
+        // With the input of only one server, the replicas' settings are not their own.
         if deployment.shows_replication() && deployment.servers().count() == 1 {
-            for replica in self.nodes.iter_mut().filter(|it| it.replica_of.is_some()) {
-                replica
-                    .settings
-                    .server_config
-                    .entry("masterauth")
-                    .or_insert_with(|| {
-                        notes.assume("The replicas have masterauth, because they are connected.");
-                        password.as_str().into()
-                    });
+            for node in &mut self.nodes {
+                let config = &mut node.settings.server_config;
+                if node.replica_of.is_some() && !config.contains_key("masterauth") {
+                    notes.assume("The replicas have masterauth, because they are connected.");
+                    config.insert("masterauth".to_owned(), password.as_str().into());
+                }
             }
         }
     }

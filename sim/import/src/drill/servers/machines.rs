@@ -11,7 +11,7 @@ use crate::variation::Variation;
 
 /// A host name with the default port has no suffix.
 pub(super) fn host_in(address: &str) -> &str {
-    let host = address.rsplit_once(':').map_or(address, |it| it.0);
+    let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     host.trim_matches(['[', ']'])
 }
 
@@ -21,7 +21,7 @@ fn find_crowded_host<'h>(hosts: &[&'h str], total: usize) -> Option<&'h str> {
     hosts.iter().copied().find(|host| {
         !is_loopback(host)
             && !["0.0.0.0", "::"].contains(host)
-            && hosts.iter().filter(|it| *it == host).count() > total.div_ceil(ZONES.len())
+            && hosts.iter().filter(|other| *other == host).count() > total.div_ceil(ZONES.len())
     })
 }
 
@@ -29,15 +29,23 @@ impl DrillServers {
     /// Reports Sentinels that cannot be spread over the zones, because one zone's loss could take
     /// their majority. Those on the primary's machine fail with it in the drill.
     pub(super) fn check_sentinel_zones(&self, notes: &mut ImportNotes) {
-        let machines = self.shared_machines();
-        let shared = machines[self.nodes.len()..].iter().flatten();
-        let addresses = self.sentinel_addresses.iter().unique();
-        let addresses = addresses.filter(|_| self.placement != Some(HostPlacement::SeparateHosts));
         let total = self.sentinels.len();
-        let crowded = find_crowded_host(&shared.map(String::as_str).collect_vec(), total)
-            .or_else(|| find_crowded_host(&addresses.map(|it| host_in(it)).collect_vec(), total))
-            .filter(|host| total > 0 && machines[0].as_deref() != Some(*host));
-        if let Some(host) = crowded.filter(|host| !notes.is_ignored(host)) {
+        let machines = self.shared_machines();
+
+        // Sentinels are together if they share a machine, or else an address.
+        let shared = machines[self.nodes.len()..].iter().flatten();
+        let mut crowded = find_crowded_host(&shared.map(String::as_str).collect_vec(), total);
+        if crowded.is_none() && self.placement != Some(HostPlacement::SeparateHosts) {
+            let addresses = self.sentinel_addresses.iter().unique();
+            let hosts = addresses.map(|address| host_in(address)).collect_vec();
+            crowded = find_crowded_host(&hosts, total);
+        }
+
+        if let Some(host) = crowded
+            && total > 0
+            && machines[0].as_deref() != Some(host)
+            && !notes.is_ignored(host)
+        {
             notes.unknown(format!(
                 "Several Sentinels are at {host}, so they fail together, but not in this drill. \
                  Spread them over three zones, or pass --ignore {host} if they are on separate hosts."
@@ -47,57 +55,54 @@ impl DrillServers {
 
     /// Returns the machine of each node and then of each Sentinel, if another process shares it.
     pub fn shared_machines(&self) -> Vec<Option<String>> {
-        // A Sentinel at a server's address fails with it, and can take the quorum along.
-        let mut hosts = self.nodes.iter().map(|it| host_in(&it.name)).collect_vec();
-        for host in hosts.clone().into_iter().unique() {
-            let sentinels = self
-                .sentinel_addresses
-                .iter()
-                .unique()
-                .map(|it| host_in(it));
-            hosts.extend(sentinels.filter(|it| *it == host));
-        }
-        let machines = self
-            .settings()
-            .zip(hosts.into_iter().map(Some).chain(std::iter::repeat(None)))
-            .map(|(settings, host)| match &settings.container {
-                Some(facts) => Some(facts.network_namespace().to_owned()),
-                None => host.map(str::to_owned).filter(|host| {
-                    !is_loopback(host) && self.placement != Some(HostPlacement::SeparateHosts)
-                }),
-            })
-            .collect_vec();
-        // `--replicas` and `--set sentinel:count` add copies of a container, which run elsewhere.
-        let origins = self
-            .settings()
-            .map(|settings| {
-                settings
-                    .container
-                    .as_ref()
-                    .map(|facts| (&facts.host, &facts.container, facts.process_index))
-            })
-            .collect_vec();
-        let is_copy =
-            |index: usize| origins[index].is_some() && origins[..index].contains(&origins[index]);
-        let machines = machines
-            .into_iter()
-            .enumerate()
-            .map(|(index, machine)| machine.filter(|_| !is_copy(index)))
-            .collect_vec();
+        let machines = self.machines();
         let shared = machines.iter().flatten().duplicates().collect_vec();
+
         machines
             .iter()
             .map(|machine| {
-                Some(
-                    machine
-                        .as_ref()
-                        .filter(|name| shared.contains(name))?
-                        .replace(':', "-")
-                        .trim_start_matches('-')
-                        .to_owned(),
-                )
+                let name = machine.as_ref().filter(|name| shared.contains(name))?;
+                Some(name.replace(':', "-").trim_start_matches('-').to_owned())
             })
             .collect()
+    }
+
+    /// Returns the network namespace or the host of each node and then of each Sentinel, if it is known.
+    fn machines(&self) -> Vec<Option<String>> {
+        // A Sentinel at a server's address fails with it, and can take the quorum along.
+        let mut hosts = self
+            .nodes
+            .iter()
+            .map(|node| host_in(&node.name))
+            .collect_vec();
+        for node_host in hosts.clone().into_iter().unique() {
+            let addresses = self.sentinel_addresses.iter().unique();
+            let sentinel_hosts = addresses.map(|address| host_in(address));
+            hosts.extend(sentinel_hosts.filter(|host| *host == node_host));
+        }
+
+        let has_separate_hosts = self.placement == Some(HostPlacement::SeparateHosts);
+        let mut seen_containers = Vec::new();
+        let mut machines = Vec::new();
+        for (index, settings) in self.settings().enumerate() {
+            let machine = if let Some(facts) = &settings.container {
+                // `--replicas` and `--set sentinel:count` copy a container to another machine.
+                let origin = (&facts.host, &facts.container, facts.process_index);
+                let is_copy = seen_containers.contains(&origin);
+                seen_containers.push(origin);
+                if is_copy {
+                    None
+                } else {
+                    Some(facts.network_namespace())
+                }
+            } else if has_separate_hosts {
+                None
+            } else {
+                hosts.get(index).copied().filter(|host| !is_loopback(host))
+            };
+            machines.push(machine.map(str::to_owned));
+        }
+        machines
     }
 
     fn declared_placement(&self) -> Option<HostPlacement> {
@@ -124,8 +129,11 @@ impl DrillServers {
             ),
             (Some(_), _) | (None, Some(HostPlacement::SeparateHosts)) => {}
         }
-        for index in (0..self.settings().count()).filter(|_| self.has_one_host()) {
-            self.entry(document, index)["zone"] = "host".into();
+
+        if self.has_one_host() {
+            for index in 0..self.settings().count() {
+                self.entry(document, index)["zone"] = "host".into();
+            }
         }
     }
 

@@ -55,10 +55,11 @@ impl DrillServers {
             mode,
             placement: options.placement,
         };
-        if let Some(pod) = deployment
-            .pods
-            .first()
-            .filter(|_| deployment.servers().next().is_none() && deployment.server_infos.is_empty())
+
+        let lacks_server_settings = deployment.servers().next().is_none();
+        if lacks_server_settings
+            && deployment.server_infos.is_empty()
+            && let Some(pod) = deployment.pods.first()
         {
             notes.unknown(format!(
                 "{}: the files have Sentinels, but not their servers. Pass the servers' files as \
@@ -66,16 +67,17 @@ impl DrillServers {
                 pod.containers[0].place
             ));
         }
-        if deployment.servers().next().is_none() && !notes.inputs.is_empty() {
+        if lacks_server_settings && !notes.inputs.is_empty() {
             notes.assume(format!(
                 "Settings that the files do not show have their defaults. Pass {} for yours.",
                 deployment.settings_input()
             ));
         }
+
         for node in servers
             .nodes
             .iter_mut()
-            .filter(|it| !it.settings.config.contains_key("save"))
+            .filter(|node| !node.settings.config.contains_key("save"))
         {
             node.settings
                 .config
@@ -87,9 +89,12 @@ impl DrillServers {
                 ));
             }
         }
+
         if mode == DeploymentMode::Sentinel {
             servers.sentinels = all_sentinels(deployment, options, notes);
         }
+
+        // Real servers check logins, so the drill needs the accounts that the inputs cannot show.
         servers.add_hidden_logins(deployment, notes);
         let assumes_users = servers.hides_all_users(deployment);
         servers.add_hidden_accounts(deployment, notes);
@@ -103,8 +108,8 @@ impl DrillServers {
     fn settings(&self) -> impl Iterator<Item = &ImportedSettings> {
         self.nodes
             .iter()
-            .map(|it| &it.settings)
-            .chain(self.sentinels.iter().map(|it| &it.settings))
+            .map(|node| &node.settings)
+            .chain(self.sentinels.iter().map(|sentinel| &sentinel.settings))
     }
 
     /// Returns each process with its name in the scenario.
@@ -148,12 +153,15 @@ impl DrillServers {
     /// Returns the Sentinels of workloads without servers. An update of the manifests replaces them too.
     pub fn rolled_sentinels(&self) -> Vec<String> {
         let rolls = |facts: &ContainerFacts| {
-            let mut servers = self.nodes.iter().flat_map(|it| &it.settings.container);
+            let mut servers = self.nodes.iter().flat_map(|node| &node.settings.container);
             facts.update != UpdateStrategy::Manual
-                && servers.all(|it| it.workload != facts.workload)
+                && servers.all(|server| server.workload != facts.workload)
         };
         let containers = self.containers().into_iter();
-        Vec::from_iter(containers.filter(|it| rolls(&it.1)).map(|it| it.0))
+        containers
+            .filter(|(_, facts)| rolls(facts))
+            .map(|(name, _)| name)
+            .collect()
     }
 
     /// Returns the seconds that each node has for its shutdown.
@@ -184,6 +192,7 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Result<Value, String> {
+        // A version that the user states replaces those of the images.
         let stated = versions::stated(deployment, options, notes)?;
         let version_of = |settings, notes: &mut ImportNotes| {
             if stated.is_some() {
@@ -192,22 +201,28 @@ impl DrillServers {
                 versions::of_image(settings, notes)
             }
         };
-        let version = version_of(&self.nodes[0].settings, notes)?
-            .map_or_else(|| versions::assumed(drill, notes), Ok)?;
+        let version = match version_of(&self.nodes[0].settings, notes)? {
+            Some(version) => version,
+            None => versions::assumed(drill, notes)?,
+        };
+
         let mut entries = Vec::new();
         for node in &self.nodes {
             let mut entry = node_entry(node);
+
+            // A node has a `behaviour` only if its `INFO` or its image differs from the first node.
             let info = deployment
                 .server_infos
                 .iter()
                 .find(|info| options.from.is_none() && info.server() == Some(&node.name));
             let shown = info.and_then(|info| versions::modelled(&info.version()?, notes).ok());
-            if let Some(own) = shown
-                .or(version_of(&node.settings, notes)?)
-                .filter(|it| *it != version)
+            let configured = version_of(&node.settings, notes)?;
+            if let Some(node_version) = shown.or(configured)
+                && node_version != version
             {
-                entry["behaviour"] = own.into();
+                entry["behaviour"] = node_version.into();
             }
+
             if restarts::loses_data(&node.settings, drill, notes) {
                 entry["config"]["persistence"] = "no-volume".into();
                 if entries.is_empty() {
@@ -216,6 +231,7 @@ impl DrillServers {
             }
             entries.push(entry);
         }
+
         let mut document = json!({"behaviour": version});
         for field in ["config", "server_config"] {
             hoist_shared(&mut document, &mut entries, field);
@@ -230,32 +246,25 @@ impl DrillServers {
             );
         }
         document["nodes"] = entries.into();
+
         if self.mode == DeploymentMode::Cluster {
-            document["cluster"] = json!({});
-            if self
-                .settings()
-                .all(|settings| settings.network.get("cluster-announce-ip").is_some())
-            {
-                document["cluster"]["announce_ip"] = true.into();
-            }
-            if topology::leaves_slots_uncovered(&self.nodes) {
-                document["cluster"]["uncovered"] = true.into();
-                notes.assume("Some slots have no owner, as in CLUSTER NODES.");
-            }
+            document["cluster"] = self.cluster_json(notes);
         }
+
         if let Some(first) = self.sentinels.first() {
-            let own = deployment
+            let shown = deployment
                 .sentinel_infos
                 .iter()
-                .find_map(InfoOutput::version);
-            let own = own
-                .and_then(|version| versions::modelled(&version, notes).ok())
-                .or(version_of(&first.settings, notes)?)
-                .unwrap_or(version);
+                .find_map(InfoOutput::version)
+                .and_then(|version| versions::modelled(&version, notes).ok());
+            let configured = version_of(&first.settings, notes)?;
+            let sentinel_version = shown.or(configured).unwrap_or(version);
+
             document["sentinel"] = self.sentinels_json(drill, notes);
             // A remedy is not part of a Sentinel's version.
-            document["sentinel"]["version"] = json!(own.split('+').next());
+            document["sentinel"]["version"] = json!(sentinel_version.split('+').next());
             document["sentinel"]["service"] = json!(deployment.service.name);
+
             let shared = &document["sentinel"]["server_config"];
             if shared["sentinel announce-hostnames"] == "yes"
                 && shared["sentinel resolve-hostnames"] == "yes"
@@ -266,16 +275,38 @@ impl DrillServers {
         Ok(document)
     }
 
+    /// Returns the section `cluster`.
+    fn cluster_json(&self, notes: &mut ImportNotes) -> Value {
+        let mut section = json!({});
+        if self
+            .settings()
+            .all(|settings| settings.network.get("cluster-announce-ip").is_some())
+        {
+            section["announce_ip"] = true.into();
+        }
+        if topology::leaves_slots_uncovered(&self.nodes) {
+            section["uncovered"] = true.into();
+            notes.assume("Some slots have no owner, as in CLUSTER NODES.");
+        }
+        section
+    }
+
     /// The drill's zones hold a third of each shard, and a third of the primaries.
     fn check_reported_zones(&self, notes: &mut ImportNotes) {
         let zone =
             |node: &ImportedNode| Some(node.settings.network.get("availability-zone")?.value());
-        let shards = Vec::from_iter(self.nodes.chunk_by(|_, next| next.replica_of.is_some()));
+        // Each primary is followed by its replicas.
+        let shards: Vec<&[ImportedNode]> = self
+            .nodes
+            .chunk_by(|_, next| next.replica_of.is_some())
+            .collect();
+
         let is_exposed = |shard: &&[ImportedNode]| {
             let is_beside =
                 |node: &ImportedNode| zone(node).is_some() && zone(node) == zone(&shard[0]);
-            let primaries = shards.iter().filter(|it| is_beside(&it[0])).count();
-            shard.iter().filter(|it| is_beside(it)).count() > shard.len().div_ceil(ZONES.len())
+            let members = shard.iter().filter(|node| is_beside(node)).count();
+            let primaries = shards.iter().filter(|other| is_beside(&other[0])).count();
+            members > shard.len().div_ceil(ZONES.len())
                 || primaries > shards.len().div_ceil(ZONES.len())
         };
         if shards.iter().any(is_exposed) {
@@ -295,8 +326,11 @@ impl DrillServers {
         }
     }
 
+    /// Returns the section `sentinel`. It has `instances` only for the settings in which they differ.
     fn sentinels_json(&self, drill: FailoverKind, notes: &mut ImportNotes) -> Value {
-        let (count, restarted) = (self.sentinels.len(), self.restarted(drill));
+        let count = self.sentinels.len();
+        let restarted = self.restarted(drill);
+
         let mut entries = Vec::new();
         for (sentinel, zone) in self.sentinels.iter().zip(ZONES.iter().cycle()) {
             let mut entry = Value::Object(sentinel.settings.config.clone());
@@ -312,19 +346,17 @@ impl DrillServers {
             }
             entries.push(entry);
         }
+
         let mut section = json!({"count": count});
         hoist_shared(&mut section, &mut entries, "server_config");
-        for (name, value) in take_shared(
-            entries
-                .iter_mut()
-                .filter_map(Value::as_object_mut)
-                .collect(),
-        ) {
+        let instances = entries.iter_mut().filter_map(Value::as_object_mut);
+        for (name, value) in take_shared(instances.collect()) {
             section[name] = value;
         }
-        if entries.iter().any(|it| *it != json!({})) {
+        if entries.iter().any(|entry| *entry != json!({})) {
             section["instances"] = entries.into();
         }
+
         if drill.is_rolling()
             && self.sidecar_sentinels().is_empty()
             && self.rolled_sentinels().is_empty()
@@ -335,52 +367,61 @@ impl DrillServers {
     }
 }
 
+/// The bound of the Sentinels that are created. A scenario refuses far fewer, with a message.
+const MAX_SENTINELS: usize = 1_000;
+
+/// Returns the number of Sentinels if no input states it, and `known` of them have a file or a reply.
+fn assume_sentinel_count(known: usize, quorum: Option<u64>, notes: &mut ImportNotes) -> usize {
+    // A single file may be the template for all. The quorum is then taken to be a majority.
+    let quorum = quorum.map_or(1, |quorum| quorum.min(MAX_SENTINELS as u64) as usize);
+    let count = if known > 1 {
+        known
+    } else {
+        (2 * quorum - 1).max(3)
+    };
+
+    notes.assume_within(
+        "the number of Sentinels",
+        [Variation::set("sentinel:count=2")],
+        format!("There are {count} Sentinels (--set sentinel:count=N)."),
+    );
+    if count > known.max(3) {
+        notes.warn(format!(
+            "A quorum of {quorum} never fails over with fewer than {quorum} running \
+         Sentinels. The drill assumes {count}. Pass your number with --set \
+         sentinel:count=N."
+        ));
+    }
+    count
+}
+
 /// Returns the known Sentinels, and copies of the first for the others.
 fn all_sentinels(
     deployment: &ImportedDeployment,
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) -> Vec<ImportedSentinel> {
-    /// A scenario refuses far fewer, with a message.
-    const MAX_COUNT: usize = 1_000;
     let service = &deployment.service;
     let mut sentinels = service.sentinels.clone();
     let first = sentinels.first().cloned().unwrap_or_default();
-    let wanted = options
+
+    let stated = options
         .override_value("sentinel:count")
-        .and_then(|it| it.parse().ok());
-    let count = wanted
-        .or(service.sentinel_count.map(|it| it.max(sentinels.len())))
-        .unwrap_or_else(|| {
-            let quorum = first
-                .quorum()
-                .map_or(1, |it| it.min(MAX_COUNT as u64) as usize);
-            let count = if sentinels.len() > 1 {
-                sentinels.len()
-            } else {
-                (2 * quorum - 1).max(3)
-            };
-            notes.assume_within(
-                "the number of Sentinels",
-                [Variation::set("sentinel:count=2")],
-                format!("There are {count} Sentinels (--set sentinel:count=N)."),
-            );
-            if count > sentinels.len().max(3) {
-                notes.warn(format!(
-                    "A quorum of {quorum} never fails over with fewer than {quorum} running \
-                     Sentinels. The drill assumes {count}. Pass your number with --set \
-                     sentinel:count=N."
-                ));
-            }
-            count
-        });
+        .and_then(|text| text.parse().ok());
+    let reported = service
+        .sentinel_count
+        .map(|count| count.max(sentinels.len()));
+    let count = stated
+        .or(reported)
+        .unwrap_or_else(|| assume_sentinel_count(sentinels.len(), first.quorum(), notes));
+
     if (2..count).contains(&sentinels.len()) {
         notes.assume(format!(
             "The Sentinels without a file have the settings of {}.",
             first.settings.place.file
         ));
     }
-    sentinels.resize(count.clamp(1, MAX_COUNT), first);
+    sentinels.resize(count.clamp(1, MAX_SENTINELS), first);
     if options.has_scripts {
         align_with_dns_names(&mut sentinels);
     }
@@ -415,11 +456,14 @@ fn node_entry(node: &ImportedNode) -> Value {
 fn take_shared(sections: Vec<&mut Map<String, Value>>) -> Map<String, Value> {
     let mut shared = sections
         .first()
-        .map(|it| Map::clone(it))
+        .map(|section| Map::clone(section))
         .unwrap_or_default();
     // Only a single process can have a zone.
     shared.retain(|name, value| {
-        name != "zone" && sections.iter().all(|it| it.get(name) == Some(value))
+        name != "zone"
+            && sections
+                .iter()
+                .all(|section| section.get(name) == Some(value))
     });
     for section in sections {
         section.retain(|name, _| !shared.contains_key(name));
@@ -429,13 +473,12 @@ fn take_shared(sections: Vec<&mut Map<String, Value>>) -> Map<String, Value> {
 
 /// Moves the settings that all `entries` have in `field` to that field of `parent`.
 fn hoist_shared(parent: &mut Value, entries: &mut [Value], field: &str) {
-    parent[field] = take_shared(
-        entries
-            .iter_mut()
-            .filter_map(|it| it[field].as_object_mut())
-            .collect(),
-    )
-    .into();
+    let sections = entries
+        .iter_mut()
+        .filter_map(|entry| entry[field].as_object_mut());
+    parent[field] = take_shared(sections.collect()).into();
+
+    // An empty field is not written.
     for section in entries
         .iter_mut()
         .chain([parent])

@@ -22,8 +22,8 @@ fn promote(shard: &mut [ImportedNode], index: usize) {
 
 fn is_promotable(node: &ImportedNode) -> bool {
     let setting = |name| node.settings.config.get(name);
-    setting("replica-priority").is_none_or(|it| it != "0")
-        && setting("cluster-replica-no-failover").is_none_or(|it| it == "no")
+    setting("replica-priority").is_none_or(|priority| priority != "0")
+        && setting("cluster-replica-no-failover").is_none_or(|value| value == "no")
 }
 
 impl DrillServers {
@@ -36,13 +36,13 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> usize {
-        let (is_cluster, stops_all) = (
-            self.mode == DeploymentMode::Cluster,
-            UnknownScope::Shutdown.includes(drill),
-        );
+        let is_cluster = self.mode == DeploymentMode::Cluster;
+        let stops_all = UnknownScope::Shutdown.includes(drill);
         if is_cluster && !stops_all {
             return self.choose_shard(drill, options.position);
         }
+
+        // Otherwise, positions differ only in a drill that stops all pods, if the primary's is unknown.
         let is_observed = !is_cluster && self.follow_replies(deployment, options, notes);
         let has_pods = self.containers().iter().any(|(_, facts)| facts.is_pod);
         // Start scripts choose the first primary themselves.
@@ -51,21 +51,27 @@ impl DrillServers {
         if is_fixed || !has_pods || !stops_all {
             return 1;
         }
+
         let mut positions = 1;
         for shard in self.nodes.chunk_by_mut(|_, next| next.replica_of.is_some()) {
-            let eligible = (0..shard.len()).filter(|it| *it == 0 || is_promotable(&shard[*it]));
-            let eligible = eligible.collect_vec();
+            let eligible = (0..shard.len())
+                .filter(|&index| index == 0 || is_promotable(&shard[index]))
+                .collect_vec();
             positions = positions.max(eligible.len());
+
             let index = eligible[options.position % eligible.len()];
             match shard.get_disjoint_mut([0, index]) {
                 Ok(_) if deployment.cluster_nodes.is_empty() => promote(shard, index),
                 // `CLUSTER NODES` shows the roles, but not the pod of each address.
-                Ok([one, other]) => {
-                    swap(&mut one.settings.container, &mut other.settings.container)
-                }
+                Ok([primary, chosen]) => swap(
+                    &mut primary.settings.container,
+                    &mut chosen.settings.container,
+                ),
+                // The primary itself is chosen.
                 Err(_) => {}
             }
         }
+
         if positions > 1 {
             notes.assume(
                 "No reply names the primary's pod, so a table has the worst of all choices.",
@@ -79,8 +85,8 @@ impl DrillServers {
 
     /// A scenario's nodes restart in their saved or initial roles, whatever a manifest says.
     fn check_saved_roles(&self, options: &ImportOptions, notes: &mut ImportNotes) {
-        let mut containers = self.nodes.iter().flat_map(|it| &it.settings.container);
-        if options.has_scripts || containers.any(|it| it.resets_config) {
+        let mut containers = self.nodes.iter().flat_map(|node| &node.settings.container);
+        if options.has_scripts || containers.any(|facts| facts.resets_config) {
             let text = "After an earlier failover, a restarted container returns to the role in its \
                 manifest, which is not simulated. Keep replicaof in a file on the data volume, and \
                 write that file only if it is missing.";
@@ -95,23 +101,24 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> bool {
-        let containers = self.nodes.iter().flat_map(|it| &it.settings.container);
+        let containers = self.nodes.iter().flat_map(|node| &node.settings.container);
         let mut names = deployment.observed_primary.iter();
         let find = |name| {
             containers
                 .clone()
-                .positions(|it| it.has_address(name))
+                .positions(|facts| facts.has_address(name))
                 .exactly_one()
                 .ok()
         };
         let Some(index) = names.find_map(|name| find(name)) else {
             return false;
         };
+
         if index > 0 {
             self.check_saved_roles(options, notes);
-        }
-        if index > 0 && !options.has_scripts {
-            promote(&mut self.nodes, index);
+            if !options.has_scripts {
+                promote(&mut self.nodes, index);
+            }
         }
         true
     }
@@ -123,34 +130,40 @@ impl DrillServers {
             drill,
             LaggingReplica | PlannedFailover | SplitBrain | FailoverKind::Failback
         );
-        let (machines, nodes) = (self.shared_machines(), &self.nodes);
-        let all = (0..nodes.len()).collect_vec();
+        let nodes = &self.nodes;
+        let machines = self.shared_machines();
+        let indices = (0..nodes.len()).collect_vec();
+
+        // A shard is the index of its primary, followed by those of its replicas. It is more
+        // exposed with fewer successors on other machines, and with more primaries on its own.
         let exposure = |shard: &&[usize]| {
             let is_beside =
-                |it: usize| machines[it].is_some() && machines[it] == machines[shard[0]];
+                |index: usize| machines[index].is_some() && machines[index] == machines[shard[0]];
             let successors = shard[1..]
                 .iter()
-                .filter(|it| is_promotable(&nodes[**it]) && !is_beside(**it));
-            let neighbours = all
+                .filter(|&&index| is_promotable(&nodes[index]) && !is_beside(index));
+            let neighbours = indices
                 .iter()
-                .filter(|it| is_beside(**it) && nodes[**it].replica_of.is_none());
+                .filter(|&&index| is_beside(index) && nodes[index].replica_of.is_none());
             (successors.count(), Reverse(neighbours.count()))
         };
-        let kinds = (all.chunk_by(|_, next| nodes[*next].replica_of.is_some()))
+        let settings_of = |index: &usize| {
+            let settings = &nodes[*index].settings;
+            let storage = settings.container.as_ref().map(|facts| facts.storage);
+            (&settings.config, &settings.server_config, storage)
+        };
+
+        // Shards with the same exposure and settings are of one kind.
+        let kinds = indices
+            .chunk_by(|_, next| nodes[*next].replica_of.is_some())
             .filter(|shard| nodes[shard[0]].slots != Some(Vec::new()))
             .filter(|shard| shard.len() > 1 || !needs_replica)
             .sorted_by_cached_key(exposure)
-            .unique_by(|shard| {
-                let settings = shard.iter().map(|it| &nodes[*it].settings);
-                let settings = settings.map(|it| {
-                    let storage = it.container.as_ref().map(|facts| facts.storage);
-                    (&it.config, &it.server_config, storage)
-                });
-                (exposure(shard), settings.collect_vec())
-            })
+            .unique_by(|shard| (exposure(shard), shard.iter().map(settings_of).collect_vec()))
             .collect_vec();
-        self.nodes
-            .rotate_left(kinds.get(position).map_or(0, |shard| shard[0]));
+
+        let primary = kinds.get(position).map_or(0, |shard| shard[0]);
+        self.nodes.rotate_left(primary);
         kinds.len().max(1)
     }
 }

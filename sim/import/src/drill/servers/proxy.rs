@@ -11,7 +11,7 @@ use super::hidden_access::entries;
 use super::machines::host_in;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
-use crate::deployment::topology::{check_cluster_domain, find_by_name};
+use crate::deployment::topology::{ImportedNode, check_cluster_domain, find_by_name};
 use crate::directive::{MASK, sha256};
 use crate::drill::PROXY;
 use crate::drill::warnings::acl::AclUser;
@@ -21,56 +21,68 @@ use crate::notes::ImportNotes;
 use crate::source::node_name;
 use crate::template::find_placeholder;
 
+/// The commands that health checks use, with their ACL categories.
+const CHECK_COMMANDS: [(&str, &str); 3] = [
+    ("ping", "fast connection"),
+    ("info", "slow dangerous"),
+    ("role", "admin fast dangerous"),
+];
+
 /// Returns whether the settings of `server` speak against one of the `requests` of a health check.
 fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
-    let words = requests
+    let commands = requests
         .iter()
-        .map(|it| it.split(' ').collect_vec())
+        .map(|request| request.split(' ').collect_vec())
         .collect_vec();
-    let sends = |command: &str| words.iter().any(|it| it[0].eq_ignore_ascii_case(command));
-    let (name, sent) = match words.first().filter(|_| sends("auth")).map(Vec::as_slice) {
-        Some([_, user, password]) => (*user, Some(*password)),
-        other => ("default", other.and_then(|it| it.last().copied())),
-    };
-    let is_hidden = |it: &str| it.starts_with(MASK) || find_placeholder(it).is_some();
-    let user = entries(server, "user").into_iter().find(|it| it.0 == name);
-    let required = server
-        .server_config
-        .get("requirepass")
-        .and_then(Value::as_str);
-    let accepts = match (
-        user.map(|it| AclUser(it.1)),
-        sent,
-        required.filter(|_| name == "default"),
-    ) {
-        (Some(user), ..) => {
-            let matches = |it| {
-                is_hidden(it)
-                    || user.0.contains(&format!(">{it}"))
-                    || user.0.contains(&format!("#{}", sha256(it)))
-            };
-            let commands = [
-                ("ping", "fast connection"),
-                ("info", "slow dangerous"),
-                ("role", "admin fast dangerous"),
-            ];
-            user.is_enabled()
-                && (!user.needs_password() || sent.is_some_and(matches))
-                && commands
-                    .into_iter()
-                    .all(|it| !sends(it.0) || user.may_run(it))
-        }
-        (None, Some(sent), Some(own)) => {
-            is_hidden(own) || is_hidden(sent) || own == quote_config_word(sent)
-        }
-        // Without a server's file or reply, nothing contradicts the login.
-        (None, Some(_), None) => server.place.line == 0,
-        (None, None, _) => true,
-    };
-    !requests.is_empty() && !accepts
-        || entries(server, "rename-command")
+    let sends = |name: &str| {
+        commands
             .iter()
-            .any(|it| sends(&it.0))
+            .any(|words| words[0].eq_ignore_ascii_case(name))
+    };
+
+    // A login is taken to be the first request: `AUTH [USER] PASSWORD`.
+    let (user_name, sent_password) = match commands.first().map(Vec::as_slice) {
+        _ if !sends("auth") => ("default", None),
+        Some([_, user, password]) => (*user, Some(*password)),
+        other => ("default", other.and_then(|words| words.last().copied())),
+    };
+
+    // A password that the inputs hide may be the right one.
+    let is_hidden =
+        |password: &str| password.starts_with(MASK) || find_placeholder(password).is_some();
+    let mut users = entries(server, "user").into_iter();
+    let accepts = if let Some((_, rules)) = users.find(|(name, _)| name == user_name) {
+        let user = AclUser(rules);
+        let has_password = |password| {
+            is_hidden(password)
+                || user.0.contains(&format!(">{password}"))
+                || user.0.contains(&format!("#{}", sha256(password)))
+        };
+        let may_run_check = CHECK_COMMANDS
+            .into_iter()
+            .all(|(name, categories)| !sends(name) || user.may_run((name, categories)));
+        user.is_enabled()
+            && (!user.needs_password() || sent_password.is_some_and(has_password))
+            && may_run_check
+    } else if let Some(sent) = sent_password {
+        match server
+            .server_config
+            .get("requirepass")
+            .and_then(Value::as_str)
+        {
+            Some(required) if user_name == "default" => {
+                is_hidden(required) || is_hidden(sent) || required == quote_config_word(sent)
+            }
+            // Without a server's file or reply, nothing contradicts the login.
+            _ => server.place.line == 0,
+        }
+    } else {
+        true
+    };
+
+    let renames = entries(server, "rename-command");
+    let sends_old_name = renames.iter().any(|(old_name, _)| sends(old_name));
+    (!requests.is_empty() && !accepts) || sends_old_name
 }
 
 /// Returns whether the container of `server` listens at an address, whose domain must fit too.
@@ -81,7 +93,7 @@ fn listens_at(server: &ImportedSettings, host: &str, port: &str) -> bool {
             resolves_in_cluster(facts, host)
         } else {
             let mut names = facts.aliases.iter().chain([&facts.host]);
-            !host.contains('.') || names.any(|it| it.eq_ignore_ascii_case(host))
+            !host.contains('.') || names.any(|name| name.eq_ignore_ascii_case(host))
         };
         resolves && (is_forwarded || server.network.may_listen_on(port))
     })
@@ -90,21 +102,30 @@ fn listens_at(server: &ImportedSettings, host: &str, port: &str) -> bool {
 /// Reports the addresses at which no container listens. A wrong address of a replica goes unnoticed
 /// until that replica is promoted.
 fn check_containers(proxy: &ImportedProxy, servers: &[&ImportedSettings], notes: &mut ImportNotes) {
-    let addresses = proxy.servers.iter().chain(&proxy.templates);
-    for (host, port) in addresses.filter(|it| !it.0.is_empty() && servers[0].container.is_some()) {
+    for (host, port) in proxy.servers.iter().chain(&proxy.templates) {
+        if host.is_empty() || servers[0].container.is_none() {
+            continue;
+        }
+
         // An SRV record and Swarm's `tasks.NAME` list the instances of a service.
-        let name = host.split_once("._tcp.").map_or(host.as_str(), |it| it.1);
+        let name = host
+            .split_once("._tcp.")
+            .map_or(host.as_str(), |(_, name)| name);
         let name = name.trim_start_matches("tasks.");
-        let listeners = servers.iter().filter(|it| listens_at(it, name, port));
-        let containers = listeners.flat_map(|it| &it.container).collect_vec();
+        let listeners = servers
+            .iter()
+            .filter(|server| listens_at(server, name, port));
+        let containers = listeners.flat_map(|server| &server.container).collect_vec();
         if let Some(first) = containers.first() {
             check_cluster_domain(first, name, notes);
         }
+
         // Unlike a template, a `server` line checks one pod of a Service, which can be any of them.
-        let is_ambiguous = proxy.servers.iter().any(|it| it.0 == *host)
+        let is_server_line = proxy.servers.iter().any(|(listed, _)| listed == host);
+        let is_ambiguous = is_server_line
             && containers
                 .iter()
-                .any(|it| it.is_pod && it.host != containers[0].host);
+                .any(|facts| facts.is_pod && facts.host != containers[0].host);
         if is_ambiguous && !notes.is_ignored(host) {
             notes.unknown(format!(
                 "{}: {host} leads to several pods. Name one pod in each server line, or use \
@@ -127,28 +148,103 @@ fn is_reported(deployment: &ImportedDeployment, node: &str) -> bool {
     let primary = service
         .address
         .as_ref()
-        .and_then(|it| node_name(&it.0, &it.1));
-    service.replicas.iter().chain(&primary).any(|it| it == node)
+        .and_then(|(host, port)| node_name(host, port));
+    service
+        .replicas
+        .iter()
+        .chain(&primary)
+        .any(|name| name == node)
         || deployment
             .server_infos
             .iter()
-            .any(|it| it.server() == Some(node))
+            .any(|info| info.server() == Some(node))
 }
 
 fn may_have_port(node: &str, port: &str) -> bool {
-    port.parse::<u16>().is_err() || node.rsplit_once(':').map_or("6379", |it| it.1) == port
+    port.parse::<u16>().is_err() || node.rsplit_once(':').map_or("6379", |(_, port)| port) == port
 }
 
 /// Returns whether an address may be another spelling of `node`. Only DNS relates a name to an IP
 /// address, whereas two names must be equal but for a search domain.
 fn may_lead_to(host: &str, port: &str, node: &str) -> bool {
-    let own = host_in(node);
-    let mut labels = host.split('.').zip(own.split('.'));
-    !host.is_empty()
-        && may_have_port(node, port)
-        && (!is_host_name(host)
-            || !is_host_name(own)
-            || labels.all(|it| it.0.eq_ignore_ascii_case(it.1)))
+    let node_host = host_in(node);
+    let are_names = is_host_name(host) && is_host_name(node_host);
+    let mut labels = host.split('.').zip(node_host.split('.'));
+    let has_same_labels = labels.all(|(label, other)| label.eq_ignore_ascii_case(other));
+    !host.is_empty() && may_have_port(node, port) && (!are_names || has_same_labels)
+}
+
+/// Returns whether the inputs speak against any server line of the proxy leading to `node`.
+/// `resolved` has the node of each line, if it is known.
+fn may_be_unlisted(
+    node: &ImportedNode,
+    proxy: &ImportedProxy,
+    resolved: &[Option<usize>],
+    deployment: &ImportedDeployment,
+) -> bool {
+    // A copied line leads to no further server, even if the servers have host names.
+    let lines = proxy.servers.iter().zip(resolved);
+    let mut known_lines = lines.clone().filter(|(_, target)| target.is_some());
+    if !known_lines.all_unique() {
+        return true;
+    }
+
+    // An IP address is no other spelling of a different one.
+    let mut stray_lines = lines
+        .filter(|(_, target)| target.is_none())
+        .map(|(address, _)| address);
+    let has_stray_ip = stray_lines
+        .clone()
+        .any(|(host, _)| host.parse::<IpAddr>().is_ok());
+    let repeats_node = !resolved.iter().flatten().all_unique();
+    if (has_stray_ip || repeats_node) && node.name.parse::<SocketAddr>().is_ok() {
+        return true;
+    }
+
+    // The node has a real address, and neither a line nor a template fits it.
+    node.settings.container.is_none()
+        && is_reported(deployment, &node.name)
+        && !stray_lines.any(|(host, port)| may_lead_to(host, port, &node.name))
+        && !proxy
+            .templates
+            .iter()
+            .any(|(_, port)| may_have_port(&node.name, port))
+}
+
+/// Reports a health check that lets writes reach a replica, or that a server may not pass.
+fn check_health_check(
+    proxy: &ImportedProxy,
+    servers: &[&ImportedSettings],
+    target_count: usize,
+    notes: &mut ImportNotes,
+) {
+    let place = &proxy.place;
+    if target_count > 1 && !proxy.check.is_some_and(|check| check.only_primary) {
+        notes.warn(format!(
+            "{place}: the proxy can send writes to a replica. Give it `option tcp-check`, a rule \
+             that expects role:master, and `check` for each server."
+        ));
+    }
+
+    if proxy.lacks_login
+        && proxy.check.is_some()
+        && servers[0].server_config.contains_key("requirepass")
+    {
+        notes.problem_at(
+            place,
+            "The proxy's health check does not log in, so no server passes it. Send AUTH first.",
+        );
+    }
+
+    let may_be_refused = servers
+        .iter()
+        .any(|server| refuses(server, &proxy.requests));
+    if may_be_refused && !notes.is_ignored("tcp-check") {
+        notes.unknown(format!(
+            "{place}: a server may refuse the login or a command of the health check. Compare it \
+             with requirepass, the ACL users and rename-command, or pass --ignore tcp-check."
+        ));
+    }
 }
 
 impl DrillServers {
@@ -159,85 +255,70 @@ impl DrillServers {
         deployment: &ImportedDeployment,
         notes: &mut ImportNotes,
     ) -> Value {
-        let (place, settings) = (
-            &proxy.place,
-            self.nodes.iter().map(|node| &node.settings).collect_vec(),
-        );
-        let find = |(host, port): &(String, String)| {
-            let name = node_name(host, port)?;
-            self.nodes
-                .iter()
-                .position(|node| node.name == name)
-                .or_else(|| Some(find_by_name(&settings, host)?.0))
-        };
-        let mut targets = proxy.servers.iter().filter_map(find).unique().collect_vec();
+        let place = &proxy.place;
+        let settings = self.nodes.iter().map(|node| &node.settings).collect_vec();
         check_containers(proxy, &settings, notes);
-        let mut others = (0..self.nodes.len())
+
+        // Each server line of the proxy leads to a known node, or else to a node that no line names.
+        let resolved = proxy
+            .servers
+            .iter()
+            .map(|address| self.node_at(address, &settings))
+            .collect_vec();
+        let mut targets = resolved.iter().flatten().copied().unique().collect_vec();
+        let unnamed = (0..self.nodes.len())
             .filter(|index| !targets.contains(index))
-            .collect_vec()
-            .into_iter();
-        for index in others
-            .by_ref()
-            .take(proxy.servers.len().max(1) - targets.len())
-        {
+            .collect_vec();
+        let spare_lines = proxy.servers.len().max(1) - targets.len();
+        let (assumed, unlisted) = unnamed.split_at(spare_lines.min(unnamed.len()));
+
+        for &index in assumed {
             let name = &self.nodes[index].name;
-            let has_stray_ip = proxy
-                .servers
-                .iter()
-                .any(|it| it.0.parse::<IpAddr>().is_ok() && find(it).is_none());
-            let is_doubtful = has_stray_ip || !proxy.servers.iter().filter_map(find).all_unique();
-            // A copied line leads to no further server, even if the servers have host names.
-            let mut known = proxy.servers.iter().filter(|&it| find(it).is_some());
-            let is_unreachable = settings[index].container.is_none()
-                && is_reported(deployment, name)
-                && !proxy
-                    .servers
-                    .iter()
-                    .any(|it| find(it).is_none() && may_lead_to(&it.0, &it.1, name))
-                && !proxy.templates.iter().any(|it| may_have_port(name, &it.1));
-            if (is_unreachable
-                || is_doubtful && name.parse::<SocketAddr>().is_ok()
-                || !known.all_unique())
+            if may_be_unlisted(&self.nodes[index], proxy, &resolved, deployment)
                 && !notes.is_ignored(name)
             {
                 notes.unknown(format!(
                     "{place}: the proxy does not list {name}. If one of its addresses leads there, \
-                     pass --ignore {name}."
+                         pass --ignore {name}."
                 ));
             }
             notes.assume(format!("One of the proxy's addresses leads to {name}."));
             targets.push(index);
         }
-        for index in others {
-            notes.warn(format!("{place}: the proxy does not list {}, so clients cannot follow a failover to it. Add it.", self.nodes[index].name));
+        for &index in unlisted {
+            let name = &self.nodes[index].name;
+            notes.warn(format!(
+                "{place}: the proxy does not list {name}, so clients cannot follow a failover to \
+                     it. Add it."
+            ));
         }
-        if proxy
-            .servers
-            .iter()
-            .filter(|(host, _)| !host.is_empty())
-            .count()
-            > targets.len()
-        {
-            notes.unknown(format!("{place}: the proxy has more servers than the drill. Check that each replicates the \
-                 primary, or pass --replicas."));
+
+        let addresses = proxy.servers.iter().filter(|(host, _)| !host.is_empty());
+        if addresses.count() > targets.len() {
+            notes.unknown(format!(
+                "{place}: the proxy has more servers than the drill. Check that each replicates \
+                     the primary, or pass --replicas."
+            ));
         }
-        if targets.len() > 1 && !proxy.check.is_some_and(|check| check.only_primary) {
-            notes.warn(format!("{place}: the proxy can send writes to a replica. Give it `option tcp-check`, a rule \
-                 that expects role:master, and `check` for each server."));
-        }
-        if proxy.lacks_login
-            && proxy.check.is_some()
-            && settings[0].server_config.contains_key("requirepass")
-        {
-            notes.problem_at(place, "The proxy's health check does not log in, so no server passes it. Send AUTH first.");
-        }
-        if settings.iter().any(|it| refuses(it, &proxy.requests)) && !notes.is_ignored("tcp-check")
-        {
-            notes.unknown(format!("{place}: a server may refuse the login or a command of the health check. Compare it \
-                 with requirepass, the ACL users and rename-command, or pass --ignore tcp-check."));
-        }
-        notes.assume("The clients go through the proxy, which runs beside them, does not fail, and closes no idle connection.");
-        json!({"name": PROXY, "leads_to": targets.iter().map(|index| &self.nodes[*index].name).collect_vec(), "health_check": proxy.check})
+        check_health_check(proxy, &settings, targets.len(), notes);
+        notes.assume(
+            "The clients go through the proxy, which runs beside them, does not fail, and closes \
+                 no idle connection.",
+        );
+
+        let names = targets.iter().map(|index| &self.nodes[*index].name);
+        json!({"name": PROXY, "leads_to": names.collect_vec(), "health_check": proxy.check})
+    }
+
+    /// Returns the index of the node at an address of the proxy. `settings` are those of the nodes.
+    fn node_at(
+        &self,
+        (host, port): &(String, String),
+        settings: &[&ImportedSettings],
+    ) -> Option<usize> {
+        let name = node_name(host, port)?;
+        let index = self.nodes.iter().position(|node| node.name == name);
+        index.or_else(|| Some(find_by_name(settings, host)?.0))
     }
 }
 

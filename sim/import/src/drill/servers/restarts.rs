@@ -13,16 +13,17 @@ impl DrillServers {
     /// Returns whether `drill` can restart each process. The nodes come first.
     pub(super) fn restarted(&self, drill: FailoverKind) -> Vec<bool> {
         use FailoverKind::{AllPodsRestart, Crash, QuickRestart, SilentHost, ZoneLoss};
-        let (machines, rolled) = (self.shared_machines(), self.rolled_sentinels());
+
+        let machines = self.shared_machines();
+        let rolled = self.rolled_sentinels();
         let is_restarted = |index: usize| {
             if drill.is_rolling() {
                 index < self.nodes.len()
                     || machines[index].is_some()
                     || rolled.contains(&format!("sentinel/{}", index - self.nodes.len()))
             } else if drill == SilentHost {
-                index == 0
-                    || self.has_one_host()
-                    || machines[0].is_some() && machines[index] == machines[0]
+                let is_beside_primary = machines[0].is_some() && machines[index] == machines[0];
+                index == 0 || self.has_one_host() || is_beside_primary
             } else {
                 matches!(
                     (drill, index),
@@ -59,25 +60,34 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         let listens = |port: &u16| {
-            *port == 26_379 && !self.sentinels.is_empty()
+            let is_sentinel_port = *port == 26_379 && !self.sentinels.is_empty();
+            is_sentinel_port
                 || self
                     .settings()
-                    .any(|it| it.network.may_listen_on(&port.to_string()))
+                    .any(|settings| settings.network.may_listen_on(&port.to_string()))
         };
+
         for (index, settings) in self.settings().enumerate() {
-            let Some(facts) = settings.container.as_ref().filter(|it| it.is_pod) else {
+            let Some(facts) = settings.container.as_ref().filter(|facts| facts.is_pod) else {
                 continue;
             };
             if !facts.readiness.ports.iter().all(listens) {
                 notes.unread(UnreadKind::Field, &facts.place, "tcpSocket");
             }
+
+            // The remaining tests concern servers, which come before the Sentinels.
             let Some(node) = plan.nodes.get(index) else {
                 continue;
             };
-            if let (Some(place), None) = (&facts.readiness.replica_probe, node.replica_of) {
-                notes.unknown(format!("{place}: a primary has no master_link_status, so it may never be ready. Let the \
-                     probe accept role:master too."));
+            if let Some(place) = &facts.readiness.replica_probe
+                && node.replica_of.is_none()
+            {
+                notes.unknown(format!(
+                    "{place}: a primary has no master_link_status, so it may never be ready. Let \
+                     the probe accept role:master too."
+                ));
             }
+
             for (field, seconds) in &facts.readiness.deadlines {
                 if node.config.dataset_load > Duration::secs((*seconds).into())
                     && UnknownScope::Restart.includes(drill)
@@ -101,66 +111,82 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         let restarted = self.restarted(drill);
+        let stops_all = drill == FailoverKind::AllPodsRestart;
+
         for (index, settings) in self.settings().enumerate() {
-            let Some(facts) = settings.container.as_ref().filter(|_| restarted[index]) else {
+            let Some(facts) = &settings.container else {
                 continue;
             };
-            if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
-                check_stop(facts, index < self.nodes.len(), notes);
+            if !restarted[index] {
+                continue;
             }
-            let (place, name) = (&facts.place, &facts.workload);
-            let waits_for_readiness = drill.is_rolling()
-                || drill == FailoverKind::AllPodsRestart
-                    && facts.starts_in_order
-                    && !options.has_scripts;
-            if let Some(place) = facts
-                .readiness
-                .opaque_probe
-                .as_ref()
-                .filter(|_| waits_for_readiness && index < self.nodes.len())
+
+            let is_node = index < self.nodes.len();
+            if drill.is_rolling() || stops_all {
+                check_stop(facts, is_node, notes);
+            }
+
+            // A readiness probe matters only if the next pod waits for it.
+            let starts_in_order = stops_all && facts.starts_in_order && !options.has_scripts;
+            let waits_for_readiness = drill.is_rolling() || starts_in_order;
+            if is_node
+                && waits_for_readiness
+                && let Some(place) = &facts.readiness.opaque_probe
             {
                 notes.unread(UnreadKind::Field, place, "readinessProbe");
             }
-            if facts.second_start == SecondStart::Exits && !options.has_scripts {
-                notes.problem_at(
-                    place,
-                    format!(
-                        "The start script of {name} exits if it finds the files of an earlier \
-                         start, so a restarted container never returns. Let it start the server \
-                         then too."
-                    ),
-                );
-            } else if facts.second_start == SecondStart::Unknown {
-                if facts.has_script_doubt {
-                    notes.unknown_in_script(
-                        "start",
-                        format!(
-                            "{place}: no reply shows what the start script of {name} does at a \
-                             restart. {RUN_SCRIPTS}."
-                        ),
-                    );
-                }
-            } else if facts.second_start != SecondStart::Same {
-                notes.unknown_in_script(
-                    "start",
-                    format!(
-                        "{place}: the start script of {name} acts differently at a restart, but \
-                         the drill keeps the first settings. {RUN_SCRIPTS}."
-                    ),
-                );
-            }
+
+            check_second_start(facts, options, notes);
         }
     }
 }
 
+/// Reports a start script that does not repeat its first start when the container restarts.
+fn check_second_start(facts: &ContainerFacts, options: &ImportOptions, notes: &mut ImportNotes) {
+    let place = &facts.place;
+    let name = &facts.workload;
+
+    if facts.second_start == SecondStart::Exits && !options.has_scripts {
+        notes.problem_at(
+            place,
+            format!(
+                "The start script of {name} exits if it finds the files of an earlier start, so a \
+                 restarted container never returns. Let it start the server then too."
+            ),
+        );
+    } else if facts.second_start == SecondStart::Unknown {
+        if facts.has_script_doubt {
+            notes.unknown_in_script(
+                "start",
+                format!(
+                    "{place}: no reply shows what the start script of {name} does at a restart. \
+                     {RUN_SCRIPTS}."
+                ),
+            );
+        }
+    } else if facts.second_start != SecondStart::Same {
+        notes.unknown_in_script(
+            "start",
+            format!(
+                "{place}: the start script of {name} acts differently at a restart, but the drill \
+                 keeps the first settings. {RUN_SCRIPTS}."
+            ),
+        );
+    }
+}
+
+/// Reports the ways in which a container stops differently from a server that gets `SIGTERM`.
 fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
-    let (place, name) = (&facts.place, &facts.workload);
+    let place = &facts.place;
+    let name = &facts.workload;
+
     if let Some(hook) = &facts.pre_stop_hook {
         notes.unknown_in_script(
             "pre-stop",
             format!("{hook}: the drill skips the pre-stop hook of {name}. {RUN_SCRIPTS}."),
         );
     }
+
     match facts.sigterm {
         SigtermReceiver::Nobody if is_node && facts.pre_stop_hook.is_none() => notes.warn(format!(
             "A shell keeps SIGTERM from the server of {name}, which is therefore killed without \
@@ -187,19 +213,25 @@ pub(super) fn loses_data(
     else {
         return false;
     };
+
     // Without its configuration file, its data directory is not known.
     if facts.is_uncertain && facts.missing_file.is_some() {
         return false;
     }
+
     if !facts.is_uncertain {
-        let consequence =
-            String::from_iter(settings.is_cluster().then_some(", outside the cluster"));
+        let consequence = if settings.is_cluster() {
+            ", outside the cluster"
+        } else {
+            ""
+        };
         notes.warn(format!(
             "{} has no persistent volume for its data, so a replacement starts afresh, with a \
              new ID{consequence}. Mount one at {}.",
             facts.workload, facts.directory
         ));
     }
+
     let survives = facts.storage == DataStorage::Pod
         && matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart);
     if survives {
@@ -222,7 +254,10 @@ pub(super) fn loses_identity(
     else {
         return false;
     };
-    let (place, name) = (&facts.place, &facts.workload);
+
+    let place = &facts.place;
+    let name = &facts.workload;
+
     // In such a rollout, no peer keeps the state.
     let stops_all =
         drill.is_rolling() && (sentinels == 1 || facts.update == UpdateStrategy::Recreate);
@@ -233,6 +268,7 @@ pub(super) fn loses_identity(
         ));
         return false;
     }
+
     let has_fixed_id = settings.network.get("sentinel myid").is_some();
     if has_fixed_id {
         notes.unknown_in_script(

@@ -44,37 +44,39 @@ struct ConfiguredProcess {
 }
 
 impl ConfiguredProcess {
+    /// Collects the lines of a process's configuration that concern access. Later lines override.
     fn new(plan: &Plan, id: InstanceId) -> ConfiguredProcess {
+        let mut lines = Vec::new();
+
         // `--set` can give a process the shared password.
-        let shared = match id {
-            InstanceId::Node(node) => plan.nodes[usize::from(node.0)]
-                .config
-                .primaryauth
-                .then_some("primaryauth"),
-            InstanceId::Sentinel(_) => plan
-                .nodes
-                .iter()
-                .any(|it| it.config.requirepass)
-                .then_some("sentinel auth-pass"),
+        let (setting, has_shared_password) = match id {
+            InstanceId::Node(node) => (
+                "primaryauth",
+                plan.nodes[usize::from(node.0)].config.primaryauth,
+            ),
+            InstanceId::Sentinel(_) => (
+                "sentinel auth-pass",
+                plan.nodes.iter().any(|node| node.config.requirepass),
+            ),
         };
-        let mut lines = Vec::from_iter(
-            shared.map(|it| (it.to_owned(), vec![plan.shared_password().to_owned()])),
-        );
-        if plan.written["behaviour"]
-            .as_str()
-            .is_some_and(|it| is_before(it, (7, 0)))
-        {
+        if has_shared_password {
+            lines.push((setting.to_owned(), vec![plan.shared_password().to_owned()]));
+        }
+
+        // Before 7.0, a new user may use all channels.
+        let version = plan.written["behaviour"].as_str();
+        if version.is_some_and(|version| is_before(version, (7, 0))) {
             lines.push((
                 "acl-pubsub-default".to_owned(),
                 vec!["allchannels".to_owned()],
             ));
         }
-        lines.extend(plan.real.settings_of(id).map(|(name, value)| {
-            (
-                setting_name(name),
-                split_config_line(value).unwrap_or_default(),
-            )
-        }));
+
+        for (name, value) in plan.real.settings_of(id) {
+            let arguments = split_config_line(value).unwrap_or_default();
+            lines.push((setting_name(name), arguments));
+        }
+
         ConfiguredProcess {
             name: plan.names().party(id),
             access: plan.access_of(id),
@@ -88,27 +90,31 @@ impl ConfiguredProcess {
         self.lines
             .iter()
             .rev()
-            .filter(move |it| it.0 == name)
-            .map(|it| &it.1[..])
+            .filter(move |(setting, _)| *setting == name)
+            .map(|(_, arguments)| &arguments[..])
     }
 
     fn value_of(&self, setting: &str) -> Option<&str> {
         self.lines_of(setting).next()?.last().map(String::as_str)
     }
 
+    /// Returns an ACL user. Without a `user` line, only the default user exists.
     fn user(&self, name: &str) -> Option<AclUser> {
-        let own = self
-            .lines_of("user")
-            .filter_map(<[String]>::split_first)
-            .find(|it| it.0 == name);
-        let password = self
-            .access
-            .required_password
-            .as_ref()
-            .map_or("nopass".to_owned(), |it| format!(">{it}"));
-        let default = (name == "default")
-            .then(|| ["on", &password, "&*", "+@all"].map(str::to_owned).to_vec());
-        own.map(|it| it.1.to_vec()).or(default).map(AclUser)
+        let mut users = self.lines_of("user").filter_map(<[String]>::split_first);
+        if let Some((_, rules)) = users.find(|(user, _)| *user == name) {
+            return Some(AclUser(rules.to_vec()));
+        }
+        if name != "default" {
+            return None;
+        }
+
+        let password = match &self.access.required_password {
+            Some(password) => format!(">{password}"),
+            None => "nopass".to_owned(),
+        };
+        Some(AclUser(
+            ["on", &password, "&*", "+@all"].map(str::to_owned).to_vec(),
+        ))
     }
 }
 
@@ -125,6 +131,7 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
         .map(|id| describe(InstanceId::Sentinel(id)))
         .collect();
     let nodes = representatives(nodes);
+
     let mut warnings = Vec::new();
     for (login, senders, targets) in [
         (SENTINEL_TO_NODE, &sentinels, &nodes),
@@ -136,19 +143,20 @@ pub fn warnings(plan: &Plan) -> Vec<String> {
                 .iter()
                 .cartesian_product(senders)
                 .filter(|(to, from)| to.name != from.name);
-            let mut mistake = pairs.find_map(|(to, from)| check(&login, from, to));
+            let Some((problem, mut fix)) = pairs.find_map(|(to, from)| check(&login, from, to))
+            else {
+                continue;
+            };
+
             // One password cannot match several, so changing it would only move the mistake.
-            let mut passwords = targets.iter().map(|it| &it.access.required_password);
+            let mut passwords = targets
+                .iter()
+                .map(|target| &target.access.required_password);
             let setting = login.password_setting;
-            if let Some((_, fix)) = mistake.as_mut().filter(|it| it.1.contains(setting))
-                && !passwords.all_equal()
-            {
-                *fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
+            if fix.contains(setting) && !passwords.all_equal() {
+                fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
             }
-            warnings.extend(
-                mistake
-                    .map(|(problem, fix)| format!("{problem}, so {}. {fix}.", login.consequence)),
-            );
+            warnings.push(format!("{problem}, so {}. {fix}.", login.consequence));
         }
     }
     warnings
@@ -176,14 +184,18 @@ impl PeerLogin {
         from: &ConfiguredProcess,
         to: &ConfiguredProcess,
     ) -> Option<(String, String)> {
-        let (sender, target, setting) = (&from.name, &to.name, self.password_setting);
+        let sender = &from.name;
+        let target = &to.name;
+        let setting = self.password_setting;
+
         // Between Sentinels, a Sentinel's own password is the default.
-        let password = from.value_of(setting).or(from
-            .value_of("requirepass")
-            .filter(|_| self.commands.is_empty()));
-        let named = from
-            .value_of(self.user_setting)
-            .filter(|_| password.is_some());
+        let mut password = from.value_of(setting);
+        if password.is_none() && self.commands.is_empty() {
+            password = from.value_of("requirepass");
+        }
+
+        // Without a password, no `AUTH` names a user.
+        let named = password.and(from.value_of(self.user_setting));
         let name = quoted(named.unwrap_or("default"));
         let Some(user) = to
             .user(named.unwrap_or("default"))
@@ -192,22 +204,24 @@ impl PeerLogin {
             // A Sentinel ignores a failed `AUTH`, and goes on as the default user.
             let is_open = to
                 .user("default")
-                .is_some_and(|it| it.is_enabled() && !it.needs_password());
-            return (self.commands == REPLICA_COMMANDS || !is_open).then(|| {
-                (
-                    format!("{sender} logs in as {name}, who is missing or off on {target}"),
-                    format!(
-                        "Enable that user there, or name another with `{}` and `{setting}`",
-                        self.user_setting
-                    ),
-                )
-            });
+                .is_some_and(|user| user.is_enabled() && !user.needs_password());
+            if is_open && self.commands != REPLICA_COMMANDS {
+                return None;
+            }
+            return Some((
+                format!("{sender} logs in as {name}, who is missing or off on {target}"),
+                format!(
+                    "Enable that user there, or name another with `{}` and `{setting}`",
+                    self.user_setting
+                ),
+            ));
         };
+
         let mut missing: Vec<_> = self
             .commands
             .iter()
-            .filter(|it| !user.may_run(**it))
-            .map(|it| format!("+{}", it.0))
+            .filter(|command| !user.may_run(**command))
+            .map(|(command, _)| format!("+{command}"))
             .collect();
         if self.commands == SENTINEL_COMMANDS
             && !user.may_use_hello_channel()
@@ -215,6 +229,7 @@ impl PeerLogin {
         {
             missing.push("&__sentinel__:hello".to_owned());
         }
+
         Some(match (password, user.needs_password()) {
             (None, true) => (
                 format!("{sender} has no `{setting}`, but {target} requires a password"),
@@ -250,8 +265,9 @@ impl PeerLogin {
         let commands = self
             .commands
             .iter()
-            .filter_map(|it| it.0.split('|').next())
+            .filter_map(|(command, _)| command.split('|').next())
             .map(str::to_ascii_uppercase);
+
         let mut missing = commands.filter(|command| {
             let mut renames = from
                 .lines_of("sentinel rename-command")
@@ -264,26 +280,26 @@ impl PeerLogin {
             } else {
                 command
             };
-            !to.access
-                .renamed_commands
-                .get(meant)
-                .map_or(meant, String::as_str)
-                .eq_ignore_ascii_case(sent)
+            let renamed = to.access.renamed_commands.get(meant);
+            let accepted = renamed.map_or(meant, String::as_str);
+            !accepted.eq_ignore_ascii_case(sent)
         });
         let names = missing.join(", ");
+        if names.is_empty() {
+            return None;
+        }
+
         let alternative = if self.commands == SENTINEL_COMMANDS {
             ", or give the Sentinels the same new name with `sentinel rename-command`"
         } else {
             ""
         };
-        (!names.is_empty()).then(|| {
-            (
-                format!(
-                    "{} does not have {names} under the name that {} sends",
-                    to.name, from.name
-                ),
-                format!("Remove that rename-command{alternative}"),
-            )
-        })
+        Some((
+            format!(
+                "{} does not have {names} under the name that {} sends",
+                to.name, from.name
+            ),
+            format!("Remove that rename-command{alternative}"),
+        ))
     }
 }

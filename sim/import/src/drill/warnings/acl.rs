@@ -29,12 +29,16 @@ pub struct AclUser(pub Vec<String>);
 impl AclUser {
     /// Returns the root permissions, and then each selector. A command needs the consent of only one.
     fn selectors(&self) -> Vec<AclUser> {
-        let (mut all, mut is_inside) = (vec![AclUser(Vec::new())], false);
+        let mut all = vec![AclUser(Vec::new())];
+        let mut is_inside = false;
+
         for rule in &self.0 {
+            // A selector stands in parentheses, and may span several words.
             if rule.starts_with('(') {
                 all.push(AclUser(Vec::new()));
                 is_inside = true;
             }
+
             if is_inside {
                 is_inside = !rule.ends_with(')');
                 let last = all.len() - 1;
@@ -77,8 +81,10 @@ impl AclUser {
 
     /// Returns whether a Sentinel with this user would find its peers and see a healthy primary.
     pub fn may_monitor(&self) -> bool {
-        let mut commands = SENTINEL_COMMANDS.iter().take_while(|it| it.0 != "multi");
-        self.is_enabled() && commands.all(|it| self.may_run(*it))
+        let mut commands = SENTINEL_COMMANDS
+            .iter()
+            .take_while(|(name, _)| *name != "multi");
+        self.is_enabled() && commands.all(|command| self.may_run(*command))
     }
 
     pub fn needs_password(&self) -> bool {
@@ -109,7 +115,7 @@ impl AclUser {
             };
             let applies = match subject.strip_prefix('@') {
                 Some(category) => {
-                    category == "all" || categories.split(' ').any(|it| it == category)
+                    category == "all" || categories.split(' ').any(|name| name == category)
                 }
                 None => subject == command || command.split('|').next() == Some(subject),
             };

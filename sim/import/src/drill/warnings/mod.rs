@@ -5,6 +5,7 @@ pub mod acl;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::valkey::Config;
 use rebound_trial::platform::Platform;
 
 use rebound_view::{count, short_span};
@@ -15,20 +16,20 @@ pub fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<String> {
     warnings.extend(of_quorum(plan, sentinels_down));
     warnings.extend(of_sentinel_settings(plan));
     warnings.extend(of_shards(plan));
-    warnings.extend(
-        plan.nodes
-            .iter()
-            .filter(|_| plan.nodes.len() > 1)
-            .find_map(of_replication_timers),
-    );
+    if plan.nodes.len() > 1 {
+        warnings.extend(plan.nodes.iter().find_map(of_replication_timers));
+    }
     warnings
 }
 
+/// Reports a quorum that the running Sentinels cannot reach, or reach only if none of them fails.
 fn of_quorum(plan: &Plan, down: usize) -> Option<String> {
     let total = usize::from(plan.sentinel.as_ref()?.count);
-    let (quorum, running) = (plan.lowest_quorum() as usize, total.saturating_sub(down));
+    let quorum = plan.lowest_quorum() as usize;
+    let running = total.saturating_sub(down);
     let majority = total / 2 + 1;
     let sentinels = count(total as u64, "Sentinel");
+
     Some(if quorum > total {
         format!(
             "The quorum is {quorum}, so {sentinels} can never fail over. Add Sentinels, or lower the quorum to {majority}."
@@ -55,10 +56,16 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<String> {
         .filter_map(|id| Some(plan.sentinel_plan(id)?.config))
         .collect();
     let mut warnings = Vec::new();
-    let timeouts: Vec<_> = configs.iter().map(|it| it.down_after).sorted().collect();
-    if let Some(decisive) = timeouts
-        .get((plan.lowest_quorum() as usize).saturating_sub(1))
-        .filter(|it| **it > timeouts[0])
+
+    // A quorum agrees only once its slowest member has noticed the failure.
+    let timeouts: Vec<_> = configs
+        .iter()
+        .map(|config| config.down_after)
+        .sorted()
+        .collect();
+    let slowest_member = (plan.lowest_quorum() as usize).saturating_sub(1);
+    if let Some(decisive) = timeouts.get(slowest_member)
+        && *decisive > timeouts[0]
     {
         warnings.push(format!(
             "The Sentinels differ in down-after-milliseconds, and a quorum of them needs {} to notice a \
@@ -66,7 +73,8 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<String> {
             short_span(decisive.as_nanos())
         ));
     }
-    if configs.iter().any(|it| it.parallel_syncs == 0) {
+
+    if configs.iter().any(|config| config.parallel_syncs == 0) {
         warnings.push("With parallel-syncs 0, the other replicas follow a new primary only after failover-timeout. Set it to 1.".to_owned());
     }
     warnings
@@ -74,71 +82,107 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<String> {
 
 /// Returns the first mistake of each kind among the primaries and their replicas.
 fn of_shards(plan: &Plan) -> Vec<String> {
-    let is_cluster = plan.cluster.is_some();
-    let is_managed = Platform::of(plan).is_some();
-    let fails_over = is_managed || is_cluster || plan.sentinel.is_some();
     let primaries = plan
         .nodes
         .iter()
         .enumerate()
-        .filter(|(_, it)| it.replica_of.is_none());
-    let [mut no_candidate, mut too_few, mut no_files] = [None, None, None];
-    for (index, primary) in primaries.clone().rev() {
-        let name = &primary.name;
-        let replicas: Vec<_> = plan
-            .nodes
-            .iter()
-            .filter(|it| it.replica_of.is_some_and(|id| usize::from(id.0) == index))
-            .map(|it| &it.config)
-            .collect();
-        if fails_over && replicas.is_empty() {
-            no_candidate = Some(format!(
-                "{name} has no replica, so nothing can replace it. Add one."
-            ));
-        } else if is_cluster
-            && replicas.iter().all(|it| {
-                it.cluster_replica_no_failover && !it.cluster_replica_no_failover_if_empty
-            })
-        {
-            no_candidate = Some(format!(
-                "Every replica of {name} has cluster-replica-no-failover, so none takes over. Set it to no."
-            ));
-        } else if plan.sentinel.is_some() && replicas.iter().all(|it| it.replica_priority == 0) {
-            no_candidate = Some(format!(
-                "Every replica of {name} has replica-priority 0, so Sentinel promotes none. Set it to 100 on one."
-            ));
-        }
-        if primary.config.min_replicas_to_write as usize > replicas.len() {
-            too_few = Some(format!(
-                "{name} has fewer replicas than min-replicas-to-write, so it refuses all writes. Lower the setting, or add replicas."
-            ));
-        } else if fails_over
-            && replicas
-                .iter()
-                .any(|it| it.min_replicas_to_write as usize >= replicas.len())
-        {
-            too_few = Some(format!(
-                "A successor of {name} has fewer replicas than min-replicas-to-write, so it refuses writes \
-                 until {name} returns. Lower the setting, or add a replica."
-            ));
-        }
-        let never_saves = primary
-            .config
-            .save
-            .as_ref()
-            .is_some_and(|it| it.to_string().is_empty());
-        if never_saves && !is_managed && !primary.config.appendonly && !replicas.is_empty() {
-            no_files = Some(format!(
-                "{name} saves nothing. If it restarts before a failover, its replicas lose their data too. \
-                 Set appendonly yes, or delay its restart."
-            ));
-        }
+        .filter(|(_, node)| node.replica_of.is_none());
+    let shards: Vec<(&NodePlan, Vec<&Config>)> = primaries
+        .map(|(index, primary)| {
+            let is_replica =
+                |node: &&NodePlan| node.replica_of.is_some_and(|id| usize::from(id.0) == index);
+            let replicas = plan.nodes.iter().filter(is_replica);
+            (primary, replicas.map(|replica| &replica.config).collect())
+        })
+        .collect();
+
+    let mut warnings = Vec::new();
+    if plan.cluster.is_some() && Platform::of(plan).is_none() && shards.len() < 3 {
+        let text = "A cluster with fewer than 3 primaries has no majority once one fails, so it \
+                        never fails over. Add shards.";
+        warnings.push(text.to_owned());
     }
-    let no_majority = (is_cluster && !is_managed && primaries.count() < 3).then(|| "A cluster with fewer than 3 primaries has no majority once one fails, so it never fails over. Add shards.".to_owned());
-    [no_majority, no_candidate, too_few, no_files]
-        .into_iter()
-        .flatten()
-        .collect()
+
+    for check in [of_candidates, of_min_replicas, of_persistence] {
+        let first = shards
+            .iter()
+            .find_map(|(primary, replicas)| check(plan, primary, replicas));
+        warnings.extend(first);
+    }
+    warnings
+}
+
+/// Returns whether a failed primary is meant to be replaced without an operator.
+fn fails_over(plan: &Plan) -> bool {
+    Platform::of(plan).is_some() || plan.cluster.is_some() || plan.sentinel.is_some()
+}
+
+/// Reports a primary that none of its replicas can replace.
+fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<String> {
+    let name = &primary.name;
+    let never_stands = |replica: &&Config| {
+        replica.cluster_replica_no_failover && !replica.cluster_replica_no_failover_if_empty
+    };
+    let has_no_priority = |replica: &&Config| replica.replica_priority == 0;
+
+    if fails_over(plan) && replicas.is_empty() {
+        Some(format!(
+            "{name} has no replica, so nothing can replace it. Add one."
+        ))
+    } else if plan.cluster.is_some() && replicas.iter().all(never_stands) {
+        Some(format!(
+            "Every replica of {name} has cluster-replica-no-failover, so none takes over. Set it \
+                 to no."
+        ))
+    } else if plan.sentinel.is_some() && replicas.iter().all(has_no_priority) {
+        Some(format!(
+            "Every replica of {name} has replica-priority 0, so Sentinel promotes none. Set it to \
+                 100 on one."
+        ))
+    } else {
+        None
+    }
+}
+
+/// Reports a `min-replicas-to-write` that the primary or its successor cannot meet.
+fn of_min_replicas(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<String> {
+    let name = &primary.name;
+    // A successor has one replica fewer, because it was one itself.
+    let needs_too_many =
+        |successor: &&Config| successor.min_replicas_to_write as usize >= replicas.len();
+
+    if primary.config.min_replicas_to_write as usize > replicas.len() {
+        Some(format!(
+            "{name} has fewer replicas than min-replicas-to-write, so it refuses all writes. Lower \
+                 the setting, or add replicas."
+        ))
+    } else if fails_over(plan) && replicas.iter().any(needs_too_many) {
+        Some(format!(
+            "A successor of {name} has fewer replicas than min-replicas-to-write, so it refuses \
+                 writes until {name} returns. Lower the setting, or add a replica."
+        ))
+    } else {
+        None
+    }
+}
+
+/// Reports a primary that would restart empty, and then empty its replicas.
+fn of_persistence(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<String> {
+    let config = &primary.config;
+    let never_saves = config
+        .save
+        .as_ref()
+        .is_some_and(|points| points.to_string().is_empty());
+    let has_files = !never_saves || config.appendonly;
+    if has_files || replicas.is_empty() || Platform::of(plan).is_some() {
+        return None;
+    }
+
+    Some(format!(
+        "{} saves nothing. If it restarts before a failover, its replicas lose their data too. Set \
+             appendonly yes, or delay its restart.",
+        primary.name
+    ))
 }
 
 fn of_replication_timers(node: &NodePlan) -> Option<String> {
