@@ -105,29 +105,10 @@ impl ProgramArguments {
             let with_programs = plan.with_programs(Arc::new(self.resolve()?));
             plan = Arc::new(with_programs.map_err(Failure::usage)?);
             self.warn_of_other_hashes(&plan);
-        } else if plan.name == NO_SCENARIO {
-            return Err(Failure::usage(
-                "there is nothing to run: name a scenario, or add -- PROGRAM",
-            ));
-        } else if !self.for_scripts.has_scripts
-            && (!self.variables.is_empty() || !self.plain_variables.is_empty())
-        {
-            return Err(Failure::usage(
-                "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND",
-            ));
-        } else if plan.extensions().is_on_request {
-            return Err(Failure::usage(
-                "\"on_request\" is for programs: add -- PROGRAM",
-            ));
-        } else if !self.address_map.is_empty() {
-            return Err(Failure::usage(
-                "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND",
-            ));
-        } else if self.kept_files.is_some() {
-            return Err(Failure::usage(
-                "--keep-files is for programs: add -- PROGRAM or --program GROUP=COMMAND",
-            ));
+        } else {
+            self.check_without_programs(&plan)?;
         }
+
         match plan.group_without_program() {
             Some(group) => Err(Failure::usage(format!(
                 "{} stops or starts the clients {group}, which works only for a program: add \
@@ -136,6 +117,26 @@ impl ProgramArguments {
             ))),
             None => Ok(plan),
         }
+    }
+
+    /// Rejects a scenario or an option that makes sense only with a program.
+    fn check_without_programs(&self, plan: &Plan) -> Result<(), Failure> {
+        let has_variables = !self.variables.is_empty() || !self.plain_variables.is_empty();
+
+        let message = if plan.name == NO_SCENARIO {
+            "there is nothing to run: name a scenario, or add -- PROGRAM"
+        } else if has_variables && !self.for_scripts.has_scripts {
+            "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND"
+        } else if plan.extensions().is_on_request {
+            "\"on_request\" is for programs: add -- PROGRAM"
+        } else if !self.address_map.is_empty() {
+            "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND"
+        } else if self.kept_files.is_some() {
+            "--keep-files is for programs: add -- PROGRAM or --program GROUP=COMMAND"
+        } else {
+            return Ok(());
+        };
+        Err(Failure::usage(message))
     }
 
     /// Returns each program's name, and `plan` with that program in place of all clients.
@@ -167,23 +168,28 @@ impl ProgramArguments {
         all.into_iter().map(attach).collect()
     }
 
+    /// Finds the executable of each `--program`, and that of the command after `--`.
     fn resolve(&self) -> Result<ProgramSet, Failure> {
         let variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
+
         let trailing = shell_words::join(&self.trailing);
-        let mut all: Vec<_> = self
+        let mut commands: Vec<_> = self
             .programs
             .iter()
-            .map(|it| split_target(it))
+            .map(|option| split_target(option))
             .try_collect()?;
-        all.extend((!trailing.is_empty()).then_some((ALL_CLIENTS, &*trailing)));
-        if let Some(group) = all.iter().map(|(group, _)| group).duplicates().next() {
+        if !trailing.is_empty() {
+            commands.push((ALL_CLIENTS, &*trailing));
+        }
+        if let Some(group) = commands.iter().map(|(group, _)| group).duplicates().next() {
             return Err(Failure::usage(format!(
                 "the group {} has two programs: expected one for each group",
                 quoted(group)
             )));
         }
+
         let mut set = ProgramSet::default();
-        for (group, text) in all {
+        for (group, text) in commands {
             let text = variables.reveal(text);
             set.push(
                 group,
@@ -191,6 +197,7 @@ impl ProgramArguments {
                 resolve_command(&text, &variables)?.with_listener(self.listener.clone()),
             );
         }
+
         set.map_addresses(&self.address_map);
         if let Some(directory) = &self.kept_files {
             recreate_directory(directory)?;
@@ -216,7 +223,7 @@ impl ProgramArguments {
 /// Returns whether a word after `--` names a scenario or a result, and not a program.
 pub fn is_input_file(word: &str) -> bool {
     let extension = Path::new(word).extension().and_then(OsStr::to_str);
-    extension.is_some_and(|it| SCENARIO_EXTENSIONS.contains(&it))
+    extension.is_some_and(|extension| SCENARIO_EXTENSIONS.contains(&extension))
         || (ScenarioSource::resolve(Path::new(word)).is_ok()
             && ProgramCommand::resolve(vec![word.into()], Vec::new()).is_err())
 }

@@ -119,32 +119,25 @@ impl Check for LostWriteCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        let shards = state.primaries.shards();
-        let shard_of = |index: usize| shards.shard_of(NodeId(index as u16));
-        let with_primary: Vec<usize> = (ending.nodes.iter().enumerate())
-            .filter(|(_, node)| node.is_primary && node.is_alive)
-            .map(|(index, _)| shard_of(index))
-            .collect();
-        let holders: Vec<&NodeAtEnd<'_>> = (ending.nodes.iter().enumerate())
-            .filter(|(index, node)| {
-                (node.is_primary && node.is_alive) || !with_primary.contains(&shard_of(*index))
-            })
-            .map(|(_, node)| node)
-            .collect();
+        let survivors = surviving_nodes(ending, state);
+        let is_gone = |write: WriteId| !survivors.iter().any(|node| node.data.has(write));
+
+        // The commands of clients.
         let older = self.older.iter_from(0).map(AcknowledgedCommand::from_row);
         for acknowledged in older.chain(self.recent.iter().copied()) {
             let WriteRange { first, count } = acknowledged.writes;
-            let is_lost = |write: &WriteId| !holders.iter().any(|node| node.data.has(*write));
             let writes = (first.0..first.0 + u32::from(count)).map(WriteId);
-            let writes = writes.filter_map(|write| match &self.plan.visit {
-                Some(visit) => visit.stored(write),
+
+            // The servers know the writes of real clients by other IDs.
+            let stored = writes.filter_map(|write| match &self.plan.visit {
+                Some(recording) => recording.stored(write),
                 None => Some(write),
             });
-            let mut all_lost = writes
-                .filter(is_lost)
-                .filter(|it| !self.was_flushed(*it, acknowledged.at, ending));
-            if let Some(write) = all_lost.next() {
-                let lost = 1 + all_lost.count();
+            let mut lost = stored.filter(|&write| {
+                is_gone(write) && !self.was_flushed(write, acknowledged.at, ending)
+            });
+
+            if let Some(write) = lost.next() {
                 let provenance = LostWriteAnalysis {
                     plan: &self.plan,
                     state,
@@ -157,27 +150,13 @@ impl Check for LostWriteCheck {
                     at: acknowledged.at,
                     write,
                 };
-                let (client, number, _) = acknowledged.command;
-                let visit = self.plan.visit.as_ref();
-                let cause = match visit.and_then(|it| it.is_confirmed_by_wait(client, number)) {
-                    Some(true) => Cause::ConfirmedByWait,
-                    Some(false) => Cause::UnconfirmedByWait,
-                    None => provenance.cause(),
-                };
-                findings.mark_affected(cause, acknowledged.command.0);
-                findings.lost_writes.add(acknowledged.at, 1);
-                let (group, _) = self.plan.group_of(client.0);
-                *findings.lost_writes_by_group.entry(group).or_default() += 1;
-                let owner = provenance.owner(cause, Some(client));
-                findings.add_owned(cause, owner, || {
-                    self.build_finding(cause, &acknowledged, lost, &provenance)
-                });
+                self.report_command(&acknowledged, 1 + lost.count(), &provenance, findings);
             }
         }
+
+        // The writes that only the inspection of a real server has shown.
         for (node, inspection) in state.inspections() {
-            let is_lost =
-                |write: &&OpaqueWrite| !holders.iter().any(|node| node.data.has(write.id));
-            for write in inspection.writes.iter().filter(is_lost) {
+            for write in inspection.writes.iter().filter(|write| is_gone(write.id)) {
                 let provenance = LostWriteAnalysis {
                     plan: &self.plan,
                     state,
@@ -186,27 +165,88 @@ impl Check for LostWriteCheck {
                     at: write.at,
                     write: write.id,
                 };
-                let cause = provenance.cause();
-                findings.lost_writes.add(write.at, 1);
-                let owner = provenance.owner(cause, None);
-                findings.add_owned(cause, owner, || {
-                    let why = format!(
-                        "{} acknowledged {} at {}.{}",
-                        self.plan.quoted_node(node),
-                        write.description,
-                        write.at,
-                        provenance.describe()
-                    );
-                    let (since, until) = provenance.period();
-                    let found = RawFinding::of_nodes(cause, write.at, why);
-                    found.about_node(node).during(since, until)
-                });
+                self.report_opaque_write(node, write, &provenance, findings);
             }
         }
     }
 }
 
+/// Returns the nodes whose data counts at the end: the running primaries, and all nodes of a shard
+/// that has none.
+fn surviving_nodes<'a>(ending: &'a RunEnd<'_>, state: &CheckState) -> Vec<&'a NodeAtEnd<'a>> {
+    let shards = state.primaries.shards();
+    let shard_of = |index: usize| shards.shard_of(NodeId(index as u16));
+    let is_running_primary = |node: &NodeAtEnd<'_>| node.is_primary && node.is_alive;
+    let nodes = ending.nodes.iter().enumerate();
+
+    let shards_with_primary: Vec<usize> = nodes
+        .clone()
+        .filter(|(_, node)| is_running_primary(node))
+        .map(|(index, _)| shard_of(index))
+        .collect();
+    nodes
+        .filter(|(index, node)| {
+            is_running_primary(node) || !shards_with_primary.contains(&shard_of(*index))
+        })
+        .map(|(_, node)| node)
+        .collect()
+}
+
 impl LostWriteCheck {
+    /// Counts and reports a command of which `lost` writes are gone. `provenance` concerns the first.
+    fn report_command(
+        &self,
+        acknowledged: &AcknowledgedCommand,
+        lost: usize,
+        provenance: &LostWriteAnalysis<'_>,
+        findings: &mut Findings,
+    ) {
+        let (client, number, _) = acknowledged.command;
+        let recording = self.plan.visit.as_ref();
+        let cause =
+            match recording.and_then(|recording| recording.is_confirmed_by_wait(client, number)) {
+                Some(true) => Cause::ConfirmedByWait,
+                Some(false) => Cause::UnconfirmedByWait,
+                None => provenance.cause(),
+            };
+
+        findings.mark_affected(cause, client);
+        findings.lost_writes.add(acknowledged.at, 1);
+        let (group, _) = self.plan.group_of(client.0);
+        *findings.lost_writes_by_group.entry(group).or_default() += 1;
+
+        let owner = provenance.owner(cause, Some(client));
+        findings.add_owned(cause, owner, || {
+            self.build_finding(cause, acknowledged, lost, provenance)
+        });
+    }
+
+    /// Counts and reports a write that `node` acknowledged, and that belongs to no client's command.
+    fn report_opaque_write(
+        &self,
+        node: NodeId,
+        write: &OpaqueWrite,
+        provenance: &LostWriteAnalysis<'_>,
+        findings: &mut Findings,
+    ) {
+        let cause = provenance.cause();
+        findings.lost_writes.add(write.at, 1);
+
+        let owner = provenance.owner(cause, None);
+        findings.add_owned(cause, owner, || {
+            let why = format!(
+                "{} acknowledged {} at {}.{}",
+                self.plan.quoted_node(node),
+                write.description,
+                write.at,
+                provenance.describe()
+            );
+            let (since, until) = provenance.period();
+            let found = RawFinding::of_nodes(cause, write.at, why);
+            found.about_node(node).during(since, until)
+        });
+    }
+
     /// Returns whether a write survived until `RESET` deleted it, so that no later test has lost it.
     /// All nodes were in sync then, so any node that has had it since proves that.
     fn was_flushed(&self, write: WriteId, at: Time, ending: &RunEnd<'_>) -> bool {
@@ -242,6 +282,7 @@ impl LostWriteCheck {
             writes,
             acknowledged_by,
         } = *acknowledged;
+
         let share = match writes.count {
             1 => String::new(),
             all => format!("{lost} of its {all} writes are gone. "),
@@ -253,12 +294,14 @@ impl LostWriteCheck {
         } else {
             ""
         };
+
         // A reply can be delayed until after the node has discarded the write.
         let why = format!(
             "{share}{} acknowledged the command, and the reply reached the client at {at}.{wait}{}",
             self.plan.names().quoted().listener(acknowledged_by),
             provenance.describe()
         );
+
         let (since, until) = provenance.period();
         RawFinding::of_command(cause, at, command, why)
             .about_node(provenance.acknowledged_by)

@@ -51,7 +51,7 @@ impl ActiveRun<'_> {
     pub(super) fn has_controller(&self) -> bool {
         self.external
             .as_ref()
-            .is_some_and(|it| it.controller.is_some())
+            .is_some_and(|external| external.controller.is_some())
     }
 
     #[cold]
@@ -61,15 +61,21 @@ impl ActiveRun<'_> {
     }
 
     pub(super) fn notify_controller(&mut self, input: ControlInput<'_>, sched: &mut Scheduler) {
-        let Some(controller) = self.external.as_mut().and_then(|it| it.controller.as_mut()) else {
+        let Some(controller) = self
+            .external
+            .as_mut()
+            .and_then(|external| external.controller.as_mut())
+        else {
             return;
         };
+
         let recorder = &self.state.recorder;
         let view = ControlView {
             now: sched.now(),
             service: recorder.checks.service(),
             step: &|index| recorder.steps.report_of(index),
         };
+
         for effect in controller.handle(&view, input) {
             match effect {
                 ControlEffect::Extend(plan) => self.extend_timeline(&plan, sched),
@@ -81,6 +87,7 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Continues with `plan`, whose timeline has further steps at its end.
     fn extend_timeline(&mut self, plan: &Arc<Plan>, sched: &mut Scheduler) {
         let added = self.state.plan.timeline.len()..plan.timeline.len();
         self.state.plan = Arc::clone(plan);
@@ -88,13 +95,16 @@ impl ActiveRun<'_> {
         if let Some(servers) = self.state.real.as_mut().and_then(|real| real.servers()) {
             servers.extend_plan(plan);
         }
+
+        // The steps that wait must be in place before any step runs.
         let (due, later): (Vec<_>, Vec<_>) =
-            added.partition(|it| matches!(plan.timeline[*it].occasion, StepTiming::At(_)));
-        later
-            .into_iter()
-            .for_each(|it| self.plan_step(it as u16, sched));
-        due.into_iter()
-            .for_each(|it| self.run_timeline_step(it as u16, sched));
+            added.partition(|&index| matches!(plan.timeline[index].occasion, StepTiming::At(_)));
+        for index in later {
+            self.plan_step(index as u16, sched);
+        }
+        for index in due {
+            self.run_timeline_step(index as u16, sched);
+        }
     }
 
     fn revive_servers(&mut self, sched: &mut Scheduler) {

@@ -37,24 +37,32 @@ impl SettlingWait {
         obstacle: Option<String>,
     ) -> Poll<Result<(), String>> {
         let mut steps = self.steps.clone().map(run.step);
-        let open =
-            steps.find(|it| it.failed() || it.lacks_reply || it.outcome == StepOutcome::NotReached);
-        let obstacle = match open {
-            Some(step) if step.failed() && step.outcome != StepOutcome::NotReached => {
-                let reason = step.reason.unwrap_or_default();
-                return Poll::Ready(Err(format!(
-                    "the step \"{}\" failed: {}",
-                    step.action,
-                    reason.trim_end_matches('.')
-                )));
-            }
-            open => {
-                obstacle.or(open.map(|it| format!("the step \"{}\" did not complete", it.action)))
-            }
+        let open_step = steps.find(|step| {
+            step.failed() || step.lacks_reply || step.outcome == StepOutcome::NotReached
+        });
+
+        // A step that has failed ends the wait at once. Any other open step may still complete.
+        if let Some(step) = &open_step
+            && step.failed()
+            && step.outcome != StepOutcome::NotReached
+        {
+            let reason = step.reason.as_deref().unwrap_or_default();
+            return Poll::Ready(Err(format!(
+                "the step \"{}\" failed: {}",
+                step.action,
+                reason.trim_end_matches('.')
+            )));
+        }
+        let incomplete =
+            open_step.map(|step| format!("the step \"{}\" did not complete", step.action));
+        let obstacle = obstacle.or(incomplete);
+
+        // The state must hold for `settles_in` without a break.
+        self.holds_since = if obstacle.is_some() {
+            Time::NEVER
+        } else {
+            self.holds_since.min(run.now)
         };
-        self.holds_since = obstacle
-            .as_ref()
-            .map_or(self.holds_since.min(run.now), |_| Time::NEVER);
         match obstacle {
             Some(why) if run.now >= self.deadline => Poll::Ready(Err(why)),
             None if run.now >= self.holds_since + self.settles_in => Poll::Ready(Ok(())),
@@ -79,7 +87,7 @@ impl FailoverController {
     }
 
     fn misfit(&self, name: &str, why: &'static str, replica: Option<NodeId>) -> ControlError {
-        let fitting = offered().filter(|it| self.site(*it, replica).script(*it).is_ok());
+        let fitting = offered().filter(|kind| self.site(*kind, replica).script(*kind).is_ok());
         ControlError::Misfit {
             name: name.to_owned(),
             why,
@@ -103,7 +111,7 @@ impl FailoverController {
             .plan
             .sentinel
             .as_ref()
-            .map(|it| it.config.failover_timeout);
+            .map(|sentinel| sentinel.config.failover_timeout);
         Duration::secs(120)
             + failover_time(&self.plan).unwrap_or_default().times(8)
             + retry.unwrap_or_default().times(4)
@@ -149,12 +157,16 @@ impl FailoverController {
     pub(super) fn can_overlap(&self, kind: FailoverKind, slot: Option<HashSlot>) -> bool {
         let shard = self.plan.shard_of(self.shard_member(None, slot));
         !self.active.is_empty()
-            && self.active.iter().all(|it| {
-                ![kind, it.kind].contains(&FailoverKind::SlotMigration)
-                    && self.plan.shard_of(self.test.failovers[it.index].primary) != shard
+            && self.active.iter().all(|earlier| {
+                ![kind, earlier.kind].contains(&FailoverKind::SlotMigration)
+                    && self
+                        .plan
+                        .shard_of(self.test.failovers[earlier.index].primary)
+                        != shard
             })
     }
 
+    /// Starts a failover at the current primary of the shard that `node` or else `slot` names.
     pub(super) fn begin(
         &mut self,
         run: &ControlView<'_>,
@@ -163,6 +175,7 @@ impl FailoverController {
         node: Option<NodeId>,
         slot: Option<HashSlot>,
     ) -> ControlResult {
+        // Earlier failovers may have changed the roles that the scenario states.
         let current = |node| run.service.current_primary(node).unwrap_or(node);
         let member = self.shard_member(node, slot);
         let primary = current(member);
@@ -171,27 +184,29 @@ impl FailoverController {
             RequestNames::with_roles(&self.plan, node.unwrap_or(member), slot, current, |_| {
                 replica
             });
+
         let site = self.site(kind, replica);
         let script = site
             .script(kind)
             .map_err(|why| self.misfit(kind.name(), why, replica))?;
-        let (intent, undo) = (script.intent, site.undo(kind, script.intent, primary));
+        let intent = script.intent;
+        let undo = site.undo(kind, intent, primary);
         let is_repointed = site.has_operator && intent.moves_primary;
+
         let mut steps = self.run_script(&script, &names, run.now)?;
         if intent.arbitrary_length.is_some() {
             // The later steps may wait for the end of the fault, which the clients must not need.
             steps.end = steps.start + 1;
         }
+
+        // Clients can follow a DNS name only once its change is published and their caches have expired.
         let mut recovery = self.wait_for(steps, run.now);
-        if let Some(record) = self
-            .plan
-            .dns()
-            .record_at(self.plan.groups[0].start[0])
-            .filter(|_| is_repointed)
-        {
-            let record = &self.plan.dns().records[record];
+        let dns = self.plan.dns();
+        if is_repointed && let Some(index) = dns.record_at(self.plan.groups[0].start[0]) {
+            let record = &dns.records[index];
             recovery.settles_in += record.delay + record.ttl;
         }
+
         self.active.push(ActiveFailover {
             kind,
             index: self.test.failovers.len(),
@@ -239,24 +254,30 @@ impl FailoverController {
     }
 
     pub(super) fn is_recovering(&self) -> bool {
-        self.test.failovers.iter().any(|it| it.recovery.is_none())
+        self.test
+            .failovers
+            .iter()
+            .any(|failover| failover.recovery.is_none())
     }
 
+    /// Carries out `WAIT-RECOVERED`, which is pending while the servers recover.
     pub(super) fn wait_recovered(&self, run: &ControlView<'_>) -> Poll<ControlResult> {
         let mut outcomes = self
             .active
             .iter()
-            .map(|it| &self.test.failovers[it.index].recovery);
-        if let Some(why) = outcomes.find_map(|it| it.clone()?.err()) {
+            .map(|active| &self.test.failovers[active.index].recovery);
+        if let Some(why) = outcomes.find_map(|outcome| outcome.clone()?.err()) {
             return Poll::Ready(Err(ControlError::NotRecovered(why)));
         }
+
+        let mut result = self.unfired();
+        if result.is_ok() && !run.service.accepts_writes(run.now) {
+            result = Err(ControlError::NotRecovered(NO_WRITES.to_owned()));
+        }
+
         // Another thread may still send the request for which a failover is armed.
-        let serves = run.service.accepts_writes(run.now).then_some(());
-        let result = self
-            .unfired()
-            .and(serves.ok_or(ControlError::NotRecovered(NO_WRITES.to_owned())));
-        if self.is_recovering() || result.is_err() && run.now < self.blocked_since + self.patience()
-        {
+        let may_still_succeed = result.is_err() && run.now < self.blocked_since + self.patience();
+        if self.is_recovering() || may_still_succeed {
             return Poll::Pending;
         }
         Poll::Ready(result)
@@ -265,5 +286,5 @@ impl FailoverController {
 
 /// A drill's own timeline names fixed nodes and times, so it cannot start on request.
 fn offered() -> impl Iterator<Item = FailoverKind> {
-    FailoverKind::all_of(TrialCommand::Test).filter(|it| *it != FailoverKind::Drill)
+    FailoverKind::all_of(TrialCommand::Test).filter(|kind| *kind != FailoverKind::Drill)
 }

@@ -16,9 +16,9 @@ use std::task::{Poll, ready};
 use rebound_engine::Time;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::control::{ControlLog, ControlledTest, FailoverTarget};
-use rebound_sim::scenario::programs::requests::{RequestStage, RequestTrigger};
+use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestStage, RequestTrigger};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
-use rebound_sim::valkey::{Behaviour, HashSlot};
+use rebound_sim::valkey::{Behaviour, HashSlot, NodeId};
 use rebound_sim::world::control::{ControlEffect, ControlInput, ControlView, RunController};
 use rebound_trial::catalogue::FailoverKind;
 
@@ -99,16 +99,21 @@ impl FailoverController {
         recorded.set_requested_steps(&self.plan, end);
     }
 
+    /// Fails if a failover is armed, and so has not fired yet.
     fn unfired(&self) -> ControlResult {
-        (self.armed.as_ref()).map_or(Ok(()), |(kind, it)| {
-            Err(ControlError::NotFired(*kind, it.pattern.clone()))
-        })
+        match &self.armed {
+            Some((kind, trigger)) => Err(ControlError::NotFired(*kind, trigger.pattern.clone())),
+            None => Ok(()),
+        }
     }
 
+    /// Moves the current test to the log, and disarms its failover. The next test keeps the name.
     fn close_test(&mut self) {
-        if let (Err(error), Some((kind, _))) = (self.unfired(), self.armed.take()) {
+        if let Some((kind, trigger)) = self.armed.take() {
+            let error = ControlError::NotFired(kind, trigger.pattern);
             self.test.unfired = Some((kind.name(), error.to_string()));
         }
+
         let next = ControlledTest {
             name: self.test.name.clone(),
             ..ControlledTest::default()
@@ -116,25 +121,30 @@ impl FailoverController {
         self.log.tests.push(std::mem::replace(&mut self.test, next));
     }
 
+    /// Queues the complete commands in a connection's input. Empty `bytes` are the end of that input.
     fn receive(&mut self, socket: ControlSocket, bytes: &[u8]) {
         let mut reader = self
             .readers
             .remove(&socket)
             .unwrap_or_else(|| RequestReader::new(self.behaviour));
         if bytes.is_empty() {
-            return self.queue.push_back((socket, None));
+            self.queue.push_back((socket, None));
+            return;
         }
+
         reader.feed(bytes);
         while let Some(request) = reader.request().transpose() {
             let words = match request {
                 Ok(words) => words,
                 Err(why) => {
-                    return self.queue.extend([
-                        (socket, Some(Err(ControlError::Protocol(why)))),
-                        (socket, None),
-                    ]);
+                    // As with a server, a protocol error closes the connection after its reply.
+                    self.queue
+                        .push_back((socket, Some(Err(ControlError::Protocol(why)))));
+                    self.queue.push_back((socket, None));
+                    return;
                 }
             };
+
             let command = ControlCommand::parse(&words, |name| self.find(name));
             if !matches!(
                 command,
@@ -145,9 +155,12 @@ impl FailoverController {
                     format!("tells Rebound: {}", protocol::join(&words)),
                 ));
             }
+
             let quits = matches!(command, Ok(ControlCommand::Quit));
             self.queue.push_back((socket, Some(command)));
-            self.queue.extend(quits.then_some((socket, None)));
+            if quits {
+                self.queue.push_back((socket, None));
+            }
         }
         self.readers.insert(socket, reader);
     }
@@ -157,7 +170,11 @@ impl FailoverController {
         match command {
             ControlCommand::Failover(kind, slot) => {
                 self.unfired()?;
-                let target = slot.map_or(FailoverTarget::Default, |_| FailoverTarget::Key);
+                let target = if slot.is_some() {
+                    FailoverTarget::Key
+                } else {
+                    FailoverTarget::Default
+                };
                 let slot = slot.or(self.last_slot);
                 if !self.can_overlap(*kind, slot) {
                     ready!(self.repair(run, RepairGoal::NextFailover))?;
@@ -183,7 +200,7 @@ impl FailoverController {
                 result?;
             }
             ControlCommand::Test(_) if self.armed.is_some() || !self.test.failovers.is_empty() => {
-                Err(ControlError::TestInProgress)?
+                return Poll::Ready(Err(ControlError::TestInProgress));
             }
             ControlCommand::Test(name) => {
                 // Without a RESET, a failover can still lose the earlier writes, so they stay in this test.
@@ -194,31 +211,66 @@ impl FailoverController {
                 self.test.name = Some(name.clone());
                 self.test.teardown_at = None;
             }
-            ControlCommand::Failed(message) => _ = self.test.failure.get_or_insert(message.clone()),
+            ControlCommand::Failed(message) => {
+                self.test.failure.get_or_insert(message.clone());
+            }
             ControlCommand::Attach(text) => self.log.attachments.push(text.clone()),
             ControlCommand::Handshake(..) | ControlCommand::Quit => {}
         }
         Poll::Ready(Ok(()))
     }
 
+    /// Answers the queued commands in order, until one has to wait. Once the queue is empty and the
+    /// programs have exited, it stops the run.
+    /// Notes the slot of a program's request, and begins the armed failover if the request matches.
+    fn follow_request(
+        &mut self,
+        run: &ControlView<'_>,
+        request: &ProgramRequest,
+        node: NodeId,
+        stage: RequestStage,
+    ) {
+        // A command that waits keeps the slot that it found when it arrived.
+        if stage == RequestStage::BeforeExecution && self.queue.is_empty() {
+            self.last_slot = request.slot.or(self.last_slot);
+        }
+
+        let Some((kind, trigger)) = &self.armed else {
+            return;
+        };
+        let is_in_test_body = self.test.ended_at.is_none() && self.test.teardown_at.is_none();
+        if !is_in_test_body || trigger.stage != stage || !trigger.matches(request, node) {
+            return;
+        }
+
+        let target = FailoverTarget::MatchingRequest;
+        match self.begin(run, *kind, target, Some(node), request.slot) {
+            Ok(()) => self.armed = None,
+            Err(error) => self.log.refusals.push(error.to_string()),
+        }
+    }
+
     fn answer_commands(&mut self, run: &ControlView<'_>) {
         while let Some(((program, socket), request)) = self.queue.pop_front() {
             self.blocked_since = self.blocked_since.min(run.now);
+
             let reply = match request {
                 None => None,
                 Some(Err(error)) => Some(Err(error)),
                 Some(Ok(ControlCommand::Handshake(frame, version))) => Some(Ok((frame, version))),
                 Some(Ok(command)) => match self.execute(run, &command) {
                     Poll::Pending => {
-                        return self
-                            .queue
+                        self.queue
                             .push_front(((program, socket), Some(Ok(command))));
+                        return;
                     }
                     Poll::Ready(result) => {
                         Some(result.map(|()| (RespFrame::OK, RespVersion::Resp2)))
                     }
                 },
             };
+
+            // An empty reply ends the connection.
             let mut bytes = Vec::new();
             match reply {
                 None => {}
@@ -233,15 +285,17 @@ impl FailoverController {
                 program,
                 ProgramInput::ControlReply { socket, bytes },
             ));
+
             // The next command must see the state that this one's effects lead to.
             if self
                 .effects
                 .iter()
-                .any(|it| matches!(it, ControlEffect::Extend(_)))
+                .any(|effect| matches!(effect, ControlEffect::Extend(_)))
             {
                 return;
             }
         }
+
         // A split brain loses its writes only when the old primary is demoted.
         if self.log.exited_at.is_some()
             && !self.has_stopped
@@ -274,26 +328,7 @@ impl RunController for FailoverController {
             }
             ControlInput::Program(..) => {}
             ControlInput::Request(request, node, stage) => {
-                if stage == RequestStage::BeforeExecution && self.queue.is_empty() {
-                    self.last_slot = request.slot.or(self.last_slot);
-                }
-                if let Some((kind, trigger)) = &self.armed
-                    && self.test.ended_at.is_none()
-                    && self.test.teardown_at.is_none()
-                    && trigger.stage == stage
-                    && trigger.matches(request, node)
-                {
-                    match self.begin(
-                        run,
-                        *kind,
-                        FailoverTarget::MatchingRequest,
-                        Some(node),
-                        request.slot,
-                    ) {
-                        Ok(()) => self.armed = None,
-                        Err(error) => self.log.refusals.push(error.to_string()),
-                    }
-                }
+                self.follow_request(run, request, node, stage)
             }
         }
         std::mem::take(&mut self.effects)

@@ -61,8 +61,11 @@ pub(super) enum ControlError {
 }
 
 pub(super) fn join(words: &[Arg]) -> String {
-    mask_secrets(&Vec::from_iter(words.iter().map(|it| String::from_utf8_lossy(it))).join(" "))
-        .into()
+    let words: Vec<_> = words
+        .iter()
+        .map(|word| String::from_utf8_lossy(word))
+        .collect();
+    mask_secrets(&words.join(" ")).into()
 }
 
 impl ControlCommand {
@@ -73,27 +76,10 @@ impl ControlCommand {
     ) -> Result<Self, ControlError> {
         let reply = |frame| Self::Handshake(frame, RespVersion::Resp2);
         let usage = || ControlError::Usage(join(words));
+
         Ok(match (&*words[0].to_keyword(), &words[1..]) {
             ("failover", [name, rest @ ..]) => {
-                let kind = find(&name.to_keyword())?;
-                let stage = STAGES
-                    .iter()
-                    .find(|(word, _)| rest.first().is_some_and(|it| it.is_keyword(word)));
-                let arm = |pattern: String, stage| {
-                    Self::Arm(kind, RequestTrigger::new(pattern.trim(), stage, None))
-                };
-                match (stage, rest, kind.stages()) {
-                    // There is no reply to lose until the next request.
-                    (None, [] | [_], [only]) => arm(format!("* {}", join(rest)), *only),
-                    (None, [] | [_], _) => {
-                        Self::Failover(kind, rest.first().map(|key| HashSlot::of(key)))
-                    }
-                    (Some((_, stage)), _, stages) if !stages.contains(stage) => {
-                        return Err(ControlError::Stage(kind));
-                    }
-                    (Some((_, stage)), [_, _, ..], _) => arm(join(&rest[1..]), *stage),
-                    _ => return Err(usage()),
-                }
+                Self::parse_failover(find(&name.to_keyword())?, rest, usage)?
             }
             ("wait-recovered", []) => Self::WaitRecovered,
             ("teardown", []) => Self::Teardown,
@@ -102,6 +88,7 @@ impl ControlCommand {
             ("failed", message) => Self::Failed(join(message)),
             ("attach", text @ [_]) => Self::Attach(join(text)),
             ("quit", []) => Self::Quit,
+            // The rest is what libraries send when they connect.
             ("ping", []) => reply(RespFrame::Status("PONG")),
             // StackExchange.Redis ends its handshake with an ECHO of random bytes.
             ("echo" | "ping", [message]) => reply(RespFrame::Bulk(message.clone())),
@@ -121,6 +108,39 @@ impl ControlCommand {
                 Self::Handshake(RespFrame::Map(fields.into()), version)
             }
             _ => return Err(usage()),
+        })
+    }
+
+    /// Parses the words after `FAILOVER NAME`: at most a key, or else a stage and a pattern of requests.
+    fn parse_failover(
+        kind: FailoverKind,
+        arguments: &[Arg],
+        usage: impl Fn() -> ControlError,
+    ) -> Result<Self, ControlError> {
+        let arm = |pattern: String, stage| {
+            Self::Arm(kind, RequestTrigger::new(pattern.trim(), stage, None))
+        };
+
+        let stage = STAGES
+            .iter()
+            .find(|(name, _)| arguments.first().is_some_and(|word| word.is_keyword(name)));
+        if let Some((_, stage)) = stage {
+            if !kind.stages().contains(stage) {
+                return Err(ControlError::Stage(kind));
+            }
+            if arguments.len() < 2 {
+                return Err(usage());
+            }
+            return Ok(arm(join(&arguments[1..]), *stage));
+        }
+
+        if arguments.len() > 1 {
+            return Err(usage());
+        }
+        Ok(match kind.stages() {
+            // There is no reply to lose until the next request.
+            [only] => arm(format!("* {}", join(arguments)), *only),
+            _ => Self::Failover(kind, arguments.first().map(|key| HashSlot::of(key))),
         })
     }
 }

@@ -24,6 +24,7 @@ pub(super) struct RepairProgress {
 }
 
 impl FailoverController {
+    /// Repairs the deployment once the servers have recovered. It is called again while it is pending.
     pub(super) fn repair(
         &mut self,
         run: &ControlView<'_>,
@@ -32,15 +33,17 @@ impl FailoverController {
         let has_migration = self
             .active
             .iter()
-            .any(|it| it.kind == FailoverKind::SlotMigration);
+            .any(|active| active.kind == FailoverKind::SlotMigration);
         if has_migration && goal == RepairGoal::NextFailover && self.behaviour.binaries().is_none()
         {
             return Poll::Ready(Err(ControlError::OpenMigration));
         }
+
         // A primary that returns before its replacement would be another fault than the requested one.
         if self.is_recovering() {
             return Poll::Pending;
         }
+
         let result = ready!(self.advance_repair(run, goal));
         self.repair = None;
         if goal != RepairGoal::NextFailover {
@@ -54,20 +57,29 @@ impl FailoverController {
         Poll::Ready(result)
     }
 
+    /// Takes the next stage of a repair. The first ends the faults and undoes the failovers, and for
+    /// the next test a second one deletes the data. Each waits until the deployment is healthy.
     fn advance_repair(&mut self, run: &ControlView<'_>, goal: RepairGoal) -> Poll<ControlResult> {
-        let unhealthy = run.service.unhealthy_process();
-        let obstacle = unhealthy
-            .map(|(process, why)| format!("{} {why}", self.plan.names().quoted().party(process)))
-            .or_else(|| (!run.service.accepts_writes(run.now)).then(|| NO_WRITES.to_owned()));
-        let (first_step, has_flushed) = (self.plan.timeline.len(), self.repair.is_some());
+        let obstacle = match run.service.unhealthy_process() {
+            Some((process, why)) => Some(format!(
+                "{} {why}",
+                self.plan.names().quoted().party(process)
+            )),
+            None if !run.service.accepts_writes(run.now) => Some(NO_WRITES.to_owned()),
+            None => None,
+        };
+
+        let first_step = self.plan.timeline.len();
+        let is_flush_stage = self.repair.is_some();
         if let Some(progress) = &mut self.repair {
             ready!(progress.wait.poll(run, obstacle)).map_err(ControlError::Unhealthy)?;
             if progress.has_flushed || goal != RepairGoal::NextTest {
                 return Poll::Ready(Ok(()));
             }
-            let flush = FailoverScript::flush(&self.plan, self.behaviour, |it| {
-                (run.service.current_primary(it) == Some(it))
-                    .then(|| run.service.linked_replicas(it).count())
+
+            let flush = FailoverScript::flush(&self.plan, self.behaviour, |node| {
+                let is_primary = run.service.current_primary(node) == Some(node);
+                is_primary.then(|| run.service.linked_replicas(node).count())
             });
             self.run_script(&flush, &RequestNames::default(), run.now)?;
             self.effects
@@ -82,8 +94,12 @@ impl FailoverController {
         } else if obstacle.is_none() || goal == RepairGoal::End {
             return Poll::Ready(Ok(()));
         }
+
         let wait = self.wait_for(first_step..self.plan.timeline.len(), run.now);
-        self.repair = Some(RepairProgress { wait, has_flushed });
+        self.repair = Some(RepairProgress {
+            wait,
+            has_flushed: is_flush_stage,
+        });
         Poll::Pending
     }
 }

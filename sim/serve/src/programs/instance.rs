@@ -69,33 +69,39 @@ impl<'a> ProgramInstance<'a> {
         wall_clock: Option<Duration>,
     ) -> Result<ProgramInstance<'a>, ProgramError> {
         let starts_at = now.max(config.start_time());
-        let own = SessionConfig {
+        let program_config = SessionConfig {
             group: config.group + index,
             ..config.clone()
         };
+
+        // The environment tells the program where the servers and Rebound's own services are.
         let mut options = ProgramMachineOptions::new(seed, program_ip(index));
         options.host_name = config.plan.program_name(index).to_owned();
         options.is_self_contained = config.plan.name == NO_SCENARIO;
         if !options.is_self_contained {
-            options.variables = ServerAddresses::of(&own, starts_at, 1.0).variables(&config.plan);
+            options.variables =
+                ServerAddresses::of(&program_config, starts_at, 1.0).variables(&config.plan);
         }
         options
             .variables
             .push(("REBOUND_CALLS".to_owned(), CALLS_FILE.to_owned()));
         program.caller().restart();
         if config.plan.dns().is_configured {
-            options.variables.extend(host_name_variables(&own));
+            options
+                .variables
+                .extend(host_name_variables(&program_config));
         }
         if config.plan.extensions().is_on_request {
             options
                 .variables
                 .push(("REBOUND_CONTROL".to_owned(), CONTROL_ADDRESS.to_string()));
         }
+
         options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));
         Ok(ProgramInstance {
             machine: ProgramMachine::start(&program.command, options)?,
             is_paused: false,
-            config: own,
+            config: program_config,
             routes: ProgramRoutes::new(config),
             program,
             index,
@@ -175,13 +181,18 @@ impl<'a> ProgramInstance<'a> {
         }
     }
 
+    /// Passes the program's activities on to its connections, and returns its status after them.
     fn queue_steps(
         &mut self,
         now: Time,
         activities: Vec<ProgramActivity>,
         table: &mut ProgramConnectionTable,
     ) -> ProgramStatus {
-        let (index, is_stopping, mut thread) = (self.index, self.kill_at.is_some(), 0);
+        let index = self.index;
+        let is_stopping = self.kill_at.is_some();
+        // A `Thread` activity names the thread of those that follow it.
+        let mut thread = 0;
+
         for activity in activities {
             let output = match activity {
                 ProgramActivity::Output(output) if self.divert_to_control(&output, table) => {
@@ -202,6 +213,7 @@ impl<'a> ProgramInstance<'a> {
                     continue;
                 }
             };
+
             match output {
                 ProgramOutput::Connect {
                     socket,
@@ -341,6 +353,7 @@ impl<'a> ProgramInstance<'a> {
             ProgramExit::Signal(signal) => (format!("on signal {signal}"), signal == SIGTERM),
         };
         self.log(format!("exits {how}"), table);
+
         let is_test = self.config.plan.name == NO_SCENARIO;
         if is_test && self.kill_at.is_some() {
             // A test that had to be stopped has not passed, whatever its exit code.
@@ -350,20 +363,24 @@ impl<'a> ProgramInstance<'a> {
             // That is how a daemon ends.
             return ProgramStatus::Ended;
         }
+
         if exit != ProgramExit::Code(0) {
             let subject = if is_test {
                 "The program".to_owned()
             } else {
                 format!("The program {}", self.config.plan.program_name(self.index))
             };
-            let (heading, message) = match (
-                self.machine.first_test_failure().filter(|_| is_test),
-                self.machine.last_message(),
-            ) {
+            let test_failure = if is_test {
+                self.machine.first_test_failure()
+            } else {
+                None
+            };
+            let (heading, message) = match (test_failure, self.machine.last_message()) {
                 (Some(lines), _) => ("Its first failure was: ", escape(&lines)),
                 (_, Some(line)) => ("Its last message was: ", escape(&line)),
                 (None, None) => ("It printed no message.", String::new()),
             };
+
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
                 why: format!("{subject} exited {how}. {heading}{message}"),
