@@ -141,6 +141,7 @@ fn file_error(file: &str, message: String) -> ScenarioError {
     }
 }
 
+/// Parses, normalizes and validates the `whole` text of a scenario. The errors are in the text's order.
 fn parse_text(
     whole: &str,
     file: &str,
@@ -151,6 +152,7 @@ fn parse_text(
     if text.trim().is_empty() {
         return Err(vec![file_error(file, format!("is empty: {FORMATS}"))]);
     }
+
     let error_at = |offset, path, message| ScenarioError {
         position: Some(line_and_column(text, offset)),
         path,
@@ -158,12 +160,15 @@ fn parse_text(
     };
     let tree = syntax::parse(text, file)
         .map_err(|error| vec![error_at(error.offset, String::new(), error.message)])?;
+
     let mut errors = Vec::new();
     let mut document = tree.to_value("", &mut errors);
     let mut spelling = normalize(&mut document);
     errors.append(&mut spelling.errors);
     errors.truncate(MAX_SPELLING_ERRORS);
     let hash = scenario_hash(whole, &document, &spelling);
+
+    // After an error of spelling, validation adds errors only if all are wanted and there are nodes.
     let invalid = match (validate(&document, file, hash), extent) {
         (Ok(plan), _) if errors.is_empty() => return Ok(plan),
         (Ok(_), _) => Vec::new(),
@@ -174,6 +179,8 @@ fn parse_text(
             independent_errors(document, |document| validate(document, file, hash).err())
         }
     };
+
+    // Validation has seen canonical keys, but the author must find the written ones.
     errors.extend(invalid.into_iter().map(|error| FieldError {
         path: spelling.written_path(&error.path),
         ..error
@@ -239,9 +246,11 @@ impl Plan {
         more: &[StepSpec],
         names: &RequestNames,
     ) -> Result<Plan, ScenarioError> {
-        let (mut plan, mut document) = (self.clone(), Value::clone(&self.written));
+        let mut document = Value::clone(&self.written);
         document["timeline"] = steps::write(more);
         names.substitute(&mut document["timeline"]);
+
+        let mut plan = self.clone();
         read(&document)
             .and_then(|scenario| resolve::append_timeline(&mut plan, &scenario))
             .map_err(|error| file_error(&self.name, error.message))?;

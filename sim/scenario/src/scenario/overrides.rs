@@ -70,16 +70,20 @@ impl FromStr for ScenarioOverride {
     /// An error never quotes the value, which may be a password.
     fn from_str(text: &str) -> Result<ScenarioOverride, String> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
-        let (name, mut value) = (name.trim(), value.trim());
+        let name = name.trim();
+        let mut value = value.trim();
         let (target, key) = match name.rsplit_once(':') {
             Some((target, key)) => (Some(target), key),
             None => (None, name),
         };
+
         let is_key = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
         let is_malformed = key.is_empty() || key.len() > 200 || !key.chars().all(is_key);
         if !text.contains('=') || is_malformed {
             return Err("expected KEY=VALUE or TARGET:KEY=VALUE, such as repl-timeout=10".into());
         }
+
+        // Of a password setting, only the fact that there is a password is kept.
         let key = key.to_ascii_lowercase();
         let setting = setting_name(&key);
         if PASSWORD_SETTINGS.contains(&&*setting) {
@@ -89,6 +93,7 @@ impl FromStr for ScenarioOverride {
                 "{key} is a password, which replay commands would show: expected requirepass=yes"
             ));
         }
+
         Ok(ScenarioOverride {
             target: target.map(str::to_owned),
             key,
@@ -198,8 +203,11 @@ impl ScenarioOverride {
         ];
         let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
+
         let near = nearest(&self.key, &known);
-        let near = near.map_or(String::new(), |it| format!(" (nearest: {})", quoted(it)));
+        let near = near.map_or(String::new(), |name| {
+            format!(" (nearest: {})", quoted(name))
+        });
         Some(format!(
             "the model has no setting or client parameter {}{near}",
             quoted(&self.key)
@@ -225,6 +233,7 @@ impl ScenarioOverride {
             return Err("expected a scenario, which is an object".to_owned());
         }
         normalize(document);
+
         let value = self.json_value();
         let is_subcommand = SENTINEL_SUBCOMMANDS.contains(&&*self.key);
         match self.field() {
@@ -242,7 +251,7 @@ impl ScenarioOverride {
             }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {
-                let setting = SENTINEL_SETTINGS.iter().find(|it| it.0 == key);
+                let setting = SENTINEL_SETTINGS.iter().find(|(name, ..)| *name == key);
                 let field = setting.map_or(&*key, |(_, field, _)| field);
                 set(
                     self.sentinel_section_without(document, &[field])?,
@@ -263,6 +272,7 @@ impl ScenarioOverride {
                 self.set_on_nodes(document, &["server_config", &self.key], value)?;
             }
         }
+
         if mask_passwords(document) {
             return Err("replay commands would show this password: expected a placeholder, such as password-1".to_owned());
         }
@@ -273,7 +283,7 @@ impl ScenarioOverride {
     fn targets_sentinels(&self) -> bool {
         self.target
             .as_deref()
-            .is_some_and(|it| it.split('/').next() == Some(SENTINEL))
+            .is_some_and(|target| target.split('/').next() == Some(SENTINEL))
     }
 
     /// Returns the settings of the targeted Sentinel, or those of all, with `path` removed.
@@ -282,22 +292,31 @@ impl ScenarioOverride {
         document: &'d mut Value,
         path: &[&str],
     ) -> Result<&'d mut Value, String> {
-        let section = document.get_mut(SENTINEL).filter(|it| it.is_object());
+        let section = document
+            .get_mut(SENTINEL)
+            .filter(|section| section.is_object());
         let section = section.ok_or("the scenario has no Sentinels")?;
-        let Some(target) = self.target.as_deref().filter(|it| *it != SENTINEL) else {
+
+        let Some(target) = self.target.as_deref().filter(|target| *target != SENTINEL) else {
             // A Sentinel's own value would hide the shared one.
-            let instances = section.get_mut("instances").and_then(Value::as_array_mut);
-            instances
-                .into_iter()
-                .flatten()
-                .for_each(|own| remove(own, path));
+            if let Some(Value::Array(instances)) = section.get_mut("instances") {
+                for instance in instances {
+                    remove(instance, path);
+                }
+            }
             remove(section, path);
             return Ok(section);
         };
-        let index = target
-            .strip_prefix("sentinel/")
-            .and_then(|it| it.parse::<u8>().ok());
-        let index = usize::from(index.ok_or("this is a setting of Sentinels: expected it without a name, or with one such as sentinel/0")?);
+
+        let number = target.strip_prefix("sentinel/");
+        let Some(index) = number.and_then(|number| number.parse::<u8>().ok()) else {
+            let message = "this is a setting of Sentinels: expected it without a name, or with one \
+                               such as sentinel/0";
+            return Err(message.to_owned());
+        };
+        let index = usize::from(index);
+
+        // The list need not have an entry for every Sentinel.
         let mut instances = section["instances"].as_array().cloned().unwrap_or_default();
         instances.resize(instances.len().max(index + 1), json!({}));
         remove(&mut instances[index], path);
@@ -317,7 +336,7 @@ impl ScenarioOverride {
         if let Some(target) = self.target.as_deref().filter(|target| *target != list) {
             let names: Vec<&str> = entries
                 .iter()
-                .filter_map(|it| it["name"].as_str())
+                .filter_map(|entry| entry["name"].as_str())
                 .collect();
             if !names.contains(&target) {
                 return Err(no_such(kind, plural, target, &names));
@@ -406,8 +425,11 @@ impl Plan {
         if overrides.is_empty() {
             return Ok(self.clone());
         }
+
         let fail = |blamed: &[ScenarioOverride], FieldError { path, message, .. }| {
-            let options = blamed.iter().map(|it| format!(" --set {}", it.name()));
+            let options = blamed
+                .iter()
+                .map(|change| format!(" --set {}", change.name()));
             ScenarioError {
                 file: format!("{} with{}", self.path, options.collect::<String>()),
                 position: None,
@@ -415,12 +437,16 @@ impl Plan {
                 message,
             }
         };
-        let (mut document, mut hash) = (Value::clone(&self.written), self.hash);
+
+        let mut document = Value::clone(&self.written);
+        let mut hash = self.hash;
         for change in overrides {
-            (change.apply(&mut document))
+            change
+                .apply(&mut document)
                 .map_err(|why| fail(std::slice::from_ref(change), FieldError::new("", why)))?;
             hash = xxh3_128(format!("{hash:032x} {change}").as_bytes());
         }
+
         let mut plan = validate(&document, &self.path, hash)
             .map_err(|error| fail(overrides, error.into_inner()))?;
         plan.overrides = [&self.overrides, overrides].concat();

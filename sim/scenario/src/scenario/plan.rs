@@ -404,9 +404,9 @@ impl Plan {
     /// the index may not be the file's.
     #[doc(hidden)]
     pub fn written_policy(&self, group: usize) -> &Value {
-        let mut written = self.written["clients"].as_array().into_iter().flatten();
-        let own = written.find(|it| it["name"] == self.groups[group].name);
-        own.map_or(&Value::Null, |own| &own["policy"])
+        let mut entries = self.written["clients"].as_array().into_iter().flatten();
+        let entry = entries.find(|entry| entry["name"] == self.groups[group].name);
+        entry.map_or(&Value::Null, |entry| &entry["policy"])
     }
 
     /// Returns the number of clients.
@@ -519,23 +519,39 @@ impl Plan {
 
     /// Returns each pair of connecting host and accepting host in `paths` once.
     pub fn pairs(&self, paths: &Paths) -> Vec<(HostId, HostId)> {
-        let reversed = paths.ends.iter().map(|(from, to)| (*to, *from));
-        let ends = (paths.ends.iter().copied()).chain(reversed.filter(|_| paths.both_ways));
+        let mut ends = paths.ends.clone();
+        if paths.both_ways {
+            ends.extend(paths.ends.iter().map(|(from, to)| (*to, *from)));
+        }
+
         // Each selector is evaluated once per host, since a large cluster has millions of pairs.
         let ends: Vec<(HostSelector, Vec<HostId>)> = ends
+            .into_iter()
             .map(|(from, to)| {
                 let servers = (0..self.servers()).map(HostId);
-                (from, servers.filter(|it| self.selects(to, *it)).collect())
+                (
+                    from,
+                    servers.filter(|host| self.selects(to, *host)).collect(),
+                )
             })
             .collect();
-        let (mut pairs, mut servers) = (Vec::new(), Vec::<HostId>::new());
+
+        let mut pairs = Vec::new();
+        let mut servers = Vec::<HostId>::new();
         for host in (0..self.hosts()).map(HostId) {
-            let own = ends.iter().filter(|(from, _)| self.selects(*from, host));
-            servers.extend(own.flat_map(|(_, to)| to).copied().filter(|to| *to != host));
+            let matching = ends.iter().filter(|(from, _)| self.selects(*from, host));
+            servers.extend(
+                matching
+                    .flat_map(|(_, to)| to)
+                    .copied()
+                    .filter(|to| *to != host),
+            );
             servers.sort_unstable();
             servers.dedup();
             pairs.extend(servers.drain(..).map(|server| (host, server)));
         }
+
+        // Programs can also connect to each other.
         for from in self.program_hosts() {
             let peers = self
                 .program_hosts()

@@ -60,7 +60,9 @@ type Result<T> = std::result::Result<T, FieldError>;
 
 /// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
 pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
-    let (written, phases) = (Arc::new(written), lifecycle::phases(scenario));
+    let written = Arc::new(written);
+    let phases = lifecycle::phases(scenario);
+
     // A scenario that fits the default phases keeps them, and with them its traces.
     plan_with_phases(scenario, path, (hash, Arc::clone(&written)), &phases).or_else(|error| {
         match lifecycle::phases_around_faults(scenario, &written, &phases) {
@@ -70,6 +72,7 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
     })
 }
 
+/// Resolves a scenario with these phases. The order of the sections decides which error is reported.
 fn plan_with_phases(
     scenario: &ScenarioFile,
     path: &str,
@@ -80,6 +83,8 @@ fn plan_with_phases(
     let default = BehaviourName("8.0.0-rc1".into());
     let behaviour = names::behaviour("behaviour", scenario.behaviour.as_ref().unwrap_or(&default))?;
     let limits = resolve_limits(phases)?;
+
+    // The processes, their addresses and the network between them.
     let names = ScenarioNameTable::new(scenario)?;
     let (nodes, mut addresses) = nodes::nodes(scenario)?;
     let dns_targets = nodes::named(scenario, &names, &mut addresses)?;
@@ -100,13 +105,19 @@ fn plan_with_phases(
         added.map_err(|message| FieldError::new("sentinel.count", message))?;
     }
     let service = sentinel::service_name(scenario)?;
+
+    // The settings of real servers, and the fields that `Plan` itself lacks.
     let mut real = real::plan(scenario)?;
     real.extensions.proxies = nodes::proxies(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
     real.extensions.is_on_request = scenario.on_request;
-    if let Some((written, all)) = scenario.sentinel.as_ref().zip(sentinel.as_ref()) {
-        real.extensions.sentinel_instances = sentinel::instances(written, all, service)?;
+    if let Some(section) = &scenario.sentinel
+        && let Some(shared) = &sentinel
+    {
+        real.extensions.sentinel_instances = sentinel::instances(section, shared, service)?;
     }
+
+    // Actions can add addresses, and commands for real servers.
     let mut context = timeline::ActionResolveContext {
         real: &mut real,
         names: &names,
@@ -119,9 +130,11 @@ fn plan_with_phases(
     context.real.extensions.dns = dns::plan(scenario, &names, context.real, context.addresses)?;
     let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
     let faults = timeline::faults(&scenario.faults, &mut context)?;
+
     validate_checks(&scenario.checks)?;
     let server_expectations = expect::server_expectations(&scenario.expect)?;
     let expect = expect::resolve_expectations(&scenario.expect, behaviour, &scenario.checks)?;
+
     let mut plan = Plan {
         name: scenario.name.clone(),
         path: path.to_owned(),
@@ -153,14 +166,23 @@ fn plan_with_phases(
         real,
         zones: names.zones,
     };
+
     plan.extensions_mut().checks = scenario.checks.extended();
     plan.real.expectations = server_expectations;
+
+    // The remaining rules need the whole plan.
     access::resolve(&mut plan)?;
     zones::check_action_count(plan.actions())?;
     apply_budget(&mut plan, &scenario.budget)?;
     check_memory(&plan)?;
+    check_live(&plan)?;
+    Ok(plan)
+}
+
+/// Rejects a plan that says `live`, but that real servers cannot run.
+fn check_live(plan: &Plan) -> Result<()> {
     if plan.live
-        && let Some(step) = live_obstacles(&plan).into_iter().next()
+        && let Some(step) = live_obstacles(plan).into_iter().next()
     {
         let message = format!(
             "cannot run on real servers ({}), but the scenario says \"live\": true",
@@ -168,7 +190,7 @@ fn plan_with_phases(
         );
         return Err(FieldError::new(step.place, message));
     }
-    Ok(plan)
+    Ok(())
 }
 
 /// Appends the timeline of `scenario` to a plan of the same deployment.
@@ -232,10 +254,12 @@ fn apply_budget(plan: &mut Plan, budget: &RunBudgetSection) -> Result<()> {
 
 /// Rejects a plan whose estimated memory exceeds its budget.
 fn check_memory(plan: &Plan) -> Result<()> {
-    let (needed, most) = (plan.memory_required(), plan.limits.max_memory);
+    let needed = plan.memory_required();
+    let most = plan.limits.max_memory;
     if needed <= most {
         return Ok(());
     }
+
     const MB: u64 = 1_000_000;
     Err(FieldError::new(
         "clients",
@@ -258,6 +282,7 @@ fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
         .load_until
         .unwrap_or(faults_until + Duration::secs(3));
     let settle_within = phases.settle_within.unwrap_or(Duration::secs(30));
+
     check::require_positive("phases.load_until", load_until)?;
     check::require_positive("phases.settle_within", settle_within)?;
     if load_until < faults_until {
@@ -266,6 +291,7 @@ fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
             "load ends at {load_until}, before faults end at {faults_until}: expected faults_until <= load_until"
         );
     }
+
     let deadline = load_until + settle_within;
     if deadline > LONGEST_RUN {
         bail!(
@@ -273,6 +299,7 @@ fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
             "load_until and settle_within add up to {deadline}: expected an hour (60m) at most"
         );
     }
+
     Ok(RunLimits {
         heal_at: Time::ZERO + faults_until,
         load_until: Time::ZERO + load_until,
