@@ -272,7 +272,7 @@ impl ConformRun {
         }
     }
 
-    /// Returns the run's table, followed by its findings and by what was left out or not judged.
+    /// Returns the run's table, followed by what was left out, its findings, and what was not judged.
     fn text(&self, all_rows: bool, out: &Output) -> String {
         let word = if self.agrees() {
             out.paint(Style::Good, "agrees")

@@ -86,8 +86,8 @@ impl Sink for StateSnapshotSink {
     }
 }
 
-/// Returns a line for each node and client. If `all` clients were asked for, only those with a
-/// finding get a line, and the others are summarised.
+/// Returns a line for each node and client. `all` means that no client was named: then only those
+/// with a finding get a line, and the others are summarised.
 fn text(out: &Output, state: &RunStateReport, report: &RunReport, all: bool) -> String {
     let mut text = String::new();
     if !out.quiet() {

@@ -75,8 +75,9 @@ pub fn tone(result: TrialResult) -> Verdict {
 /// Names the rows with the worst loss and the longest outage, unless no row has either. `total`
 /// also counts the rows without figures, which may be worse.
 pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<String> {
-    // `rev` makes `max_by_key` pick the first row among equals.
     let mut sentences = Vec::new();
+
+    // `rev` makes `max_by_key` pick the first row among equals.
     let losses = rows
         .iter()
         .rev()

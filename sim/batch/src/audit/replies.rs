@@ -205,7 +205,7 @@ impl<'a> ReplyComparison<'a> {
                             changed.push(ReplyDifference { exchange, other });
                         }
                     }
-                    // After another error, or another reply to a write, the data may differ.
+                    // If an error or the reply to a write differs, the builds' data may differ.
                     if reply.error_code != other.error_code
                         || (exchange.may_write && reply.digest != other.digest)
                     {

@@ -62,7 +62,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         behaviours.dedup_by_key(|behaviour| behaviour.name);
 
         for behaviour in behaviours {
-            // Seeds that the caller names come before the seed that a search has saved in the scenario.
+            // The seed that a search has saved in the scenario is used only if the caller names none.
             match (self.subject.seeds_to_keep, saved_seed::read(&plan)) {
                 ([], Some((seed, symptom))) => {
                     self.keep_saved(RunSpec::new(Arc::clone(&plan), behaviour, seed), symptom)?

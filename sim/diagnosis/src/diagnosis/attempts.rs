@@ -410,7 +410,7 @@ impl<'a> AttemptScan<'a> {
             }
         }
 
-        // A redirect is a failed attempt only if the client sends the command somewhere else.
+        // A redirect counts as a failed attempt if the client resends the command somewhere else.
         if let Some(redirect) = progress.unfollowed.take() {
             let is_followed = progress.redirects.resend(self.plan, over);
             let is_in_order = self

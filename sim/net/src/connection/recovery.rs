@@ -132,10 +132,10 @@ impl Connection {
             // The probe resends the last segment. If that is the only one missing, the probe waits
             // as long as the timeout.
             let probe_at = new.first_transmitted_at + round_trip.times(2) + PROBE_SLACK;
-            let is_only_loss = new.losses == 1;
+            let probe_gets_through = new.losses == 1;
             let is_probed = newest.deliver_at > probe_at && new.retransmit(probe_at, timers);
             // Only a transmission that gets through is acknowledged.
-            if !(is_probed && is_only_loss) {
+            if !(is_probed && probe_gets_through) {
                 return false;
             }
         }

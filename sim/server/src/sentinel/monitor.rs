@@ -167,7 +167,7 @@ impl Sentinel {
         let postponed = self.would_be_postponed(index);
 
         // A command is due when its period has passed, or at its first send time (`phases`).
-        // `take_if_due` clears that time, so that it fires once.
+        // `take_if_due` clears that time. For INFO the reply does, unless `info_superseded` is set.
         let instance = &mut self.instances[index];
         let period_passed =
             |at: Option<Time>, period| at.is_none_or(|at| elapsed_exceeds(now, at, period));

@@ -1,5 +1,7 @@
 //! Formats injected faults as readable text.
 
+use std::collections::BTreeSet;
+
 use super::join_names;
 use rebound_net::HostId;
 use rebound_sim::scenario::DisplayNames;
@@ -11,12 +13,13 @@ pub(crate) fn describe_far_ends(names: DisplayNames<'_>, to: &[HostId]) -> Strin
     let (bus, ports): (Vec<HostId>, Vec<HostId>) = to.iter().partition(|host| on_bus(host));
     let bus_names: Vec<_> = bus.iter().map(|host| names.host(*host)).collect();
     let port_names: Vec<_> = ports.iter().map(|host| names.host(*host)).collect();
+    let with_faulty_port: BTreeSet<_> = port_names.iter().collect();
 
     match (&bus[..], &ports[..]) {
         ([], _) => join_names(&port_names),
         ([host], []) => names.end(*host),
         (_, []) => format!("{} on the cluster bus", join_names(&bus_names)),
-        (_, _) if bus_names.iter().all(|name| port_names.contains(name)) => {
+        (_, _) if bus_names.iter().all(|name| with_faulty_port.contains(name)) => {
             format!("{} (cluster bus, too)", join_names(&port_names))
         }
         (_, _) => format!(

@@ -44,7 +44,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
         .number("In all runs")
         .text("Replay");
 
-    // Each count in the first table links to a row of the second.
+    // Each count above zero in the first table links to a row of the second.
     let mut shown = 0;
     for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
         let mut cells = vec![Cell::text(behaviour)];

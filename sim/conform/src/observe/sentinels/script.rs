@@ -255,7 +255,7 @@ impl RecordedSentinelScenario {
         Ok(())
     }
 
-    /// Adds the step for an operator's command, unless it only reads or changes a setting.
+    /// Adds the step for an operator's command, unless it only reads or sets the diskless sync delay.
     fn add_command(&mut self, at: Millis, node: &str, cmd: &str) -> Result<(), RecordingError> {
         let words: Vec<&str> = cmd.split(' ').collect();
         let name = self.model_name(node);

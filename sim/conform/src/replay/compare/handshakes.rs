@@ -40,7 +40,7 @@ pub(super) fn compare_run(cx: &CompareContext<'_>, run: &TimeAlignedReplay) -> V
                 ConformanceCheckBuilder::new(format!("{opener} to {name}: handshakes"));
             compare_handshakes(&recorded, &model, &mut builder);
 
-            // The numbers of attempts may differ by a tenth, and always by one.
+            // The numbers of attempts may differ by a tenth or by one, whichever is more.
             let tries = recorded.len() + count_refused(cx, from, to) + count_rejected(cx, from, to);
             builder.compared += 1;
             if tries.abs_diff(dials) > (tries / 10).max(1) {

@@ -257,7 +257,7 @@ impl<'a> ScriptReplayer<'a> {
         let Some(command) = command else { return };
         self.offsets[self.next_step] = Some(harness.server(node).offset());
 
-        // The previous connection stays open for as long as a reply on it is awaited.
+        // Close the previous connection, unless a reply on it is still awaited.
         if new_connection
             && let Some(client) = self.operator.take()
             && !self

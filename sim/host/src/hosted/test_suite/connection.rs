@@ -135,7 +135,8 @@ impl SuiteConnection {
         let mut exchanges = Vec::new();
         self.replies.push(bytes);
         while let Some(tokens) = self.replies.next_frame() {
-            // A push (`>`), or a reply without a request, counts as a further reply to the last one.
+            // A frame without a request counts as a further reply to the last one. So does a push
+            // (`>`), unless the connection is unpaired.
             let kind = tokens.clone().next().map(|first| first.kind);
             self.answered.further_replies += 1;
             if (self.is_unpaired || kind != Some(b'>'))

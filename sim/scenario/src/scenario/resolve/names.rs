@@ -239,7 +239,7 @@ impl<'s> ScenarioNameTable<'s> {
             return Ok(HostSelector::Sentinels);
         }
 
-        // Nothing has this name. Only the wording of the error remains.
+        // No host has this name. Only the wording of the error remains.
         if self.zones.find(name).is_some() {
             return Err(FieldError::new(path, self.no_node_error(name)));
         }

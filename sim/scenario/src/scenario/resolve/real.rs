@@ -320,14 +320,12 @@ pub(super) fn resolve_trigger(
         return Ok(None);
     };
 
-    let has_model_trigger = [
-        when.failover_state.is_some(),
-        when.becomes.is_some(),
-        when.sends.is_some(),
-        when.receives.is_some(),
-        when.says.is_some(),
-    ];
-    if given.next().is_some() || has_model_trigger.contains(&true) {
+    let has_model_trigger = when.failover_state.is_some()
+        || when.becomes.is_some()
+        || when.sends.is_some()
+        || when.receives.is_some()
+        || when.says.is_some();
+    if given.next().is_some() || has_model_trigger {
         bail!(path, "expected \"node\" and \"{field}\" alone");
     }
     if text.is_empty() {

@@ -231,7 +231,6 @@ impl DurabilityChecks {
             }
         });
 
-        // An overcount that `everysec` excuses is only logged.
         if let Some(counted) = leniently {
             self.servers[index]
                 .monitor
@@ -239,6 +238,7 @@ impl DurabilityChecks {
                     format!("counted {counted} in a reply to WAITAOF before the write was synced.")
                 });
         } else if let Some(counted) = strictly {
+            // An overcount that `everysec` excuses is only logged.
             let text = format!("(WAITAOF counts {counted} before the write is synced)");
             context.effects.push(Effect::Log { text, hashed: true });
         }
