@@ -339,7 +339,7 @@ pub fn test(
                 continue;
             }
 
-                        let of_finding = row.findings().next().map(|finding| &finding.scenario);
+            let of_finding = row.findings().next().map(|finding| &finding.scenario);
             if let Some(scenario) = of_finding.or(row.scenario.as_ref()) {
                 row.decisive_run = options.case(index, scenario, row.failover.name()).ok();
             }

@@ -41,7 +41,8 @@ struct RolloutMember<'a> {
     grace_seconds: u64,
 }
 
-/// Returns the nodes, and the Sentinels that `drill` restarts and that are no sidecars.
+/// Returns the nodes, and the running Sentinels that are no sidecars. A rolling drill has only the
+/// Sentinels that it rolls.
 fn members<'a>(
     plan: &'a Plan,
     drill: FailoverKind,

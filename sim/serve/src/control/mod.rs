@@ -220,8 +220,6 @@ impl FailoverController {
         Poll::Ready(Ok(()))
     }
 
-    /// Answers the queued commands in order, until one has to wait. Once the queue is empty and the
-    /// programs have exited, it stops the run.
     /// Notes the slot of a program's request, and begins the armed failover if the request matches.
     fn follow_request(
         &mut self,
@@ -250,6 +248,8 @@ impl FailoverController {
         }
     }
 
+    /// Answers the queued commands in order, until one has to wait. Once the queue is empty and the
+    /// programs have exited, it stops the run.
     fn answer_commands(&mut self, run: &ControlView<'_>) {
         while let Some(((program, socket), request)) = self.queue.pop_front() {
             self.blocked_since = self.blocked_since.min(run.now);

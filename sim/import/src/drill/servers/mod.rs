@@ -192,7 +192,7 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Result<Value, String> {
-        // A version that the user states replaces those of the images.
+        // A version from `--from` or `INFO` replaces those of the images.
         let stated = versions::stated(deployment, options, notes)?;
         let version_of = |settings, notes: &mut ImportNotes| {
             if stated.is_some() {
