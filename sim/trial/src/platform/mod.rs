@@ -7,11 +7,10 @@ mod profiles;
 mod report;
 
 use rebound_engine::Duration;
+use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::draft::{DnsRecordDraft, ScenarioDraft};
-use rebound_scenario::scenario::{Plan, ScenarioOverride};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use strum::{IntoStaticStr, VariantArray};
 
 pub(crate) use profiles::PlatformProfile;
@@ -123,24 +122,6 @@ impl Platform {
     /// Returns whether a customer can change this setting of the servers.
     pub fn lets_customers_set(self, setting: &str) -> bool {
         self.profile().customer_settings.contains(&setting)
-    }
-
-    /// Returns whether a customer can make a change to `plan` that is written as for `--set`.
-    pub fn permits(self, plan: &Plan, change: &str) -> bool {
-        let Ok(change) = change.parse::<ScenarioOverride>() else {
-            return false;
-        };
-        if self.lets_customers_set(change.key()) {
-            return true;
-        }
-
-        // Anything else must leave all but the clients as it is.
-        let mut changed = Value::clone(&plan.written);
-        if change.apply(&mut changed).is_err() {
-            return false;
-        }
-        changed["clients"] = plan.written["clients"].clone();
-        changed == *plan.written
     }
 }
 
