@@ -313,10 +313,9 @@ impl ImportNotes {
         }
     }
 
-    /// Like [`Self::unknown_in_script_at`], for a text that has no place or begins with it.
+    /// Like [`Self::unknown_in_script_at`], for a text that has no place. A repeated text is dropped.
     pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
-        let message = text.split_once(": ").map_or(&*text, |(_, message)| message);
-        if self.mark_reported(message) {
+        if self.mark_reported(&text) {
             self.push_script_unknown(script, text);
         }
     }

@@ -156,20 +156,22 @@ fn check_second_start(facts: &ContainerFacts, options: &ImportOptions, notes: &m
         );
     } else if facts.second_start == SecondStart::Unknown {
         if facts.has_script_doubt {
-            notes.unknown_in_script(
+            notes.unknown_in_script_at(
                 "start",
+                place,
                 format!(
-                    "{place}: no reply shows what the start script of {name} does at a restart. \
+                    "no reply shows what the start script of {name} does at a restart. \
                      {RUN_SCRIPTS}."
                 ),
             );
         }
     } else if facts.second_start != SecondStart::Same {
-        notes.unknown_in_script(
+        notes.unknown_in_script_at(
             "start",
+            place,
             format!(
-                "{place}: the start script of {name} acts differently at a restart, but the drill \
-                 keeps the first settings. {RUN_SCRIPTS}."
+                "the start script of {name} acts differently at a restart, but the drill keeps \
+                 the first settings. {RUN_SCRIPTS}."
             ),
         );
     }
@@ -181,9 +183,10 @@ fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
     let name = &facts.workload;
 
     if let Some(hook) = &facts.pre_stop_hook {
-        notes.unknown_in_script(
+        notes.unknown_in_script_at(
             "pre-stop",
-            format!("{hook}: the drill skips the pre-stop hook of {name}. {RUN_SCRIPTS}."),
+            hook,
+            format!("the drill skips the pre-stop hook of {name}. {RUN_SCRIPTS}."),
         );
     }
 
@@ -271,11 +274,12 @@ pub(super) fn loses_identity(
 
     let has_fixed_id = settings.network.get("sentinel myid").is_some();
     if has_fixed_id {
-        notes.unknown_in_script(
+        notes.unknown_in_script_at(
             "start",
+            place,
             format!(
-                "{place}: a restarted Sentinel of {name} keeps its ID but loses its state, \
-                while the drill keeps both. {RUN_SCRIPTS}."
+                "a restarted Sentinel of {name} keeps its ID but loses its state, while the \
+                 drill keeps both. {RUN_SCRIPTS}."
             ),
         );
     } else if !facts.is_uncertain {
