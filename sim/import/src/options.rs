@@ -47,7 +47,7 @@ pub enum RolloutPace {
     #[strum(to_string = "no wait for replication")]
     Immediate,
     #[strum(to_string = "each probe a whole period later")]
-    LateProbes,
+    LateReadiness,
     #[strum(to_string = "a wait for replication")]
     InSync,
 }

@@ -117,7 +117,7 @@ impl ContainerFacts {
 /// The conditions under which a rollout proceeds to the next pod. Times are in seconds.
 #[derive(Clone, Default)]
 pub struct PodReadiness {
-    pub state: ProbedState,
+    pub state: ReadinessState,
     /// The longest initial delay of a probe.
     pub delay: u16,
     /// The longest period of a probe.
@@ -138,7 +138,7 @@ pub struct PodReadiness {
 
 /// The state of a server that a probe requires, from the weakest to the strongest.
 #[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ProbedState {
+pub enum ReadinessState {
     #[default]
     Listening,
     Loaded,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckId, FindingIdentity, RunReport};
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
@@ -81,8 +81,8 @@ impl ShrinkCandidate {
 
     /// Returns the plan, if the scenario is valid.
     pub fn plan(&self) -> Option<Plan> {
-        let mut plan = parse(&self.scenario.to_string(), "shrunk.json").ok()?;
-        plan.extensions_mut().is_trial = true;
+        let mut plan = validate_document(&self.scenario, "shrunk.json").ok()?;
+        plan.extensions_mut().discards_server_logs = true;
         Some(plan)
     }
 

@@ -7,7 +7,7 @@ use rebound_trial::rollout::{ManagedProcess, Rollout, RolloutPod, RolloutWorkloa
 use super::steps::{DrillParameters, resync_seconds, running_sentinels, startup_seconds};
 use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, RolloutPace};
-use crate::process::{ContainerFacts, ProbedState, UpdateStrategy};
+use crate::process::{ContainerFacts, ReadinessState, UpdateStrategy};
 use crate::variation::Variation;
 
 impl DrillParameters {
@@ -142,13 +142,13 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
     // The rollout goes on once the server has this state.
     let is_sentinel = name != node.name;
     let state = match (parameters.pace, facts) {
-        _ if is_sentinel => ProbedState::Loaded,
-        (Some(RolloutPace::Immediate), _) => ProbedState::Loaded,
-        (Some(RolloutPace::InSync), _) | (_, None) => ProbedState::InSync,
-        (Some(RolloutPace::LateProbes) | None, Some(_)) => readiness.state,
+        _ if is_sentinel => ReadinessState::Loaded,
+        (Some(RolloutPace::Immediate), _) => ReadinessState::Loaded,
+        (Some(RolloutPace::InSync), _) | (_, None) => ReadinessState::InSync,
+        (Some(RolloutPace::LateReadiness) | None, Some(_)) => readiness.state,
     };
 
-    let lateness = if parameters.pace == Some(RolloutPace::LateProbes) {
+    let lateness = if parameters.pace == Some(RolloutPace::LateReadiness) {
         readiness.period
     } else {
         0
@@ -158,18 +158,18 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
     let delay = u64::from(readiness.delay);
 
     // Such a server listens for a while before it answers `PONG`.
-    let listens_early = state == ProbedState::Listening
+    let listens_early = state == ReadinessState::Listening
         && (node.config.dataset_load > Duration::ZERO || !node.config.replica_serve_stale_data);
     let is_primary_without_pod = facts.is_none() && node.replica_of.is_none();
-    let ready_when = if state == ProbedState::InSync && !is_primary_without_pod {
+    let ready_when = if state == ReadinessState::InSync && !is_primary_without_pod {
         Some(AwaitedState::InSync)
     } else if listens_early {
         None
     } else {
         Some(AwaitedState::Ready)
     };
-    let waits_for_cluster = state == ProbedState::ClusterHealthy
-        || (state == ProbedState::InSync && is_primary_without_pod);
+    let waits_for_cluster = state == ReadinessState::ClusterHealthy
+        || (state == ReadinessState::InSync && is_primary_without_pod);
 
     let sidecars = parameters
         .sidecar_sentinels
@@ -204,7 +204,7 @@ pub fn note_pace(parameters: &DrillParameters, notes: &mut ImportNotes) {
         ),
         Some(0) => return,
         Some(_) => (
-            RolloutPace::LateProbes,
+            RolloutPace::LateReadiness,
             "A readiness probe runs as soon as it can succeed.",
         ),
     };

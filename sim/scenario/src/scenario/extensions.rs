@@ -19,8 +19,8 @@ use super::{DnsPlan, Plan, ProxyHealthCheck};
 pub struct PlanExtensions {
     /// The settings of the checks that [`Plan::checks`] lacks.
     pub checks: ExtendedChecksConfig,
-    /// True for a variation that is only tried, and whose servers' logs are therefore not kept.
-    pub is_trial: bool,
+    /// True if the logs of real servers are not kept, because the run is only an internal attempt.
+    pub discards_server_logs: bool,
     /// The value of `cluster.announce_ip`.
     pub announces_cluster_ip: bool,
     /// The time until which real servers record when each changed line of a patch runs.

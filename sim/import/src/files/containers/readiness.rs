@@ -2,20 +2,20 @@
 
 use super::files::ContainerFiles;
 use super::spec::ContainerSpec;
-use crate::process::{PodReadiness, ProbedState};
+use crate::process::{PodReadiness, ReadinessState};
 use crate::source::{InputLine, join_lines};
 
 /// The words that a probe looks for, the strongest first. `valkey-cli ping` alone succeeds even if the
 /// reply is an error such as `LOADING`.
-const EVIDENCE: [(&[&str], ProbedState); 8] = [
-    (&["master_link_status", "up"], ProbedState::InSync),
-    (&["master_link_status", "down"], ProbedState::InSync),
-    (&["role", "connected"], ProbedState::InSync),
-    (&["cluster_state"], ProbedState::ClusterHealthy),
-    (&["pong"], ProbedState::Loaded),
-    (&["loading"], ProbedState::Loaded),
-    (&["ping"], ProbedState::Listening),
-    (&["nc"], ProbedState::Listening),
+const EVIDENCE: [(&[&str], ReadinessState); 8] = [
+    (&["master_link_status", "up"], ReadinessState::InSync),
+    (&["master_link_status", "down"], ReadinessState::InSync),
+    (&["role", "connected"], ReadinessState::InSync),
+    (&["cluster_state"], ReadinessState::ClusterHealthy),
+    (&["pong"], ReadinessState::Loaded),
+    (&["loading"], ReadinessState::Loaded),
+    (&["ping"], ReadinessState::Listening),
+    (&["nc"], ReadinessState::Listening),
 ];
 
 /// Returns whether `word` stands by itself, unlike "connected" in "disconnected" or "connected_clients".
@@ -54,7 +54,7 @@ fn ends_in_test(text: &str) -> bool {
 
 /// Returns whether the rest of a probe casts doubt on the `state` that its words suggest. A final
 /// command can hide a failure, and a test of the role alone can keep replicas from being ready.
-fn is_doubtful(text: &str, state: ProbedState) -> bool {
+fn is_doubtful(text: &str, state: ReadinessState) -> bool {
     let alternative = text.rsplit_once("||").map_or("", |(_, last)| last.trim());
     let always_passes = !alternative.contains(['\n', ';', '&', '|'])
         && ["true", ":", "echo", "exit 0"]
@@ -68,8 +68,8 @@ fn is_doubtful(text: &str, state: ProbedState) -> bool {
             .iter()
             .any(|option| text.contains(*option));
     let hides_failure = (always_passes || !can_fail) && !ends_in_test(text);
-    let tests_only_role = has_word(text, "role") && state < ProbedState::InSync;
-    (hides_failure && state > ProbedState::Listening) || tests_only_role
+    let tests_only_role = has_word(text, "role") && state < ReadinessState::InSync;
+    (hides_failure && state > ReadinessState::Listening) || tests_only_role
 }
 
 impl PodReadiness {

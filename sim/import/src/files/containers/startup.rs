@@ -291,11 +291,11 @@ fn report_scripts(
     for hook in [&spec.post_start, &spec.pre_stop] {
         shell::trace(hook, spec.variables.clone(), &mut start.files.clone());
     }
-    report_probes(pod, spec, start, notes);
+    report_container_probes(pod, spec, start, notes);
 }
 
 /// Names the probes of a container that can act differently from those of the drill.
-fn report_probes(
+fn report_container_probes(
     pod: &PodSpec,
     spec: &ContainerSpec,
     start: &ContainerStart<'_>,
