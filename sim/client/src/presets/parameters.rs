@@ -115,7 +115,9 @@ fn is_off(policy: &Policy, name: &str) -> bool {
         "sentinel.checks_nodes" => sentinel.is_some_and(|sentinel| !sentinel.checks_nodes),
         "cluster.ask_others" => cluster.is_some_and(|cluster| cluster.ask_others == 0),
         "cluster.ask_at_start" => cluster.is_some_and(|cluster| cluster.ask_at_start == 0),
-        "cluster.refresh_cost" => cluster.is_some_and(|it| it.refresh_cost == Duration::ZERO),
+        "cluster.refresh_cost" => {
+            cluster.is_some_and(|cluster| cluster.refresh_cost == Duration::ZERO)
+        }
         "cluster.subscriptions" => {
             cluster.is_some_and(|cluster| cluster.subscriptions == SubscribeReplyPolicy::Checked)
         }
@@ -185,27 +187,33 @@ fn is_idle(policy: &Policy, name: &str) -> bool {
     ];
     /// Parameters that apply only to a client with a slot map.
     const SLOT_MAP: &[&str] = &["cluster.ask", "cluster.moved_corrects", "cluster.read_from"];
-    let follows_all = policy.redirect == RedirectAction::Follow
-        && policy.follow_transactions
-        && policy.follow_pipelines;
-    match &policy.cluster {
-        Some(_) if CLUSTERS.contains(&name) => true,
-        Some(it) if it.send_to == InitialTargetNode::PresentNode && SLOT_MAP.contains(&name) => {
-            true
+
+    let is_idle_in_mode = match &policy.cluster {
+        Some(cluster) => {
+            let lacks_slot_map = cluster.send_to == InitialTargetNode::PresentNode;
+            let ignores_trouble = cluster.on_trouble == RefreshPolicy::Never;
+            CLUSTERS.contains(&name)
+                || (lacks_slot_map && SLOT_MAP.contains(&name))
+                || (ignores_trouble && name == "cluster.trouble")
         }
-        Some(it) if it.on_trouble == RefreshPolicy::Never && name == "cluster.trouble" => true,
-        None if name == "cluster" => true,
-        Some(_) | None if name == "sentinel" => true,
-        None if !policy.capa && REDIRECTS.contains(&name) => true,
-        Some(_) | None => {
-            (name == "application" && follows_all)
-                || (policy.redirect == RedirectAction::Surface && FOLLOWING.contains(&name))
-                || (name == "on_timeout" && policy.command_timeout.is_none())
-                || (name == "refresh_delay" && policy.refresh.is_none())
-                || (name == "linger"
-                    && policy.reach == RedirectConnectionMode::Warm
-                    && policy.cluster.is_none())
-                || (name == "dial_backoff" && policy.dial_attempts == Some(1))
+        None => name == "cluster" || (!policy.capa && REDIRECTS.contains(&name)),
+    };
+    let surfaces_redirects = policy.redirect == RedirectAction::Surface;
+    if is_idle_in_mode || (surfaces_redirects && FOLLOWING.contains(&name)) {
+        return true;
+    }
+
+    match name {
+        "sentinel" => true,
+        "application" => {
+            policy.redirect == RedirectAction::Follow
+                && policy.follow_transactions
+                && policy.follow_pipelines
         }
+        "on_timeout" => policy.command_timeout.is_none(),
+        "refresh_delay" => policy.refresh.is_none(),
+        "linger" => policy.reach == RedirectConnectionMode::Warm && policy.cluster.is_none(),
+        "dial_backoff" => policy.dial_attempts == Some(1),
+        _ => false,
     }
 }

@@ -149,7 +149,7 @@ impl SwarmFaultKind {
 
     /// Returns whether the feature applies to `plan`.
     pub(super) fn applies_to(self, plan: &Plan, real_servers: bool) -> bool {
-        let several = plan.nodes.len() > 1;
+        let has_several_nodes = plan.nodes.len() > 1;
         let in_cluster = plan.cluster.is_some();
         let fits = match self {
             SwarmFaultKind::Fault(_)
@@ -163,19 +163,22 @@ impl SwarmFaultKind {
             | SwarmFaultKind::OperatorWrite
             | SwarmFaultKind::Shutdown => true,
             SwarmFaultKind::Newcomers => !plan.groups.is_empty(),
-            SwarmFaultKind::Partition | SwarmFaultKind::Failover | SwarmFaultKind::Force => several,
+            SwarmFaultKind::Partition | SwarmFaultKind::Failover | SwarmFaultKind::Force => {
+                has_several_nodes
+            }
             SwarmFaultKind::Abort | SwarmFaultKind::ReplicaOf | SwarmFaultKind::SwitchOver => {
-                several && !in_cluster
+                has_several_nodes && !in_cluster
             }
             SwarmFaultKind::Takeover
             | SwarmFaultKind::Resharding
             | SwarmFaultKind::Membership
             | SwarmFaultKind::BusFault
-            | SwarmFaultKind::NewAddress => several && in_cluster,
+            | SwarmFaultKind::NewAddress => has_several_nodes && in_cluster,
             SwarmFaultKind::SentinelFault
             | SwarmFaultKind::SentinelFailover
             | SwarmFaultKind::SentinelReset => plan.sentinel.is_some(),
         };
+
         let is_supported = real_servers || !self.needs_real_servers();
         fits && is_supported && self.end(plan, real_servers) > 0
     }

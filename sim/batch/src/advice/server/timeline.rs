@@ -55,13 +55,21 @@ fn pause(node: &str) -> ActionInsertedBeforeStep {
 /// Returns the position of the step's first command that starts with `prefix`, and its words in
 /// upper case.
 fn find_command(step: &Value, prefix: &[&str]) -> Option<(usize, Vec<String>)> {
-    let texts = step["do"]["command"]["run"].as_array()?.iter();
-    let words = |text: &Value| -> Vec<String> {
-        let words = text.as_str().unwrap_or_default().split_whitespace();
-        words.map(str::to_ascii_uppercase).collect()
-    };
-    let mut commands = texts.map(words).enumerate();
-    commands.find(|(_, words)| words.get(..prefix.len()).is_some_and(|it| it == prefix))
+    let commands = step["do"]["command"]["run"].as_array()?;
+    for (position, command) in commands.iter().enumerate() {
+        let text = command.as_str().unwrap_or_default();
+        let words: Vec<String> = text
+            .split_whitespace()
+            .map(str::to_ascii_uppercase)
+            .collect();
+        if words
+            .get(..prefix.len())
+            .is_some_and(|start| start == prefix)
+        {
+            return Some((position, words));
+        }
+    }
+    None
 }
 
 fn runs_command(step: &Value, prefix: &[&str]) -> bool {
@@ -74,8 +82,10 @@ fn stops_node(step: &Value) -> bool {
 
 /// Returns the time of a step that has `at` and no further delay.
 fn fixed_time(step: &Value) -> Option<Duration> {
-    let at = step["at"].as_str().filter(|_| step["after"].is_null())?;
-    Duration::parse(at).ok()
+    if !step["after"].is_null() {
+        return None;
+    }
+    Duration::parse(step["at"].as_str()?).ok()
 }
 
 fn is_classic_failover(step: &Value) -> bool {
@@ -109,6 +119,7 @@ impl TimelineJson<'_> {
         if step["do"]["sentinel"].is_object() || runs_command(step, &["SENTINEL", "FAILOVER"]) {
             return Some(self.plan.sentinel.as_ref()?.primary);
         }
+
         let promotions: [&[&str]; 4] = [
             &["FAILOVER"],
             &["CLUSTER", "FAILOVER"],
@@ -116,8 +127,10 @@ impl TimelineJson<'_> {
             &["SLAVEOF", "NO", "ONE"],
         ];
         let promotes = promotions.iter().any(|prefix| runs_command(step, prefix));
-        let node = self.node_of(step).filter(|_| promotes)?;
-        Some(self.plan.root_of(node))
+        if !promotes {
+            return None;
+        }
+        Some(self.plan.root_of(self.node_of(step)?))
     }
 
     /// Returns whether no step before `index` fails `primary` over.
@@ -155,8 +168,12 @@ impl TimelineJson<'_> {
     ) -> TimelineStepEdit {
         let original = &self.steps[index];
         let mut steps = Vec::new();
+
         if let Some(at) = fixed_time(original) {
-            let lead: u64 = actions.iter().map(|it| it.duration.as_nanos()).sum();
+            let lead: u64 = actions
+                .iter()
+                .map(|action| action.duration.as_nanos())
+                .sum();
             // An early step leaves less room, and its clients need time to connect.
             let room = lead.min(at.as_nanos() / 2);
             let mut time = at.as_nanos() - room;
@@ -167,9 +184,11 @@ impl TimelineJson<'_> {
                 steps.push(json!({"at": Duration(time).to_string(), "do": action}));
                 time += duration.as_nanos().min((at.as_nanos() - time) / 2);
             }
+
             steps.push(original.clone());
             return TimelineStepEdit { index, steps };
         }
+
         let mut next = original.clone();
         for preceding in actions {
             next["do"] = preceding.action;
@@ -182,6 +201,7 @@ impl TimelineJson<'_> {
                 None => next["after"] = preceding.duration.to_string().into(),
             }
         }
+
         next["do"] = original["do"].clone();
         if original["may_fail"] == true {
             next["may_fail"] = true.into();
@@ -213,11 +233,17 @@ impl TimelineJson<'_> {
             let is_unsafe = is_classic_failover(step)
                 || runs_command(step, &["REPLICAOF", "NO", "ONE"])
                 || runs_command(step, &["SLAVEOF", "NO", "ONE"]);
-            let pauses = |it: &Value| {
-                runs_command(it, &["CLIENT", "PAUSE"]) && self.node_of(it) == Some(primary)
-            };
-            (is_unsafe && self.is_still_primary(primary, index) && !self.steps.iter().any(pauses))
-                .then(|| (index, self.plan.node_name(primary)))
+            if !is_unsafe || !self.is_still_primary(primary, index) {
+                return None;
+            }
+
+            let is_paused = self.steps.iter().any(|other| {
+                runs_command(other, &["CLIENT", "PAUSE"]) && self.node_of(other) == Some(primary)
+            });
+            if is_paused {
+                return None;
+            }
+            Some((index, self.plan.node_name(primary)))
         })
     }
 
@@ -287,8 +313,12 @@ impl TimelineJson<'_> {
     }
 
     fn coordinate_failovers(&self) -> Vec<TimelineStepEdit> {
-        let classic = (self.steps.iter().enumerate()).filter(|(_, it)| is_classic_failover(it));
-        let edits = classic.map(|(index, step)| {
+        let mut edits = Vec::new();
+        for (index, step) in self.steps.iter().enumerate() {
+            if !is_classic_failover(step) {
+                continue;
+            }
+
             let mut step = step.clone();
             match find_command(&step, &["SENTINEL", "FAILOVER"]) {
                 Some((position, _)) => {
@@ -298,9 +328,9 @@ impl TimelineJson<'_> {
                 None => step["do"]["sentinel"]["failover"] = "coordinated".into(),
             }
             let steps = vec![step];
-            TimelineStepEdit { index, steps }
-        });
-        edits.collect()
+            edits.push(TimelineStepEdit { index, steps });
+        }
+        edits
     }
 
     fn unforce_cluster_failovers(&self) -> Vec<TimelineStepEdit> {
@@ -312,8 +342,13 @@ impl TimelineJson<'_> {
     fn fail_over_in_shutdowns(&self) -> Vec<TimelineStepEdit> {
         let stops = self.primary_stops();
         let with_failover = |index, words: &[String]| {
-            (stops.iter().any(|stop| stop.0 == index) && !words.iter().any(|it| it == "FAILOVER"))
-                .then(|| format!("{} FAILOVER", words.join(" ")))
+            let stops_primary = stops.iter().any(|(stop_index, _)| *stop_index == index);
+            let has_failover = words.iter().any(|word| word == "FAILOVER");
+            if stops_primary && !has_failover {
+                Some(format!("{} FAILOVER", words.join(" ")))
+            } else {
+                None
+            }
         };
         self.rewrite_commands(&["SHUTDOWN"], with_failover)
             .collect()
@@ -325,13 +360,18 @@ impl TimelineJson<'_> {
         &self,
         actions: impl Fn(&str, &str) -> Vec<ActionInsertedBeforeStep>,
     ) -> Vec<TimelineStepEdit> {
-        let is_monitored = |node| (self.plan.sentinel.as_ref()).is_none_or(|it| it.primary == node);
-        let stops = self.primary_stops().into_iter();
-        let edits = stops.filter_map(|(index, primary)| {
-            let replica = self.replica_of(primary).filter(|_| is_monitored(primary))?;
-            Some(self.insert_before_step(index, actions(self.plan.node_name(primary), replica)))
-        });
-        edits.collect()
+        let monitored = self.plan.sentinel.as_ref().map(|sentinel| sentinel.primary);
+
+        let mut edits = Vec::new();
+        for (index, primary) in self.primary_stops() {
+            if let Some(replica) = self.replica_of(primary)
+                && monitored.is_none_or(|node| node == primary)
+            {
+                let preceding = actions(self.plan.node_name(primary), replica);
+                edits.push(self.insert_before_step(index, preceding));
+            }
+        }
+        edits
     }
 }
 

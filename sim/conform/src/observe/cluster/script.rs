@@ -115,28 +115,7 @@ impl RecordedClusterScenario {
                 });
             }
             RecordedEvent::Signal { node, sig } if running => {
-                let node = node.to_lowercase();
-                match &**sig {
-                    "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
-                    "SIGSTOP" => {
-                        let continued = |line: &&RecordingFileLine| {
-                            let target = line.signal_target("SIGCONT");
-                            target.is_some_and(|to| to.to_lowercase() == node)
-                        };
-                        let until = recording[index..].iter().find(continued);
-                        let lasts = until.map_or(self.duration - at, |until| until.t - line.t);
-                        let lasts = lasts.min(self.duration - at);
-                        self.add_step(
-                            at,
-                            json!({"pause": {"node": node, "lasts": format_millis(lasts)}}),
-                        );
-                    }
-                    "SIGCONT" => {}
-                    other => {
-                        let what = format!("the signal {}", quoted(other));
-                        self.skip(line, what, true);
-                    }
-                }
+                self.read_signal(&recording[index..], &node.to_lowercase(), sig);
             }
             RecordedEvent::Start { node, .. } if running => {
                 self.add_step(at, json!({"restart": {"node": node.to_lowercase()}}));
@@ -181,6 +160,31 @@ impl RecordedClusterScenario {
                 self.skip(line, what, true);
             }
             _ => {}
+        }
+    }
+
+    /// Adds the step for a signal to `node`. `lines` begins with the signal's line.
+    fn read_signal(&mut self, lines: &[RecordingFileLine], node: &str, signal: &str) {
+        let line = &lines[0];
+        let at = line.t - self.begins;
+        match signal {
+            "SIGKILL" => self.add_step(at, json!({"crash": {"node": node}})),
+            "SIGSTOP" => {
+                // The pause lasts until the node's next `SIGCONT`, or the end of the recording.
+                let resumption = lines.iter().find(|later| {
+                    let target = later.signal_target("SIGCONT");
+                    target.is_some_and(|target| target.to_lowercase() == node)
+                });
+                let remaining = self.duration - at;
+                let lasts = resumption.map_or(remaining, |resumption| resumption.t - line.t);
+                let lasts = format_millis(lasts.min(remaining));
+                self.add_step(at, json!({"pause": {"node": node, "lasts": lasts}}));
+            }
+            "SIGCONT" => {}
+            other => {
+                let what = format!("the signal {}", quoted(other));
+                self.skip(line, what, true);
+            }
         }
     }
 

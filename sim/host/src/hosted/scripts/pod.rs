@@ -134,6 +134,7 @@ impl RunningPod {
             VolumeLifetime::Pod => is_replaced,
             VolumeLifetime::Persistent => false,
         };
+
         if is_replaced {
             self.files
                 .discard_pod()
@@ -141,11 +142,12 @@ impl RunningPod {
             self.finished_init_containers = 0;
             self.is_pending = servers.clock().in_scenario();
         }
-        for &member in self
-            .members
-            .iter()
-            .filter(|member| is_replaced || **member == index)
-        {
+
+        for &member in &self.members {
+            if !is_replaced && member != index {
+                continue;
+            }
+
             // The directory of a sidecar Sentinel is not visible to any container.
             let loses_volume = loses_volume && member == self.members[0];
             servers.prepare_start(member, StartMethod::Container { loses_volume })?;

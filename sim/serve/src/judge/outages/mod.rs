@@ -111,6 +111,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
     let dials = collect_dials(all);
     let mut outages = Vec::new();
     let mut stalls = Vec::new();
+
     for ((client, shard), commands) in &collect_commands(plan, all) {
         // Reports lead with writes.
         for kind in [ReadOrWrite::Write, ReadOrWrite::Read] {
@@ -124,12 +125,14 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 commands,
                 dials: &dials[*client],
             };
+
             for (period, of_consumer) in find_by_role(finder) {
                 let client = all.client_id(*client);
                 let times = [period.since, period.until];
                 let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
                 outage.of_consumer = of_consumer;
                 outages.push(outage);
+
                 if let Some(stall) = to_stall(&finder, &period, of_consumer) {
                     stalls.push(stall);
                 }
