@@ -12,7 +12,7 @@ use rebound_batch::panics::catch_panic;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{Error, ProgressListener, ShrinkOptions, shrink};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::valkey::Behaviour;
 use serde_json::Value;
 use stateright::{Checker, Model};
@@ -262,7 +262,7 @@ fn build_counterexample(
 
 /// Minimises the timed run of a counterexample.
 fn minimise_timed_run(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
-    let plan = parse(&scenario.to_string(), "explored.json")?;
+    let plan = validate_document(&scenario, "explored.json")?;
     let behaviour = plan.behaviour;
     let case = RunSpec::new(Arc::new(plan), behaviour, 1);
     let options = ShrinkOptions {

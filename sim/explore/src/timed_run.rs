@@ -12,7 +12,7 @@ use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, RunReport};
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::validate_document;
 use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::Message;
 use serde_json::Value;
@@ -94,7 +94,7 @@ impl Sink for SentMessageLog {
 
 /// Returns a runner for `scenario` that stops after `events` events.
 fn limited_runner(scenario: &Value, events: u64) -> Option<ScenarioRunner> {
-    let mut plan = parse(&scenario.to_string(), "explored.json").ok()?;
+    let mut plan = validate_document(scenario, "explored.json").ok()?;
     plan.limits.max_events = plan.limits.max_events.min(events);
     let behaviour = plan.behaviour;
     Some(ScenarioRunner::new(Arc::new(plan), behaviour))

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rebound_sim::scenario::validate_document;
 use serde_json::Value;
 
 use crate::parts::{places, without};
@@ -36,8 +37,7 @@ pub fn smallest<E>(
 
         let smaller = without(&smallest, path);
         let text = smaller.to_string();
-        if rejected.contains(&text) || rebound_sim::scenario::parse(&text, "smaller.json").is_err()
-        {
+        if rejected.contains(&text) || validate_document(&smaller, "smaller.json").is_err() {
             next += 1;
             continue;
         }

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_sim::scenario::{decode_text, parse};
+use rebound_sim::scenario::{decode_text, validate_document};
 use serde_json::json;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
@@ -194,5 +194,5 @@ pub fn node_name(host: &str, port: &str) -> Option<String> {
         port => format!("{host}:{port}"),
     };
     let scenario = json!({"name": "probe", "nodes": [{"name": name}]});
-    parse(&scenario.to_string(), "").is_ok().then_some(name)
+    validate_document(&scenario, "").is_ok().then_some(name)
 }

@@ -9,7 +9,7 @@ use rebound_generate::Draw;
 use rebound_generate::setup::{self, BuildInputs, ValkeyRelease};
 use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerError, launcher_for};
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
@@ -291,7 +291,7 @@ fn round_robin<T>(items: &[T], number: u64) -> Option<(&T, u64)> {
 }
 
 pub(super) fn load(scenario: &Value, path: &str) -> Result<Arc<Plan>, Error> {
-    Ok(Arc::new(parse(&scenario.to_string(), path)?))
+    Ok(Arc::new(validate_document(scenario, path)?))
 }
 
 fn release_of(behaviour: &Behaviour) -> Result<ValkeyRelease, Error> {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rebound_sim::results::{CheckId, Finding, FindingIdentity, FindingSignature, RunReport};
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::validate_document;
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
 use schemars::JsonSchema;
@@ -165,13 +165,13 @@ pub fn shrink(
     })
 }
 
-/// Reruns the minimised scenario from its text, and returns its brief story.
+/// Reruns the minimised scenario as it will be saved, and returns its brief story.
 fn story(
     shrunk: &Value,
     original: &RunSpec,
     same: &FindingSignature,
 ) -> Result<Vec<StoryLine>, Error> {
-    let plan = parse(&shrunk.to_string(), "shrunk.json")?.with_programs_of(&original.plan)?;
+    let plan = validate_document(shrunk, "shrunk.json")?.with_programs_of(&original.plan)?;
     let case = RunSpec::new(Arc::new(plan), original.behaviour, 1).recorded()?;
     let report = case.run(&mut NoTrace)?;
     match same.find(&report) {

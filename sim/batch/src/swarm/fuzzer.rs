@@ -7,7 +7,7 @@ use std::sync::Arc;
 use rebound_generate::Draw;
 use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, SwarmFaultKind};
 use rebound_sim::results::{FindingIdentity, RunReport, SweepTally};
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
@@ -153,8 +153,7 @@ impl Fuzzer {
 
     /// An injection that makes the scenario invalid is a bug in the generator.
     fn plan(&self, trial: &FaultSearchTrial) -> Result<Arc<Plan>, Error> {
-        let text = self.trial_scenario(trial).to_string();
-        let plan = parse(&text, &self.plan.path)?;
+        let plan = validate_document(&self.trial_scenario(trial), &self.plan.path)?;
         Ok(Arc::new(plan.with_programs_of(&self.plan)?))
     }
 
@@ -267,7 +266,7 @@ impl Fuzzer {
 mod tests {
     use rebound_engine::Time;
     use rebound_generate::swarm::{FaultTargetSelector, StableRoleInterval};
-    use rebound_sim::scenario::{StepTiming, Trigger};
+    use rebound_sim::scenario::{StepTiming, Trigger, parse};
     use rebound_sim::valkey::NodeId;
 
     use rebound_sim::results::CheckId;

@@ -19,7 +19,7 @@ mod settings;
 mod standalone;
 mod threads;
 
-use rebound_sim::scenario::{Plan, parse};
+use rebound_sim::scenario::{Plan, validate_document};
 use serde_json::{Value, json};
 
 use crate::draw::Draw;
@@ -176,7 +176,7 @@ pub fn without_workload(scenario: &Value) -> Option<Value> {
     let timeline = lighter.get_mut("timeline")?.as_array_mut()?;
     let is_workload = |step: &Value| step["do"].get("exercise").is_some();
     timeline.remove(timeline.iter().position(is_workload)?);
-    let is_valid = parse(&lighter.to_string(), "lighter.json").is_ok();
+    let is_valid = validate_document(&lighter, "lighter.json").is_ok();
     is_valid.then_some(lighter)
 }
 
@@ -212,6 +212,8 @@ pub fn lightened(plan: &Plan) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+
+    use rebound_sim::scenario::parse;
 
     use super::*;
 

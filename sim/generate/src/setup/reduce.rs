@@ -1,6 +1,6 @@
 //! The removal of a setup's steps, settings and commands in large groups.
 
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::validate_document;
 use serde_json::Value;
 
 /// The most candidates that are run for the steps, for the settings, and for the commands.
@@ -44,7 +44,7 @@ fn reduce_collection<E>(
             if let Some(collection) = smaller.pointer_mut(pointer) {
                 remove_range(collection, start, end);
             }
-            if parse(&smaller.to_string(), "smaller.json").is_ok() {
+            if validate_document(&smaller, "smaller.json").is_ok() {
                 tries -= 1;
                 if reproduces(&smaller)? {
                     *scenario = smaller;

@@ -19,7 +19,7 @@ mod start;
 
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Plan, StepTiming, parse};
+use rebound_sim::scenario::{Plan, StepTiming, validate_document};
 use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
@@ -112,7 +112,7 @@ impl FaultInjectionGenerator {
         });
         let mut scenario = self.written.clone();
         self.add_groups(&mut scenario, newcomers);
-        parse(&scenario.to_string(), &self.plan.path).is_ok()
+        validate_document(&scenario, &self.plan.path).is_ok()
     }
 
     /// Returns the maximum number of injections per run.

@@ -1,6 +1,6 @@
 //! Sorts a server's imported settings into simulated ones and those only for real servers.
 
-use rebound_sim::scenario::{is_access_setting, parse, setting_name};
+use rebound_sim::scenario::{is_access_setting, setting_name, validate_document};
 use rebound_sim::valkey::{ConfigSetting, Parameter, parse_bytes};
 use serde_json::{Map, Value, json};
 
@@ -268,7 +268,7 @@ impl ImportedSettings {
         // The newest behaviour accepts every value, and the whole scenario is validated later.
         let config = json!({&name: value});
         let scenario = json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
-        let Err(error) = parse(&scenario.to_string(), "") else {
+        let Err(error) = validate_document(&scenario, "") else {
             self.server_config.remove(&name);
             self.config.insert(name, value);
             return Ok(SettingTreatment::Simulated);

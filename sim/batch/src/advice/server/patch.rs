@@ -1,6 +1,6 @@
 //! The edits with which a scenario simulates a change.
 
-use rebound_sim::scenario::{Plan, ScenarioOverride, parse};
+use rebound_sim::scenario::{Plan, ScenarioOverride, validate_document};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -53,8 +53,8 @@ impl ScenarioPatch {
             }
         }
 
-        let parsed = parse(&document.to_string(), &plan.path).ok()?;
-        let mut edited = parsed.with_programs_of(plan).ok()?;
+        let validated = validate_document(&document, &plan.path).ok()?;
+        let mut edited = validated.with_programs_of(plan).ok()?;
         edited.overrides.clone_from(&plan.overrides);
         Some(edited)
     }

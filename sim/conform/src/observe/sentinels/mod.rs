@@ -93,7 +93,7 @@ pub fn histories(
 
 /// Converts a recording's script to a plan.
 fn plan_of(script: &RecordedSentinelScenario) -> Result<Plan, RecordingError> {
-    let plan = scenario::parse(&script.scenario().to_string(), "the recorded Sentinels");
+    let plan = scenario::validate_document(&script.scenario(), "the recorded Sentinels");
     let mut plan = plan.map_err(|error| {
         RecordingError::whole(format!("{error}"), "Sentinels that the model supports")
     })?;

@@ -1,7 +1,7 @@
 //! The steps that send documented commands to random nodes and Sentinels, at random times.
 
 use rebound_sim::real::catalog::DocumentedCommand;
-use rebound_sim::scenario::parse;
+use rebound_sim::scenario::validate_document;
 use serde_json::{Value, json};
 
 use super::arguments::{ArgumentWriter, CommandCall, key_creations, key_expirations};
@@ -27,7 +27,7 @@ const CONNECTION_COMMANDS: [&str; 6] = ["MULTI", "EXEC", "DISCARD", "SELECT", "R
 pub(super) fn can_be_sent(name: &str) -> bool {
     let step = json!({"at": "1s", "do": {"send": {"node": "a", "run": [name]}}});
     let scenario = json!({"name": "trial", "nodes": [{"name": "a"}], "timeline": [step]});
-    !CONNECTION_COMMANDS.contains(&name) && parse(&scenario.to_string(), "trial.json").is_ok()
+    !CONNECTION_COMMANDS.contains(&name) && validate_document(&scenario, "trial.json").is_ok()
 }
 
 /// Returns a hash tag whose slot the shard of `node` has at first, and that no script moves alone.
