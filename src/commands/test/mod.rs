@@ -37,7 +37,7 @@ use runner::{TestRunnerArguments, WrappedCommand};
 /// The folder for the scenarios of failures.
 pub const DEFAULT_FOLDER: &str = "rebound-test";
 
-/// The wall time after which no further placement starts, unless the test is a shard.
+/// The wall time after which no further combination starts, unless the test is a shard.
 const DEFAULT_TIME: std::time::Duration = std::time::Duration::from_secs(60);
 
 const LIMITS: &str = "Limits that fail the test, whoever caused the harm";

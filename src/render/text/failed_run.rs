@@ -14,7 +14,7 @@ use super::format::short_span;
 use super::row::{NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
 use super::summary::{outages, traffic};
 
-/// The findings of one placement.
+/// The findings of one combination.
 pub struct FailedRun<'a> {
     row: &'a FailoverResult,
     findings: Vec<&'a TestFinding>,

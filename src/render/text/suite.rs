@@ -377,7 +377,7 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
             .fold(0, u64::saturating_add)
     };
     let runs = sum(|result| result.runs);
-    let placements = sum(|result| result.placements);
+    let combinations = sum(|result| result.placements);
     let requests = report
         .programs
         .iter()
@@ -388,11 +388,11 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
     let mut notes = vec![format!(
         "Tried {} of {} of a fault and a request, at {} of request: {}{more}.",
         grouped(runs),
-        count(placements, "combination"),
+        count(combinations, "combination"),
         count(requests.len() as u64, "kind"),
         requests.iter().take(8).join(", ")
     )];
-    if runs < placements {
+    if runs < combinations {
         notes.push("A longer --max-time covers more.".to_owned());
     }
     notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
