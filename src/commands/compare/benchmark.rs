@@ -104,79 +104,108 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
+/// Checks the arguments, and returns the builds, the cases and the limits that they select.
 fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
+    check_options(arguments)?;
+    let builds = builds(arguments)?;
+    let labels = labels(arguments, builds.len())?;
+
+    let threads = arguments.jobs.threads();
+    let parallel_threads = threads.min(rebound_batch::available_threads());
+    let default_time = DEFAULT_TIME.mul_f64(builds.len() as f64 / parallel_threads as f64);
+
+    let cases = select(&builds, arguments)?;
+    let (seeds, max_time) = match &arguments.seeds {
+        Some(given) => {
+            let (seeds, _) = given.resolve()?;
+            (seeds, arguments.benchmark.max_time)
+        }
+        None => {
+            let max_time = arguments.benchmark.max_time.unwrap_or(default_time);
+            (DEFAULT_SEEDS, Some(max_time))
+        }
+    };
+
+    let builds = labels
+        .into_iter()
+        .zip(&builds)
+        .map(|(label, build)| BenchmarkedBuild {
+            label,
+            behaviour: build.name,
+        });
+    Ok(BenchmarkOptions {
+        cases,
+        builds: builds.collect(),
+        seeds,
+        max_time,
+        stops_when_settled: arguments.seeds.is_none(),
+        max_regression: arguments.benchmark.max_regression,
+        threads,
+    })
+}
+
+/// Rejects the options of `rebound compare` that the benchmark lacks.
+fn check_options(arguments: &Arguments) -> Result<(), Failure> {
     let seeds = arguments.seeds.as_ref();
-    let others = [
+    let unsupported = [
         (arguments.suggest, "--suggest"),
         (arguments.vary.is_some(), "--vary"),
         (arguments.side_by_side, "--side-by-side"),
         (arguments.programs.is_given(), "a program"),
         (arguments.servers.keeps_logs(), "--logs"),
         (arguments.table.table == TableFormat::Csv, "--table csv"),
-        (seeds.is_some_and(|it| it.resume.is_some()), "--resume"),
+        (
+            seeds.is_some_and(|seeds| seeds.resume.is_some()),
+            "--resume",
+        ),
     ];
-    if let Some((_, option)) = others.iter().find(|(is_given, _)| *is_given) {
-        if !arguments.scenarios.is_empty() {
-            return Err(Failure::usage(format!(
-                "--label and --max-regression cannot be used with {option}: remove either"
-            )));
-        }
-        return Err(Failure::usage(format!(
+    let Some((_, option)) = unsupported.iter().find(|(is_given, _)| *is_given) else {
+        return Ok(());
+    };
+
+    // With scenarios, only `--label` or `--max-regression` can have selected the benchmark.
+    Err(Failure::usage(if arguments.scenarios.is_empty() {
+        format!(
             "{option} needs a scenario: name one, or leave it out to run the benchmark of builds"
-        )));
-    }
+        )
+    } else {
+        format!("--label and --max-regression cannot be used with {option}: remove either")
+    }))
+}
+
+/// Returns the modelled versions and then the real servers. There must be at least two in all.
+fn builds(arguments: &Arguments) -> Result<Vec<&'static Behaviour>, Failure> {
     let modelled = arguments
         .behaviours
         .iter()
-        .map(|it| behaviour_named(it.trim()));
-    let builds = [modelled.try_collect()?, arguments.servers.each()?].concat();
-    if builds.len() < 2 && !arguments.scenarios.is_empty() {
-        return Err(Failure::usage(
-            "--label and --max-regression need two builds: add --server OLD --server NEW",
-        ));
-    } else if builds.len() < 2 {
-        return Err(Failure::usage(
-            "there is nothing to compare: name a scenario, or benchmark two builds with --server OLD --server NEW",
-        ));
+        .map(|name| behaviour_named(name.trim()));
+    let mut builds: Vec<_> = modelled.try_collect()?;
+    builds.extend(arguments.servers.each()?);
+
+    if builds.len() < 2 {
+        return Err(Failure::usage(if arguments.scenarios.is_empty() {
+            "there is nothing to compare: name a scenario, or benchmark two builds with --server OLD --server NEW"
+        } else {
+            "--label and --max-regression need two builds: add --server OLD --server NEW"
+        }));
     }
-    let labels = match &arguments.benchmark.labels[..] {
-        [] => [arguments.behaviours.clone(), arguments.servers.paths()].concat(),
-        given
-            if given.len() == builds.len()
-                && given.iter().all_unique()
-                && !given.contains(&String::new()) =>
-        {
-            given.to_vec()
-        }
-        _ => {
-            return Err(Failure::usage(format!(
-                "--label: expected {} different names, one for each build",
-                builds.len()
-            )));
-        }
-    };
-    let threads = arguments.jobs.threads();
-    let default_time = DEFAULT_TIME
-        .mul_f64(builds.len() as f64 / threads.min(rebound_batch::available_threads()) as f64);
-    Ok(BenchmarkOptions {
-        cases: select(&builds, arguments)?,
-        builds: Vec::from_iter(labels.into_iter().zip(&builds).map(|(label, it)| {
-            BenchmarkedBuild {
-                label,
-                behaviour: it.name,
-            }
-        })),
-        seeds: seeds
-            .map_or(Ok((DEFAULT_SEEDS, None)), |it| it.resolve())?
-            .0,
-        max_time: arguments
-            .benchmark
-            .max_time
-            .or(seeds.is_none().then_some(default_time)),
-        stops_when_settled: seeds.is_none(),
-        max_regression: arguments.benchmark.max_regression,
-        threads,
-    })
+    Ok(builds)
+}
+
+/// Returns a label for each build: that of `--label`, or else its name or path as it was given.
+fn labels(arguments: &Arguments, build_count: usize) -> Result<Vec<String>, Failure> {
+    let given = &arguments.benchmark.labels;
+    if given.is_empty() {
+        return Ok([arguments.behaviours.clone(), arguments.servers.paths()].concat());
+    }
+
+    let has_empty_label = given.iter().any(String::is_empty);
+    if given.len() != build_count || !given.iter().all_unique() || has_empty_label {
+        return Err(Failure::usage(format!(
+            "--label: expected {build_count} different names, one for each build"
+        )));
+    }
+    Ok(given.clone())
 }
 
 /// Returns the built-in cases that the command names, and then its scenario files.

@@ -115,12 +115,14 @@ impl Arguments {
         let exit = self
             .table
             .print(&report, warnings, notice, &self.summary, out)?;
+
         if let Some(path) = &self.html {
             let document = ReportDocument::Compare(Box::new(report));
-            let page = notice
-                .into_iter()
-                .fold(page(&document, &[]), |page, it| with_notice(&page, it));
-            writer::write_report(path, &page)?;
+            let mut html = page(&document, &[]);
+            if let Some(notice) = notice {
+                html = with_notice(&html, notice);
+            }
+            writer::write_report(path, &html)?;
         }
         Ok(exit)
     }
@@ -131,38 +133,46 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.scenarios.is_empty() || arguments.benchmark.takes_scenarios() {
         return benchmark::run(arguments, out);
     }
+
     // Real servers follow the modelled versions that `--behaviours` names, if any.
-    let upgrades = arguments.servers.is_given()
-        && (plans(
-            &arguments.scenarios,
-            &arguments.overrides,
-            &arguments.programs,
-            &[],
-        )?
-        .iter())
-        .any(|plan| plan.changes_versions());
-    let real = if upgrades {
-        Vec::from_iter(arguments.servers.together()?)
-    } else {
-        arguments.servers.each()?
-    };
+    let real = real_servers(arguments)?;
     let real = real.into_iter().map(|real| real.name.to_owned());
     let mut names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
+
     if arguments.side_by_side && arguments.scenarios.len() < 2 {
         return Err(Failure::usage(
             "--side-by-side needs at least two scenarios",
         ));
     }
+
     if arguments.changes_scenario() || arguments.side_by_side {
         let chosen = names.iter().map(|name| behaviour_named(name.trim()));
         let chosen: Vec<_> = chosen.try_collect()?;
         let (report, warnings) = variants::run(arguments, &chosen, out)?;
         return arguments.finish(report, &warnings, None, out);
     }
+
     if names.is_empty() {
         names.extend(DEFAULT_BEHAVIOURS.split(',').map(str::to_owned));
     }
     compare_behaviours(arguments, &names, out)
+}
+
+/// Returns a behaviour for each `--server`. If a scenario changes versions, it chooses among the
+/// servers itself, so they form one behaviour together.
+fn real_servers(arguments: &Arguments) -> Result<Vec<&'static Behaviour>, Failure> {
+    if arguments.servers.is_given() {
+        let plans = plans(
+            &arguments.scenarios,
+            &arguments.overrides,
+            &arguments.programs,
+            &[],
+        )?;
+        if plans.iter().any(|plan| plan.changes_versions()) {
+            return Ok(arguments.servers.together()?.into_iter().collect());
+        }
+    }
+    arguments.servers.each()
 }
 
 /// Runs each scenario under each of the behaviours `names`.
@@ -188,19 +198,24 @@ fn compare_behaviours(
         threads: arguments.jobs.threads(),
         resume: seed_arguments.and_then(|seeds| seeds.resume.clone()),
     };
+
     let (result, partial) = progress::compare(&options, out)?;
     let mut notice = None;
     let report = match result.outcome {
         CompareCompletion::Done(report) => report,
         CompareCompletion::Stopped { runs, of } => {
             let stopped = format!("stopped after {runs} of {of} runs");
-            let resume = options
-                .resume
-                .as_ref()
-                .map_or("", |_| ": the same command continues from there");
+            let resume = if options.resume.is_some() {
+                ": the same command continues from there"
+            } else {
+                ""
+            };
             print_message(&format!("{stopped}{resume}"));
+
             let Some(report) = partial else {
-                (arguments.summary).write(|| format!("## rebound compare: {stopped}\n\n"))?;
+                arguments
+                    .summary
+                    .write(|| format!("## rebound compare: {stopped}\n\n"))?;
                 result.saved?;
                 return Ok(Exit::Inconclusive);
             };
@@ -210,6 +225,7 @@ fn compare_behaviours(
             Box::new(report)
         }
     };
+
     let versions = SimulatedVersions {
         simulated: &options.behaviours,
         requested: &arguments.behaviours,
@@ -218,7 +234,9 @@ fn compare_behaviours(
     let warnings: Vec<Vec<String>> = scenarios
         .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
         .collect();
+
     let exit = arguments.finish(*report, &warnings, notice.as_deref(), out)?;
+    // A failure to save the checkpoint is reported only now, so that the results are not lost.
     result.saved?;
     Ok(if notice.is_some() {
         Exit::Inconclusive
@@ -227,6 +245,7 @@ fn compare_behaviours(
     })
 }
 
+/// Returns the warnings about a scenario, its programs and its results, each once.
 fn warnings_of(
     plan: &Plan,
     versions: SimulatedVersions<'_>,
@@ -243,8 +262,10 @@ fn warnings_of(
     let limited = plan
         .program_reports()
         .into_iter()
-        .filter(|it| !it.unsupported_calls.is_empty());
-    let of_programs = limited.map(|it| format!("The program for {}.", programs::describe(&it)));
+        .filter(|program| !program.unsupported_calls.is_empty());
+    let of_programs =
+        limited.map(|program| format!("The program for {}.", programs::describe(&program)));
+
     of_scenario
         .chain(of_programs)
         .chain(of_results)
@@ -277,7 +298,8 @@ impl TableFormatArgument {
             Some(variants) => variant_table::markdown(report, variants),
             None => table::markdown(report),
         };
-        let notice = String::from_iter(notice.map(|it| format!("{it}\n\n")));
+        let notice = notice.map_or(String::new(), |notice| format!("{notice}\n\n"));
+
         if !out.json_wanted() && self.table != TableFormat::Csv {
             out.text(&notice)?;
         }
@@ -293,6 +315,7 @@ impl TableFormatArgument {
         })?;
         out.flush()?;
         summary.write(|| format!("{notice}{}\n", markdown()))?;
+
         let scenarios = report.scenarios.iter();
         let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
         Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {
@@ -310,7 +333,7 @@ pub fn behaviours(
     let find = |name: &str| behaviour_named(name.trim());
     let behaviours: Vec<_> = names
         .into_iter()
-        .map(|it| find(it.as_ref()))
+        .map(|name| find(name.as_ref()))
         .try_collect()?;
     check_behaviours(&behaviours)?;
     Ok(behaviours)

@@ -26,14 +26,14 @@ pub fn text(
     layout.required(format!("{}\n", out.paint(Style::Bold, title)));
     layout.required(paragraph(&conclusion(scenario), ""));
     layout.required("\n");
+
     for (behaviour, words) in sentences(scenario) {
         let hanging = paragraph(&format!("{behaviour}: {words}"), "    ");
         layout.optional(2, &hanging[2..]);
     }
     for column in &scenario.behaviours {
-        if let Some(real) = Behaviour::of_results(&column.behaviour)
-            .ok()
-            .filter(|it| it.binaries().is_some())
+        if let Ok(real) = Behaviour::of_results(&column.behaviour)
+            && real.binaries().is_some()
         {
             layout.optional(
                 0,
@@ -41,19 +41,23 @@ pub fn text(
             );
         }
     }
+
     if let Some(command) = next_command(scenario) {
         layout.required(format!("\nNext:\n  {command}\n"));
     }
+
     if !warnings.is_empty() {
         layout.required("\n");
     }
     for warning in warnings {
         layout.optional(0, warnings::text(out, warning));
     }
+
     layout.optional(1, key_figures(out, scenario));
     for column in &scenario.behaviours {
         layout.optional(1, unvalidated_row(column.not_compared.as_deref()));
     }
+
     if out.verbose() {
         return layout.fit(usize::MAX);
     }
@@ -89,32 +93,42 @@ fn key_figures(out: &Output, scenario: &ScenarioComparison) -> String {
         fn(u64) -> String,
     );
     let figures: [KeyFigureColumn; 7] = [
-        ("flagged", |it| it.verdicts.flagged, grouped),
-        ("inconclusive", |it| it.verdicts.inconclusive, grouped),
-        ("lost writes", |it| sum(it, Metric::LostWrites), grouped),
-        ("errors", |it| sum(it, Metric::Failed), grouped),
+        ("flagged", |results| results.verdicts.flagged, grouped),
+        (
+            "inconclusive",
+            |results| results.verdicts.inconclusive,
+            grouped,
+        ),
+        (
+            "lost writes",
+            |results| sum(results, Metric::LostWrites),
+            grouped,
+        ),
+        ("errors", |results| sum(results, Metric::Failed), grouped),
         (
             "max chain",
-            |it| spread(it, Metric::LongestChain).max,
+            |results| spread(results, Metric::LongestChain).max,
             grouped,
         ),
         (
             "write outage",
-            |it| spread(it, Metric::WriteOutage).max,
+            |results| spread(results, Metric::WriteOutage).max,
             short_span,
         ),
         (
             "read outage",
-            |it| spread(it, Metric::ReadOutage).max,
+            |results| spread(results, Metric::ReadOutage).max,
             short_span,
         ),
     ];
+
     let columns = &scenario.behaviours;
     let is_used = |(_, value, _): &KeyFigureColumn| columns.iter().any(|column| value(column) > 0);
     let figures: Vec<KeyFigureColumn> = figures.into_iter().filter(is_used).collect();
     if figures.is_empty() {
         return String::new();
     }
+
     let row = |column: &BehaviourResults| ComparisonRow {
         label: column.behaviour.clone(),
         cells: (figures.iter())

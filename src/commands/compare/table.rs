@@ -137,17 +137,22 @@ pub(super) fn text_table(
 pub fn markdown(report: &CompareReport) -> String {
     let mut parts = Vec::new();
     for scenario in &report.scenarios {
-        let (title, names) = (escape(&scenario.scenario), behaviour_names(scenario));
+        let title = escape(&scenario.scenario);
+        let names = behaviour_names(scenario);
         parts.push(format!("## {title}, seeds {}\n", report.seeds));
-        parts.extend(largest_change(scenario).map(|it| escape(&it) + "\n"));
+        if let Some(change) = largest_change(scenario) {
+            parts.push(escape(&change) + "\n");
+        }
         let item =
             |(name, text): (&str, String)| format!("- **{}**: {}\n", escape(name), escape(&text));
         parts.push(sentences(scenario).into_iter().map(item).collect());
+
         let flagged_by = flagged_by(scenario);
         if !flagged_by.is_empty() {
             parts.push(markdown_table(FLAGGED_BY, &names, &flagged_by));
         }
         parts.push(markdown_table("", &names, &figures(scenario)));
+
         let differences = differences(scenario);
         if let Some((first, others)) = names.split_first()
             && !differences.is_empty()
@@ -176,9 +181,10 @@ pub fn csv(report: &CompareReport) -> String {
         for column in &scenario.behaviours {
             let mut line = |figure: &str, statistic: &str, value: String| {
                 let cells = [&scenario.scenario, &column.behaviour, figure, statistic];
-                let csv_field = cells.map(csv_field).join(",");
-                text.push_str(&format!("{csv_field},{value}\n"));
+                let cells = cells.map(csv_field).join(",");
+                text.push_str(&format!("{cells},{value}\n"));
             };
+
             let outages = [
                 ("client-read-outage", column.client_read_outages),
                 ("client-write-outage", column.client_write_outages),
@@ -193,6 +199,7 @@ pub fn csv(report: &CompareReport) -> String {
                 line(name, "p99", spread.p99.to_string());
                 line(name, "max", spread.max.to_string());
             }
+
             for (code, count) in &column.errors {
                 line(&format!("errors {code}"), "sum", count.to_string());
             }

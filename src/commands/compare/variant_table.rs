@@ -26,9 +26,13 @@ pub fn terminal(
     if out.quiet() {
         return table;
     }
+
     let mut text = format!("{}\n", out.paint(Style::Bold, &title(report)));
-    text.extend(conclusion(variants).map(|it| paragraph(&it, "")));
+    if let Some(conclusion) = conclusion(variants) {
+        text += &paragraph(&conclusion, "");
+    }
     text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
+
     for (index, row) in rows.iter().enumerate().skip(1) {
         text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
         for note in notes(variants, index, out.verbose()) {
@@ -38,6 +42,7 @@ pub fn terminal(
     for sentence in discarded(variants) {
         text += &format!("\n{}", paragraph(&sentence, ""));
     }
+
     if let Some((label, change)) = best(variants) {
         text += &format!(
             "\n{}\n",
@@ -54,7 +59,7 @@ pub fn terminal(
     let warnings = warnings.iter().flatten().unique();
     let all = caveats
         .iter()
-        .chain(warnings.filter(|it| !caveats.contains(it)));
+        .chain(warnings.filter(|warning| !caveats.contains(warning)));
     text.extend(all.map(|warning| format!("\n{}", warnings::text(out, warning))));
     text
 }

@@ -16,11 +16,14 @@ use crate::render::text::row::TrialRow;
 
 const TITLE: &str = "Failover benchmark";
 
+/// Returns the Markdown summary, with a section for each pair of builds.
 pub fn markdown(report: &BenchmarkReport) -> String {
     let mut parts = report.comparisons.iter().map(|comparison| {
         let table = words::table(comparison);
         let rows = table.cells().into_iter().skip(1);
-        let rows = Vec::from_iter(rows.map(|row| row.iter().map(|it| escape(it)).collect()));
+        let rows: Vec<_> = rows
+            .map(|row| row.iter().map(|cell| escape(cell)).collect())
+            .collect();
         format!(
             "## {TITLE}: {}\n\n**{}** {}\n\n{}\n{}\n{}",
             escape(&words::title(comparison)),
@@ -34,15 +37,17 @@ pub fn markdown(report: &BenchmarkReport) -> String {
     parts.join("\n")
 }
 
+/// Returns a chart of the outages in the seeds that were measured on both builds, if there are any.
 fn distributions(comparison: &BuildComparison, row: &BenchmarkRow) -> Markup {
-    let labels = comparison.builds.each_ref().map(|it| &*it.label);
+    let labels = comparison.builds.each_ref().map(|build| &*build.label);
     let runs = row.result.runs.iter().zip(row.first_seed..);
-    let seeds = Vec::from_iter(
-        runs.filter_map(|([old, new], seed)| Some((seed, [old.sample()?, new.sample()?]))),
-    );
-    let chart =
-        (!seeds.is_empty()).then(|| outage_strips(&row.case, &row.description, labels, &seeds));
-    chart.unwrap_or_default()
+    let seeds: Vec<_> = runs
+        .filter_map(|([old, new], seed)| Some((seed, [old.sample()?, new.sample()?])))
+        .collect();
+    if seeds.is_empty() {
+        return Markup::default();
+    }
+    outage_strips(&row.case, &row.description, labels, &seeds)
 }
 
 fn phases(comparison: &BuildComparison, row: &BenchmarkRow, shown: &TrialRow) -> Markup {

@@ -42,20 +42,22 @@ pub fn title(comparison: &BuildComparison) -> String {
 fn figures(row: &BenchmarkRow) -> [String; 7] {
     let both = |cell: &dyn Fn(&BuildSummary) -> String| {
         let builds = row.result.builds.as_ref();
-        builds.map_or("?".to_owned(), |it| it.iter().map(cell).dedup().join(" → "))
+        builds.map_or("?".to_owned(), |builds| {
+            builds.iter().map(cell).dedup().join(" → ")
+        })
     };
     let time = |nanos: Option<u64>| nanos.map_or("never".to_owned(), short_span);
     [
         row.result.measured_seeds.to_string(),
-        both(&|it| time(it.median_ns)),
+        both(&|build| time(build.median_ns)),
         row.result
             .mean_outage
             .as_ref()
             .map_or("?".to_owned(), with_interval),
-        both(&|it| time(it.p95_ns)),
-        both(&|it| it.never_recovered.to_string()),
-        both(&|it| it.lost_writes.map_or("?".to_owned(), grouped)),
-        both(&|it| grouped(it.bounces)),
+        both(&|build| time(build.p95_ns)),
+        both(&|build| build.never_recovered.to_string()),
+        both(&|build| build.lost_writes.map_or("?".to_owned(), grouped)),
+        both(&|build| grouped(build.bounces)),
     ]
 }
 
@@ -245,29 +247,38 @@ pub fn table(comparison: &BuildComparison) -> TrialTable {
 
 /// Returns the worst seed of each build.
 fn details(comparison: &BuildComparison, row: &BenchmarkRow) -> Vec<String> {
-    let (result, mut facts) = (&row.result, Vec::new());
+    let mut facts = Vec::new();
     for (index, build) in comparison.builds.iter().enumerate() {
-        let runs = result
+        let runs = row
+            .result
             .runs
             .iter()
             .map(|pair| &pair[index])
             .zip(row.first_seed..);
-        let worst = runs
-            .min_by_key(|(run, _)| run.sample().map(|it| (it.recovered, Reverse(it.outage_ns))));
+        // Worst is a run that was not measured, then one that never recovered, then the longest outage.
+        let worst = runs.min_by_key(|(run, _)| {
+            run.sample()
+                .map(|sample| (sample.recovered, Reverse(sample.outage_ns)))
+        });
+        let Some((run, seed)) = worst else {
+            continue;
+        };
+
         let label = &build.label;
-        facts.extend(worst.map(|(run, seed)| match run {
+        let fact = match run {
             BenchmarkRun::NotMeasured(why) => {
                 format!("Seed {seed} was not measured on {label}. {why}")
             }
-            BenchmarkRun::Measured(it) if it.recovered => {
+            BenchmarkRun::Measured(sample) if sample.recovered => {
                 format!("{label} is slowest in seed {seed}.")
             }
             BenchmarkRun::Measured(_) => {
                 format!("{label} does not complete the failover in seed {seed}.")
             }
-        }));
+        };
+        facts.push(escape(&fact));
     }
-    facts.iter().map(|it| escape(it)).collect()
+    facts
 }
 
 /// Counts the cases by their results, as in "16 cases: 1 worse, 6 better".
@@ -311,32 +322,35 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
             format!("{} ({model}{})", build.label, build.behaviour)
         }
     });
-    let mut text = String::from_iter(
-        report
-            .interrupted
-            .then_some("The benchmark was stopped, so these are the seeds that had finished. "),
-    );
+
+    let mut text = String::new();
+    if report.interrupted {
+        text += "The benchmark was stopped, so these are the seeds that had finished. ";
+    }
     text += &format!(
         "Arrows lead from {old} to {new}. Counts are totals over the seeds. A mean change has its \
          confidence interval, and \"within\" bounds its size."
     );
-    text.extend(
-        (report.first_seed != "0").then(|| format!(" The first seed is {}.", report.first_seed)),
-    );
-    let is_open = comparison.cases.iter().any(|row| row.result.lacks_seeds());
-    text.extend(
-        is_open.then_some(" For more seeds, raise --max-time or --seeds, or select a --case."),
-    );
+    if report.first_seed != "0" {
+        text += &format!(" The first seed is {}.", report.first_seed);
+    }
+    if comparison.cases.iter().any(|row| row.result.lacks_seeds()) {
+        text += " For more seeds, raise --max-time or --seeds, or select a --case.";
+    }
     escape(&text)
 }
 
+/// Returns the text for a terminal, with a verdict and a table for each pair of builds.
 pub fn text(out: &Output, report: &BenchmarkReport) -> String {
     let mut parts = report.comparisons.iter().map(|comparison| {
-        let (table, headline) = (table(comparison), headline(comparison));
+        let table = table(comparison);
+        let headline = headline(comparison);
         let verdict = wrap(&format!("{headline} ({})", title(comparison)), "");
-        let verdict = table.tone().map_or(verdict.trim_end().to_owned(), |it| {
-            in_verdict_colour(out, it, verdict.trim_end())
-        });
+        let verdict = match table.tone() {
+            Some(tone) => in_verdict_colour(out, tone, verdict.trim_end()),
+            None => verdict.trim_end().to_owned(),
+        };
+
         let mut body = format!("{}\n{}", wrap(&totals(comparison), ""), table.text(out));
         if !out.quiet() || report.check() != RegressionCheck::Passed {
             body += &format!("\n{}", wrap(&legend(report, comparison), ""));
