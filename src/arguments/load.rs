@@ -88,7 +88,7 @@ pub fn check_model_can_run(
     behaviour: &'static Behaviour,
     advice: Option<&str>,
 ) -> Result<(), Failure> {
-    check_modelled(&plan.overrides, advice)?;
+    check_modelled("--set", &plan.overrides, advice)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
     plan.check_shutdown_options(behaviour).map_err(refuse)?;
     let Some((place, why)) = plan.unsimulated_step() else {

@@ -16,20 +16,26 @@ pub struct OverrideArguments {
     overrides: Vec<String>,
 }
 
-/// Checks that the model has the setting of each override.
+/// Checks that the model has the setting of each override that the command-line `option` gave.
 ///
 /// # Errors
 /// A message that names the first one that it lacks, followed by `advice` or else by the advice to
 /// use `--server`.
-pub fn check_modelled(overrides: &[ScenarioOverride], advice: Option<&str>) -> Result<(), Failure> {
+pub fn check_modelled(
+    option: &str,
+    overrides: &[ScenarioOverride],
+    advice: Option<&str>,
+) -> Result<(), Failure> {
     let refusal = overrides.iter().find_map(|change| {
         let why = change.why_not_modelled()?;
-        setting_hints::for_override(change).or_else(|| match advice {
+        setting_hints::for_override(option, change).or_else(|| match advice {
             Some(advice) => Some(format!("{why}; {advice}")),
             None => change.check_modelled().err(),
         })
     });
-    refusal.map_or(Ok(()), |why| Err(Failure::usage(format!("--set: {why}"))))
+    refusal.map_or(Ok(()), |why| {
+        Err(Failure::usage(format!("{option}: {why}")))
+    })
 }
 
 impl OverrideArguments {
@@ -61,7 +67,7 @@ impl OverrideArguments {
     /// Like [`parse`](Self::parse), but also refuses a setting that the model lacks.
     pub fn parse_modelled(&self) -> Result<Vec<ScenarioOverride>, Failure> {
         let overrides = self.parse()?;
-        check_modelled(&overrides, None).map(|()| overrides)
+        check_modelled("--set", &overrides, None).map(|()| overrides)
     }
 
     /// Returns `plan` with the overrides.
@@ -72,7 +78,10 @@ impl OverrideArguments {
         let overrides = self.parse()?;
         plan.with_overrides(&overrides).map_err(|error| {
             // An unknown key is taken for a setting of real servers, so the error would blame its target.
-            match overrides.iter().find_map(setting_hints::for_override) {
+            match overrides
+                .iter()
+                .find_map(|change| setting_hints::for_override("--set", change))
+            {
                 Some(hint) => Failure::usage(format!("--set: {hint}")),
                 None => Failure::usage(error),
             }

@@ -76,6 +76,20 @@ fn split_override(argument: &OsString) -> Option<(String, PathBuf)> {
     is_name.then(|| (node.to_owned(), path.into()))
 }
 
+/// Returns `module` or `script` if the hash in `label` does not start with `expected`.
+///
+/// A launcher describes both only by labels such as `module@5f3a09c1`. Their form is fixed, because
+/// they are part of the behaviour's name in reports and checkpoints.
+fn kind_if_hash_differs(label: &str, expected: &str) -> Option<&'static str> {
+    if label.contains(&format!("@{expected}")) {
+        None
+    } else if label.starts_with("module@") {
+        Some("module")
+    } else {
+        Some("script")
+    }
+}
+
 /// Tells the user how to attach a debugger, and waits for Enter.
 fn wait_for_debugger(at: Duration, servers: &[(String, i32)]) {
     let mut text = format!("stopped at {at} of virtual time; no timeout fires while you debug");
@@ -216,12 +230,7 @@ impl RealServerArguments {
             }
 
             for (label, expected) in launcher.script_labels().iter().zip(&mut recorded) {
-                if !label.contains(&format!("@{expected}")) {
-                    let kind = if label.starts_with("module@") {
-                        "module"
-                    } else {
-                        "script"
-                    };
+                if let Some(kind) = kind_if_hash_differs(label, &expected) {
                     print_message(&format!(
                         "warning: the {kind} is {label}, but this run was recorded with {expected}; \
                          a seed gives the same run only with the same {kind}"

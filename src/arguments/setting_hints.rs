@@ -51,8 +51,9 @@ pub fn for_check_parameter(key: &str, value: &str) -> Option<String> {
     ))
 }
 
-/// Returns what the user probably meant by an override that the model lacks.
-pub fn for_override(change: &ScenarioOverride) -> Option<String> {
+/// Returns what the user probably meant by an override that the model lacks. `option` is the
+/// command-line option that gave it.
+pub fn for_override(option: &str, change: &ScenarioOverride) -> Option<String> {
     if change.check_modelled().is_ok() {
         return None;
     }
@@ -74,7 +75,7 @@ pub fn for_override(change: &ScenarioOverride) -> Option<String> {
     meant.check_modelled().ok()?;
 
     Some(format!(
-        "there is no setting \"{written}\"; replace `--set {}` with `--set {}`",
+        "there is no setting \"{written}\"; replace `{option} {}` with `{option} {}`",
         shell_word(&change.to_string()),
         shell_word(&meant.to_string())
     ))

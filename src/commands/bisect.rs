@@ -117,13 +117,21 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
 }
 
 fn remedy_names(tried: &[&BehaviourFindingRate]) -> String {
-    let names = tried
-        .iter()
-        .filter_map(|rate| rate.behaviour.rsplit('+').next());
-    match tried {
-        [] => "none".to_owned(),
-        _ => names.format(", ").to_string(),
+    if tried.is_empty() {
+        return "none".to_owned();
     }
+    tried
+        .iter()
+        .map(|rate| last_remedy(&rate.behaviour))
+        .join(", ")
+}
+
+/// Returns the last remedy in a behaviour's name, `VERSION+REMEDY+REMEDY`. The report's format has
+/// only that name.
+fn last_remedy(behaviour: &str) -> &str {
+    behaviour
+        .rsplit_once('+')
+        .map_or(behaviour, |(_, remedy)| remedy)
 }
 
 fn version_rows(tried: &[BehaviourFindingRate], seeds: u64) -> String {

@@ -10,7 +10,7 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
     let part = name.part.map_or(String::new(), |part| {
         format!(" on their {} connection", ordinal(part))
     });
-    let (from, to) = subject.split_once('>').unwrap_or((subject, "others"));
+    let (from, to) = connection_ends(subject);
 
     match name.what.as_str() {
         "forward-delay" => format!("the {nth} segment from {from} to {to}{part} takes {answer}"),
@@ -53,6 +53,12 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
         "cron" => format!("the cron of {subject} first runs {answer} late"),
         what => format!("{subject} has {answer} as its {nth} {what}"),
     }
+}
+
+/// Splits the subject of a connection's choice, such as `app/0>old`, into its two hosts. Scenario
+/// files store choices under these names, so the hosts are known only as text.
+fn connection_ends(subject: &str) -> (&str, &str) {
+    subject.split_once('>').unwrap_or((subject, "others"))
 }
 
 fn format_times(answer: ChoiceValue) -> String {

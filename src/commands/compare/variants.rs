@@ -86,6 +86,7 @@ fn scenario_variants(
             .programs
             .apply(load_plan(path, &arguments.overrides)?)
     };
+
     let Some(vary) = &arguments.vary else {
         let files = arguments.scenarios.iter().map(|path| {
             let label = if arguments.suggest {
@@ -97,16 +98,18 @@ fn scenario_variants(
         });
         return files.collect();
     };
+
     let plan = load(&arguments.scenarios[0])?;
-    // The overrides' errors name the option that they usually come from.
-    let blame = |message: &str| Failure::usage(message.replace("--set", "--vary"));
     let changes = parse_values(vary).map_err(|why| Failure::usage(format!("--vary: {why}")))?;
-    if chosen.is_none_or(|it| it.binaries().is_none()) {
-        check_modelled(&changes, None).map_err(|failure| blame(&failure.message))?;
+    // Real servers also take the settings that the model lacks.
+    if chosen.is_none_or(|behaviour| behaviour.binaries().is_none()) {
+        check_modelled("--vary", &changes, None)?;
     }
+
     let varied = changes.iter().map(|change| {
-        let changed = plan.with_overrides(std::slice::from_ref(change));
-        let changed = changed.map_err(|error| blame(&error.to_string()))?;
+        let changed = plan
+            .with_overrides_of("--vary", std::slice::from_ref(change))
+            .map_err(|error| Failure::usage(error.to_string()))?;
         if chosen.is_some() && changed.behaviour.name != plan.behaviour.name {
             return Err(Failure::usage(
                 "--vary changes the version, which --behaviours and --server override: leave out \
@@ -125,7 +128,9 @@ fn scenario_variants(
 fn parse_values(text: &str) -> Result<Vec<ScenarioOverride>, String> {
     const EXPECTED: &str = "expected KEY=A,B with at least two values, such as repl-timeout=10,60";
     let (key, values) = text.split_once('=').ok_or(EXPECTED)?;
-    let (mut depth, mut is_quoted) = (0_usize, false);
+
+    let mut depth = 0_usize;
+    let mut is_quoted = false;
     let values = values.split(|char: char| {
         match char {
             '"' => is_quoted = !is_quoted,
@@ -135,6 +140,7 @@ fn parse_values(text: &str) -> Result<Vec<ScenarioOverride>, String> {
         }
         char == ',' && depth == 0 && !is_quoted
     });
+
     let mut changes: Vec<ScenarioOverride> = Vec::new();
     for (number, value) in (1..).zip(values) {
         let change: ScenarioOverride = format!("{key}={value}").parse()?;
@@ -146,6 +152,7 @@ fn parse_values(text: &str) -> Result<Vec<ScenarioOverride>, String> {
         }
         changes.push(change);
     }
+
     if changes.len() < 2 {
         return Err(EXPECTED.to_owned());
     }

@@ -12,7 +12,8 @@ use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ReferenceModelRuns, check_live_support};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{
-    LiveRunObstacle, Plan, live_obstacles, portable_file_name, shell_path,
+    LiveRunObstacle, Plan, live_obstacles, live_obstacles_except_random_faults, portable_file_name,
+    shell_path,
 };
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
@@ -163,10 +164,11 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 /// Rejects a plan that live servers cannot run. With `--seed`, unsupported random faults are
 /// allowed: they are left out and reported.
 fn check_supported(plan: &Plan, seed: Option<u64>) -> Result<(), Failure> {
-    let mut steps = live_obstacles(plan);
-    if seed.is_some() {
-        steps.retain(|step| !step.place.starts_with("faults.may"));
-    }
+    let steps = if seed.is_some() {
+        live_obstacles_except_random_faults(plan)
+    } else {
+        live_obstacles(plan)
+    };
     let Some(step) = steps.first() else {
         return Ok(());
     };

@@ -1,4 +1,8 @@
 //! Anchors for headings: each `h2` and `h3` gets a readable ID and links to itself.
+//!
+//! This is a pass over the finished body, because a heading cannot choose its ID where it is written:
+//! the ID depends on the preceding `h2` and must differ from every other ID, even a later one. Some
+//! headings also come from static assets. [`Markup`] escapes all text, so text cannot fake a tag.
 
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use ratatui::text::Line;
 use rebound_sim::client::ClientId;
 use rebound_sim::valkey::NodeId;
-use rebound_view::{ChangedHost, NodeStateReport, RunState, join_or_count};
+use rebound_view::{ActiveFaultReport, ChangedHost, NodeStateReport, RunState, join_or_count};
 use textwrap::core::display_width;
 
 use super::app::TuiApp;
@@ -155,9 +155,7 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
         add(SemanticTextStyle::Plain, cluster);
     }
     for fault in &state.faults {
-        // Drop the explanation after the colon, which is too long for this pane.
-        let short = fault.words.split(':').next().unwrap_or_default();
-        add(SemanticTextStyle::Bad, short.to_owned());
+        add(SemanticTextStyle::Bad, short_description(fault).to_owned());
     }
     if roomy && let Some(replid) = &state.replid {
         add(
@@ -173,6 +171,12 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
         text.push(tone, words + comma);
     }
     text
+}
+
+/// Returns a fault's description without the explanation after its colon, which is too long for the
+/// pane. The report is a released JSON format, and has the fault only as this text.
+fn short_description(fault: &ActiveFaultReport) -> &str {
+    fault.words.split(':').next().unwrap_or_default()
 }
 
 /// Renders the followed client, and a one-line summary of the others.

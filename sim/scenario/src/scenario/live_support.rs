@@ -51,6 +51,19 @@ fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
 /// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
 /// since real servers have their own.
 pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
+    let mut obstacles = live_obstacles_except_random_faults(plan);
+    for (index, spec) in plan.faults.specs.iter().enumerate() {
+        if let Some(why) = action_obstacle(plan, &spec.action) {
+            let place = format!("faults.may[{index}]");
+            obstacles.push(LiveRunObstacle { place, why });
+        }
+    }
+    obstacles
+}
+
+/// Like [`live_obstacles`], but ignores the entries of `faults.may`.
+#[doc(hidden)]
+pub fn live_obstacles_except_random_faults(plan: &Plan) -> Vec<LiveRunObstacle> {
     let mut obstacles = Vec::new();
     let mut refuse = |place: String, why: &str| {
         obstacles.push(LiveRunObstacle {
@@ -98,11 +111,6 @@ pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
         }
     }
     check_timeline(plan, &mut refuse);
-    for (index, spec) in plan.faults.specs.iter().enumerate() {
-        if let Some(why) = action_obstacle(plan, &spec.action) {
-            refuse(format!("faults.may[{index}]"), &why);
-        }
-    }
     obstacles
 }
 

@@ -71,7 +71,9 @@ pub use exercise::{CommandFamily, ExercisePlan};
 pub use extensions::PlanExtensions;
 pub use fault_names::fault_names;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
-pub use live_support::{LIVE_FALLBACK, LiveRunObstacle, live_obstacles};
+pub use live_support::{
+    LIVE_FALLBACK, LiveRunObstacle, live_obstacles, live_obstacles_except_random_faults,
+};
 #[doc(hidden)]
 pub use load::validate_document;
 pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};

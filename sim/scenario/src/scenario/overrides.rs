@@ -422,6 +422,20 @@ impl Plan {
     /// # Errors
     /// If an override does not apply, or the result is invalid.
     pub fn with_overrides(&self, overrides: &[ScenarioOverride]) -> Result<Plan, ScenarioError> {
+        self.with_overrides_of("--set", overrides)
+    }
+
+    /// Like [`with_overrides`](Self::with_overrides), for overrides that the command-line `option`
+    /// gave.
+    ///
+    /// # Errors
+    /// As `with_overrides`. The error names `option`.
+    #[doc(hidden)]
+    pub fn with_overrides_of(
+        &self,
+        option: &str,
+        overrides: &[ScenarioOverride],
+    ) -> Result<Plan, ScenarioError> {
         if overrides.is_empty() {
             return Ok(self.clone());
         }
@@ -429,7 +443,7 @@ impl Plan {
         let fail = |blamed: &[ScenarioOverride], FieldError { path, message, .. }| {
             let options = blamed
                 .iter()
-                .map(|change| format!(" --set {}", change.name()));
+                .map(|change| format!(" {option} {}", change.name()));
             ScenarioError {
                 file: format!("{} with{}", self.path, options.collect::<String>()),
                 position: None,

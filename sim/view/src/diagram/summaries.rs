@@ -4,6 +4,7 @@ use super::NoteStyle;
 use super::builder::{CandidateDiagramRow, DiagramBuilder, DiagramEntryContent};
 use super::columns::ColumnSubject;
 use crate::focus::ClusterFocus;
+use crate::format::without_backticks;
 use crate::story::{EventGroupId, EventGrouper, EventGroupingDecision};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
@@ -55,11 +56,11 @@ impl DiagramBuilder {
         grouper.update_focus(record);
         let is_routine = matches!(record.event, Event::Net(TcpEvent::Connected { .. }));
         let is_selected = !is_routine && self.filter.selects(&self.run, record);
-        let placement = grouper.place_record(&self.run, record, is_selected);
-        if let EventGroupingDecision::Opens(id) = placement {
+        let decision = grouper.place_record(&self.run, record, is_selected);
+        if let EventGroupingDecision::Opens(id) = decision {
             notes.push((id, self.order, note_style(&record.event)));
         }
-        placement != EventGroupingDecision::Alone
+        decision != EventGroupingDecision::Alone
     }
 
     /// Adds a note across the diagram for each group, and one that says how to see other nodes.
@@ -91,7 +92,7 @@ impl DiagramBuilder {
         for (id, order, look) in notes.drain(..) {
             if let Some(group) = grouper.take(id) {
                 let line = group.into_line(&self.run);
-                let label = format!("{} {}", line.who, line.words.replace('`', ""));
+                let label = format!("{} {}", line.who, without_backticks(&line.words));
                 (self.entries).push(note(Time(line.at_ns), order, label, look));
             }
         }

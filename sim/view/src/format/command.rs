@@ -56,8 +56,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
         Command::Sentinel(query) => sentinel_query(names, query),
         Command::FailoverMalformed(_) => "FAILOVER with unreadable arguments".to_owned(),
         Command::ReplConfAddress(addr) => {
-            let port = names.address(addr);
-            let port = port.rsplit(':').next().unwrap_or_default();
+            let port = names.addresses().entry(addr).port;
             format!("REPLCONF listening-port {port}")
         }
         Command::ReplConfCapa => "REPLCONF capa eof capa psync2".to_owned(),

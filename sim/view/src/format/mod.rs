@@ -50,6 +50,11 @@ pub fn join_or_count(nodes: &[impl AsRef<str>], separator: &str) -> String {
     names.join(separator)
 }
 
+/// Removes the backticks that quote names in a sentence, for use as a label in a diagram.
+pub(crate) fn without_backticks(sentence: &str) -> String {
+    sentence.replace('`', "")
+}
+
 /// Formats `1234567` as `1,234,567`.
 pub fn grouped(n: u64) -> String {
     rebound_sim::text::grouped(n)
