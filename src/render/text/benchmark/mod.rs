@@ -328,8 +328,8 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         text += "The benchmark was stopped, so these are the seeds that had finished. ";
     }
     text += &format!(
-        "Arrows lead from {old} to {new}. Counts are totals over the seeds. A mean change has its \
-         confidence interval, and \"within\" bounds its size."
+        "A pair of figures reads {old} → {new}. Counts are totals over the seeds. A mean change \
+         has its confidence interval, and \"within\" bounds its size."
     );
     if report.first_seed != "0" {
         text += &format!(" The first seed is {}.", report.first_seed);
