@@ -174,7 +174,8 @@ impl RealServerArguments {
                 });
         if let ([], [(node, _), ..]) = (&defaults[..], &overrides[..]) {
             return Err(Failure::usage(format!(
-                "--server {node}=… names the binary of one node: add --server PATH for the others"
+                "--server {node}=… names the binary of one node: add --server PATH for the others. To \
+                 name the builds of `compare`, use --label OLD,NEW."
             )));
         }
 

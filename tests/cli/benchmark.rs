@@ -146,6 +146,23 @@ fn the_number_of_threads_changes_no_result() {
 }
 
 #[test]
+fn a_row_with_lost_writes_has_a_command_that_shows_them() {
+    let lab = Lab::empty();
+    let pair = "--behaviours 8.0.1+checked-promotion,8.0.1";
+    lab.write(
+        "s.json",
+        include_str!("../../scenarios/target-restarts-old-snapshot.json"),
+    );
+    let report = lab
+        .shell(&format!("rebound compare {pair} --case s.json --seeds 2"))
+        .stdout;
+
+    let start = report.find("rebound run ").expect(&report);
+    let shown = lab.shell(report[start..].lines().next().unwrap()).stdout;
+    assert!(shown.contains("lost-write"), "{shown}");
+}
+
+#[test]
 fn a_mistake_names_its_option_and_the_fix() {
     for (arguments, expected) in [
         ("--behaviours 9.1", "--server OLD --server NEW"),
@@ -155,6 +172,8 @@ fn a_mistake_names_its_option_and_the_fix() {
         (&format!("{PAIR} --case absent.yaml"), "absent.yaml"),
         ("clean-failover --max-regression 1s", "need two builds"),
         ("clean-failover --label a,b --suggest", "remove either"),
+        ("cluster/crash", "write --case cluster/crash"),
+        ("--server old=a --server new=b", "--label OLD,NEW"),
         ("clean-failover --case cluster", "cannot be used with"),
     ] {
         let text = text(&Lab::empty(), arguments, 2);

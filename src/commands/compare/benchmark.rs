@@ -66,6 +66,19 @@ fn is_built_in(name: &str) -> bool {
     BENCHMARK_CASES.iter().any(|case| case.name == name)
 }
 
+/// Refuses the name of a built-in case in the place of a scenario.
+pub fn check_scenarios_are_no_cases(arguments: &Arguments) -> Result<(), Failure> {
+    for path in &arguments.scenarios {
+        let name = path.to_string_lossy();
+        if is_built_in(&name) && !path.exists() {
+            return Err(Failure::usage(format!(
+                "{name} is a case of the benchmark, not a scenario: write --case {name}"
+            )));
+        }
+    }
+    Ok(())
+}
+
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let options = options(arguments)?;
     if let Some(folder) = &arguments.benchmark.keep {

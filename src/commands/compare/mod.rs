@@ -130,6 +130,7 @@ impl Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
+    benchmark::check_scenarios_are_no_cases(arguments)?;
     if arguments.scenarios.is_empty() || arguments.benchmark.takes_scenarios() {
         return benchmark::run(arguments, out);
     }

@@ -8,7 +8,7 @@ use itertools::Itertools;
 use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::escape;
-use rebound_trial::benchmark::BenchmarkMeasure::{LongDelay, NoRecovery};
+use rebound_trial::benchmark::BenchmarkMeasure::{LongDelay, LostWrites, NoRecovery};
 use rebound_trial::benchmark::{
     BenchmarkRun, BuildDifference, BuildSummary, CaseVerdict, RegressionCheck,
 };
@@ -193,26 +193,41 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
     }
 
     let seed = decisive_seed(row);
-    let replay = row
+    let mut replay = row
         .first_runs
         .iter()
-        .map(|run| RunSpec::new(run.plan.clone(), run.behaviour, seed).replay());
+        .map(|run| RunSpec::new(run.plan.clone(), run.behaviour, seed).replay())
+        .collect_vec();
+
+    // A replay lists events, and only `run` says which writes were lost and why.
+    if let Some(loss) = worst_difference(row).filter(|worst| worst.measure == LostWrites) {
+        let loser = &row.first_runs[usize::from(loss.is_worse())];
+        replay.push(format!(
+            "rebound run {} --seed {seed} {}",
+            loser.plan.arguments(),
+            loser.behaviour.options()
+        ));
+    }
+
     RowExplanation {
         title,
         reasons: reasons.into_iter().map(RowReason::unique).collect(),
         evidence,
-        replay: replay.collect(),
+        replay,
         ..RowExplanation::default()
     }
+}
+
+/// Returns the largest loss of the second build, or else its largest gain.
+fn worst_difference(row: &BenchmarkRow) -> Option<&BuildDifference> {
+    let differences = row.result.differences.iter().chain(&row.result.suspicion);
+    differences.max_by_key(|difference| (difference.is_worse(), difference.size()))
 }
 
 /// Returns a seed that was not measured, or else the one that shows the worst difference best.
 fn decisive_seed(row: &BenchmarkRow) -> u64 {
     let result = &row.result;
-    let differences = result.differences.iter().chain(&result.suspicion);
-    let worst = differences.max_by_key(|difference| (difference.is_worse(), difference.size()));
-
-    let (measure, is_worse) = match (worst, result.mean_outage) {
+    let (measure, is_worse) = match (worst_difference(row), result.mean_outage) {
         (Some(difference), _) => (difference.measure, difference.is_worse()),
         (None, Some(mean)) => (LongDelay, mean.change_ns > 0),
         (None, None) => (NoRecovery, true),
