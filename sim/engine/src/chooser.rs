@@ -431,6 +431,7 @@ impl RandomChooser {
                 drawn
             }
             ReplayableRngMode::Replaying(replay) => replay.answer(subject, topic, spec, drawn),
+            // An older schedule lists values by position. Recording them gives them names.
             ReplayableRngMode::Importing(LegacyScheduleImport { streams, recording }) => {
                 let stream = streams.get(&self.names[index].name);
                 let answer = match stream.filter(|stream| position < stream.as_slice().len()) {

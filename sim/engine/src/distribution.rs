@@ -101,7 +101,7 @@ impl Distribution {
         }
 
         Ok(Distribution::from_quantiles(|p| {
-            // Quantiles are compared in units of 2⁻¹⁶ ppm, to stay in integers.
+            // `p` counts 65,536ths. Quantiles are compared in 2⁻¹⁶ ppm, to stay in integers.
             let wanted = p as u128 * 1_000_000;
             let scaled = |ppm: u32| u128::from(ppm) << 16;
             let Some(next) = points.iter().position(|(ppm, _)| scaled(*ppm) >= wanted) else {

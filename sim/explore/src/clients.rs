@@ -63,6 +63,7 @@ impl TransitionExecutor<'_> {
     fn apply_client_effect(&mut self, client: u8, effect: Effect) {
         match effect {
             Effect::Dial(slot, address) => {
+                // The hosts of the clients are numbered after those of the nodes.
                 let host = HostId(self.state.nodes.len() as u32 + u32::from(client));
                 let opener = ConnectionOpener::Client(client, slot);
                 let connected = (self.scenario.plan.addresses.node(address))
@@ -93,6 +94,7 @@ impl TransitionExecutor<'_> {
                     self.close(wire, ConnectionDirection::Forward);
                 }
             }
+            // The search reads a client's next timer from `next_due` instead.
             Effect::WakeAt(_) => {}
             Effect::Note(event) => self.observe_event(client, event),
         }
@@ -100,11 +102,13 @@ impl TransitionExecutor<'_> {
 
     /// Updates the state for a client's event, and records the checks that it violates.
     fn observe_event(&mut self, client: u8, event: ClientEvent) {
+        // `wait` fires timers until one has an effect, and a client's event counts as one.
         self.busy = true;
         let checks = &self.scenario.plan.checks;
         match event {
             ClientEvent::Issued { .. } => {
                 let kinds = self.scenario.clients[usize::from(client)].specs.len();
+                // `program` has a digit for the kind of each command. This one's is used up.
                 self.state.clients[usize::from(client)].program /= kinds as u32;
             }
             ClientEvent::Hop { hops, .. } => {
@@ -120,6 +124,7 @@ impl TransitionExecutor<'_> {
                 saw,
                 ..
             } => {
+                // As in `lost-write`, pops are left out: one that found nothing has a write ID too.
                 let deleted_nothing =
                     kind == CommandKind::Del && saw == ReadResult::Value(StoredValue::Number(0));
                 let wrote = kind != CommandKind::BlPop && !deleted_nothing;

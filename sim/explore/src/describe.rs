@@ -124,6 +124,7 @@ impl UntimedScenario {
             ConnectionDirection::Backward => (acceptor, opener),
         };
 
+        // The ID is a placeholder, since the sentence does not name the connection.
         let conn = ConnId {
             index: 0,
             generation: 0,

@@ -227,6 +227,7 @@ impl Model for ScenarioStateSpace {
 
         if state.remaining_faults.losses > 0 {
             for (index, wire) in wires() {
+                // `has` says whether the opener's and the acceptor's ends are still open.
                 let is_intact = !wire.cut && wire.has == [true, true];
                 if is_intact {
                     steps.push(SearchStep::Break(index));

@@ -89,6 +89,7 @@ impl TimedInterleaving<'_> {
                 group["policy"] = policy.clone();
             }
 
+            // The search has reduced the workload in the same way (`group_specs`).
             let mut workload = given.get("workload").cloned().unwrap_or_else(|| json!({}));
             workload["commands"] = json!(self.scenario.bounds.commands);
             workload["keys"] = json!(1);

@@ -86,6 +86,7 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
+    // This supplies the checks and the ignored parts, which do not depend on the bounds.
     let first = options.untimed_scenario(ExplorationBounds::default())?;
     let mut wanted: Vec<CheckId> = first.enabled_checks().collect();
     if let Some(check) = options.check {
@@ -219,6 +220,7 @@ fn search(
         }
     })?;
 
+    // Reading a discovery replays its path through the model, so no limit may be left in force.
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
     let stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));

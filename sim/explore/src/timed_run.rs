@@ -267,6 +267,7 @@ impl<'t> TimedInterleaving<'t> {
                         InFlightPayload::End(_) => None,
                     };
                     let key = (wire, direction, message_kind);
+                    // Its position among messages of its kind identifies it in the timed run.
                     let number = sent.iter().filter(|other| **other == key).count();
                     sent.push(key);
 

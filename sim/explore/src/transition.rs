@@ -105,6 +105,8 @@ impl<'m> TransitionExecutor<'m> {
 
     /// Takes a step, with all its immediate consequences.
     pub(crate) fn take(&mut self, step: SearchStep) {
+        // Work that is unfinished at the deadline `until` counts as stuck. Each step moves that
+        // deadline, except a delivery and a wait with nothing in flight.
         let mut extends_deadline = true;
         match step {
             SearchStep::Deliver(wire, direction) => {

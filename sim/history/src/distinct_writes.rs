@@ -19,6 +19,7 @@ pub(crate) fn to_operations(
     initial: ValueId,
     values: &EdnValueInterner,
 ) -> Option<Vec<Operation>> {
+    // `single` assumes that the key is absent at first.
     if initial != ValueId::NIL {
         return None;
     }

@@ -120,6 +120,7 @@ impl<'a> EdnReader<'a> {
             [b'#', b'{', ..] => self.set(depth),
             [b'"', ..] => self.read_string(),
             [b'#', b'"', ..] => self.regular_expression(),
+            // A symbolic value such as `##Inf`, or a Clojure var such as `#'name`.
             [b'#', b'#' | b'\'', ..] => self.read_token(|token| Some(parse_symbol(token))),
             [b'#', ..] => {
                 let tag = self.read_token(parse_tag)?;

@@ -182,6 +182,7 @@ impl HistoryBuilder {
             return Err(self.unsupported_error(begin));
         }
 
+        // In Jepsen, `:fail` means that the operation had no effect, and `:info` that it may have.
         let kind = end.map_or(HistoryRecordType::Info, |(_, end)| end.kind);
         let counts = &mut self.history.counts;
         match kind {
@@ -217,6 +218,7 @@ impl HistoryBuilder {
             None
         };
 
+        // Only the order of the records matters, so their positions serve as times.
         self.history.calls.push(KeyedOperation {
             invoked_at: Time(at as u64),
             returned_at: success.map_or(Time::NEVER, |(at, _)| Time(at as u64)),
@@ -286,6 +288,7 @@ impl HistoryBuilder {
                     split_pair(begin.line, &value, "a pair of the old and the new value")?;
                 Some(KeyEffect::Swap(values.id(from), values.id(to)))
             }
+            // A mutex is a register that holds nil while it is unlocked.
             "acquire" => Some(KeyEffect::Swap(ValueId::NIL, values.id(Edn::key("held")))),
             "release" => Some(KeyEffect::Swap(values.id(Edn::key("held")), ValueId::NIL)),
             _ => return Err(self.unsupported_error(begin)),

@@ -151,6 +151,7 @@ impl History {
         let reported = reported_keys(part.keys.len(), last).into_iter();
         let names = reported.map(|key| &self.keys[part.keys[key as usize] as usize]);
         let names: Vec<String> = match &self.keys[..] {
+            // A history without keys is stored under the one key nil.
             [Edn::Nil] => Vec::new(),
             _ => names.map(abbreviate).collect(),
         };
@@ -163,6 +164,7 @@ impl History {
             let mut effects = begun.flat_map(|call| &call.action);
             effects.any(|(_, effect)| match effect {
                 KeyEffect::Write(value) | KeyEffect::Swap(_, value) => *value == observed,
+                // Their results depend on the earlier value, so they may have written anything.
                 KeyEffect::Append(_) | KeyEffect::Increment(_) => true,
                 KeyEffect::Read(_) => false,
             })

@@ -244,6 +244,7 @@ impl SequentialSpecification for KeyValueStoreSpec<'_> {
                 Err(at) => spent.insert(at, (kind as u32, 1)),
             }
 
+            // An identical operation that will complete must take effect anyway, so it goes first.
             if self.has_earlier_equivalent(open, state.done, action, (Time::NEVER, usize::MAX)) {
                 continue;
             }

@@ -84,6 +84,7 @@ impl<M: Copy> Network<M> {
         host: HostId,
         up: bool,
     ) {
+        // `silent` means down, so this is a host that is in the wanted state already.
         if self.silent[host.0 as usize] != up {
             return;
         }
@@ -130,6 +131,7 @@ impl<M: Copy> Network<M> {
         }
 
         self.each_connection(path, |network, index| {
+            // No keepalive timer runs on a healthy path, so they start now, from the last traffic.
             let sides = Direction::BOTH.map(Direction::sender);
             let connection = &mut network.connections[index];
             for side in sides {

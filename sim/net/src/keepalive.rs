@@ -156,6 +156,7 @@ impl<M: Copy> Network<M> {
         let retransmits =
             connection.pipes[outgoing].oldest_unacknowledged(&self.items) != Time::NEVER;
         let timer = &mut connection.keepalive[side.index()];
+        // As in Linux, `TCP_USER_TIMEOUT` replaces the limit on the number of probes.
         let gives_up = match user_timeout {
             Some(timeout) => timer.unanswered_probes > 0 && now >= timer.heard_at + timeout,
             None => timer.unanswered_probes >= options.count(),

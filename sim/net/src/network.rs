@@ -387,7 +387,8 @@ impl<M: Copy> Network<M> {
                     return None;
                 }
                 if connection.phase != TcpState::Established && side == ConnectionSide::Initiator {
-                    return None; // The handshake's end lets it in.
+                    // `syn_answered` schedules the arrival again once the handshake is complete.
+                    return None;
                 }
                 if connection.ends[side.index()].forgotten {
                     self.answer_with_reset(sched, index, side);
@@ -480,6 +481,7 @@ impl<M: Copy> Network<M> {
         };
 
         self.in_flight -= 1;
+        // The segment's ACK travels in the direction in which this end sends.
         if self.connections[index].pipes[side.sends().index()].cut {
             self.lose_acknowledgement(sched, index, side, sent_at);
         }
@@ -600,6 +602,7 @@ impl<M: Copy> Network<M> {
         let connection = &mut self.connections[index];
         assert_ne!(connection.phase, TcpState::Free, "a place is freed once");
         connection.phase = TcpState::Free;
+        // The new generation makes the connection's ID and its pending events stale.
         connection.generation += 1;
         for pipe in &mut connection.pipes {
             self.in_flight -= pipe.drop_all(&mut self.items) as u64;

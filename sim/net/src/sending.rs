@@ -161,6 +161,7 @@ impl<M: Copy> Network<M> {
         }
 
         let connection = &mut self.connections[index];
+        // The segment may carry the ACK for which Nagle's algorithm waits at the other end.
         let tracks_acks = connection.nagle.is_some() && !joined;
         if tracks_acks && connection.update_acks(&mut self.items, side, timing, &self.timers) {
             self.schedule_arrival(sched, index, side);

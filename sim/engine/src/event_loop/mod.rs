@@ -262,6 +262,8 @@ impl<E: Copy> Scheduler<E> {
 
     /// Runs all events and external inputs before `end`, and any reseed that is due. Returns `None`
     /// if nothing stopped the run.
+    ///
+    /// `draining` means that the load has ended, so the run stops as soon as the world settles.
     fn run_until<W: SimulatedSystem<Event = E>>(
         &mut self,
         world: &mut W,
@@ -277,7 +279,8 @@ impl<E: Copy> Scheduler<E> {
             self.chooser.reseed(future);
         }
 
-        // An open system may have an input before any event, so it advances one instant at a time.
+        // While a system is open, external input (such as bytes on a real socket) may come before
+        // any event, so time advances one instant at a time.
         while world.is_open() {
             let next = self.queue.earliest_time().min(end);
             if let Some(at) = world.next_input(self.now(), next) {

@@ -275,6 +275,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
                     self.is_unread(RegisterValue::Text(write))
                         && self.is_pending(open, before, write)
                 }
+                // A removal has no reads left once all reads of an absent key have completed.
                 Action::Remove => self.absent_reads == 0 && returned < Time::NEVER,
                 Action::Read(_) | Action::Increment(_) => false,
             };
@@ -296,6 +297,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
         } = self.history[index];
 
         // Overwriting a value that has reads to come would make those reads impossible.
+        // A counter is exempt, because `settle` does not mark its values as `Unread`.
         let replaceable =
             self.counter || matches!(state.holds, RegisterValue::Unread | RegisterValue::Nothing);
         match action {
@@ -304,6 +306,7 @@ impl SequentialSpecification for RegisterSpec<'_> {
             Action::Write(write) => replaceable.then_some(RegisterValue::Text(write)),
             Action::Remove => {
                 let is_useless = returned == Time::NEVER && self.absent_reads == 0;
+                // Of identical open operations, it is enough to try the one that completes first.
                 let is_first = !self.has_earlier_equivalent(open, state.done, index);
                 (replaceable && is_first && !is_useless).then_some(RegisterValue::Nothing)
             }

@@ -101,6 +101,7 @@ impl RedirectChains {
                 if hops > 0 {
                     self.close(client, command);
                 } else if self.last_ended.is_some() {
+                    // Otherwise `ended` would return an earlier command's chain for this one.
                     self.forget_ended();
                 }
             }

@@ -92,6 +92,7 @@ impl Check for DivergedReplicaCheck {
                 first.key
             );
 
+            // An audit recognizes a known hazard of released servers by this detail.
             let offset_zero = (offset == 0).then_some(FindingDetail::OffsetZero);
             findings.add(Cause::DifferentData, || {
                 RawFinding::of_nodes(Cause::DifferentData, at, why)

@@ -73,6 +73,7 @@ impl Check for DuplicateWriteCheck {
             },
         ) = *event
             && let Some(client) = self.plan.client_at(peer)
+            // The observer of real clients has judged their requests already.
             && !self.plan.is_observed(client)
         {
             self.count += 1;

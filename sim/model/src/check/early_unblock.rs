@@ -90,6 +90,7 @@ impl EarlyUnblockCheck {
             return;
         };
 
+        // A node's host has the same number as the node.
         let node = NodeId(from.0 as u16);
         let shards = state.primaries.shards();
         let shard = shards.shard_before(sent_at, node);

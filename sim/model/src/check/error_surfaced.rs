@@ -159,7 +159,8 @@ impl ErrorSurfacedCheck {
         findings.mark_affected(Cause::Error(code), error.command.0);
 
         let mut wait = request.clone();
-        // A reported call shows for how long its caller has really waited.
+        // A call that a program has reported (it has a `message`) shows how long its caller really
+        // waited. For any other request, the wait ends once the client is served again.
         if error.message.is_none() {
             wait.period.end = waited_until(&self.plan, error.command.0, error.command.1, at);
         }

@@ -147,6 +147,7 @@ impl FailoverLog {
 
         match *event {
             Event::Node(node, ServerEvent::Role { role, primary, .. }) => {
+                // A node's first role event only gives its initial role.
                 match (self.roles[usize::from(node.0)].replace(role)?, role) {
                     (Role::Replica, Role::Primary) => Some((node, Kind::Promoted)),
                     (Role::Primary, Role::Replica) => Some((node, Kind::Demoted(primary))),
@@ -261,12 +262,13 @@ impl FailoverLog {
                 return Vec::new();
             }
         }
+        // `no-primary` gives its own account of the elections.
         if check == CheckId::NoPrimary {
             events.retain(|event| !matches!(event.kind, Kind::ElectionWon(_)));
         }
 
         events.sort_by_key(|event| event.at);
-        // Changes of role go first, except for those of the finding's own node.
+        // Changes of role are dropped first, except for those of the finding's own node.
         while events.len() > MAX_EVENTS {
             let is_minor =
                 |event: &FailoverEvent| is_role_change(event.kind) && Some(event.node) != node;

@@ -62,6 +62,7 @@ impl Check for FalseQuorumCheck {
             return;
         };
 
+        // This comes first, so that a quorum which the event ends has lasted until now.
         self.update_last_quorum(now);
         match (what, about) {
             (SentinelEvent::Down, InstanceId::Node(node)) => {
@@ -82,6 +83,7 @@ impl Check for FalseQuorumCheck {
                 self.failovers.insert(by, reason);
             }
             (SentinelEvent::Promoted, _) => self.judge(now, by, state, findings),
+            // After these events, the Sentinel has forgotten which nodes it considered down.
             (
                 SentinelEvent::SwitchPrimary
                 | SentinelEvent::Reset
@@ -146,6 +148,7 @@ impl FalseQuorumCheck {
                 self.quorum
             );
 
+            // An audit recognizes a known hazard of released Sentinels by such an earlier `+odown`.
             let earlier = self
                 .ever_objectively_down
                 .iter()

@@ -114,6 +114,7 @@ impl Check for LostMessageCheck {
                 ..
             },
         ) = *event
+            // The observer of real clients has judged their subscriptions already.
             && !self.plan.is_observed(client)
         {
             if outcome == CommandOutcome::Served {
@@ -135,6 +136,7 @@ impl Check for LostMessageCheck {
                 continue;
             };
             let until = subscriber.until.unwrap_or(ending.at);
+            // A message gets `within` to arrive, so the last ones before `until` are not owed.
             let owed = published.partition_point(|message| message.at <= subscriber.since) as u32
                 ..published.partition_point(|message| message.at + self.within <= until) as u32;
             let all = owed.len();
@@ -144,6 +146,7 @@ impl Check for LostMessageCheck {
             }
 
             if let Some(&first) = missed.first() {
+                // The first gap lasts until the next message that did arrive.
                 let resumed = subscriber
                     .received_messages
                     .iter()

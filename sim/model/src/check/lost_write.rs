@@ -102,7 +102,7 @@ impl Check for LostWriteCheck {
             && writes.count > 0
             // A modelled pop has a write ID even if it found nothing.
             && (kind != CommandKind::BlPop || self.plan.is_external(client))
-            // Neither did a DEL of a key that was not there.
+            // A DEL of a key that was not there has written nothing.
             && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {
             let command = (client, command, kind);

@@ -83,6 +83,7 @@ impl Check for NoPrimaryCheck {
 
         self.outages
             .sort_by_key(|outage| (outage.since, outage.shard));
+        // An idle primary is running, but serves nothing because it considers the cluster down.
         let (idle, leaderless): (Vec<&PrimaryOutage>, Vec<&PrimaryOutage>) =
             (self.outages.iter()).partition(|outage| outage.idle_primary.is_some());
 
@@ -103,6 +104,7 @@ impl Check for NoPrimaryCheck {
         // Those that overlap no such outage share one finding.
         let mut unattributed = idle.iter().copied().filter(|idle| source(idle).is_none());
         if let Some(first) = unattributed.next() {
+            // `min` blames the servers before the client, and the scenario last.
             let owner = unattributed
                 .clone()
                 .map(|outage| outage.owner(state))
@@ -190,6 +192,7 @@ impl NoPrimaryCheck {
         let origin = match self.plan.cluster {
             Some(_) => format!(
                 "The shard of {} had no primary",
+                // A shard has the number of its first primary.
                 self.plan.quoted_node(NodeId(shard as u16))
             ),
             None => "There was no primary".to_owned(),

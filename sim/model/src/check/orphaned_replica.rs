@@ -77,6 +77,7 @@ impl Check for OrphanedReplicaCheck {
             let before = slot.filter(|before| Some(before.primary) == primary);
             let down_since = before.and_then(|before| before.down_since).unwrap_or(now);
 
+            // The start times of the latest full resyncs, oldest first.
             let mut resyncs = before.map_or([None; RESYNC_LOOP], |before| before.resyncs);
             if link == LinkState::Sync && before.is_none_or(|before| before.state != link) {
                 resyncs[0] = Some(now);
@@ -176,6 +177,7 @@ impl OrphanedReplicaCheck {
             let stable_since = primary_since.max(self.last_fault);
             let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
             // Repeated resyncs, or a snapshot that cannot be loaded, need no time limit.
+            // `resyncs[0]` is the start of the oldest of the last `RESYNC_LOOP` resyncs.
             let is_looping = link.resyncs[0].is_some_and(|first| first >= stable_since);
             // A real replica also reports a sync while the primary refuses its `SYNC`.
             let is_granted = self.last_grants[usize::from(replica.0)] >= link.resyncs[0];

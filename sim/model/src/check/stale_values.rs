@@ -177,6 +177,8 @@ impl StaleReadDetector {
             }
 
             let write = WriteId(write);
+            // `newest` is the acknowledged write of this key that was issued last. If that one is
+            // not ordered after a value, no other is.
             let newest = self
                 .acknowledged
                 .get(before as usize)
@@ -210,6 +212,7 @@ impl StaleReadDetector {
         }
 
         let written = match value {
+            // A deletion that is not acknowledged yet may explain the missing value.
             StoredValue::Absent if state.removals_open > 0 => return None,
             StoredValue::Absent => state.removed_at,
             StoredValue::Text(write) => Some(self.write_record(write)?.acknowledged_at),

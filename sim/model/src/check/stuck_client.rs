@@ -33,6 +33,7 @@ impl StuckClientCheck {
         findings: &mut Findings,
     ) {
         let issued_at = Time(now.0 - took.0);
+        // A real client's wait ends earlier if it is served on another connection meanwhile.
         let until = waited_until(&self.plan, command.0, command.1, now);
         let waited = until.since(issued_at.max(self.healed_at));
         if waited <= self.within {
@@ -154,6 +155,7 @@ impl StuckClientCheck {
         let mut reported = Vec::new();
         for stall in stalls.filter(|stall| stall.is_stuck(&self.plan)) {
             let client = stall.command.0;
+            // A client with an unfinished command is reported for that command.
             if reported.contains(&client)
                 || ending
                     .unfinished

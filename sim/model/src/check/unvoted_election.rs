@@ -38,6 +38,7 @@ impl Check for UnvotedElectionCheck {
         };
 
         let votes = state.role_log.vote_count(node, epoch);
+        // The number of voting shards is unknown if the scenario moves slots, so one vote will do.
         let needed = self.shards.map_or(1, |shards| shards / 2 + 1);
         if votes >= needed {
             return;

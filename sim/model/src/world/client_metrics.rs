@@ -265,6 +265,7 @@ impl ClientMetrics {
     ) {
         let summary = &mut self.summaries[client.0 as usize];
         let client = &mut self.clients[client.0 as usize];
+        // Latency includes the time for which the command was queued before it was issued.
         let took = took + client.forget_queued(number);
         let group = &mut self.groups[usize::from(summary.group)];
 

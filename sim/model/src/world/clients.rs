@@ -134,6 +134,7 @@ impl ActiveRun<'_> {
     fn deliver_client_input_inline(&mut self, id: ClientId, input: Input, sched: &mut Scheduler) {
         let now = sched.now();
         let state = &mut *self.state;
+        // Real clients are numbered after the modelled ones.
         let Some(simulated) = state.clients.get_mut(id.0 as usize) else {
             return self.run_external_turn(Some(input), sched);
         };
@@ -148,6 +149,7 @@ impl ActiveRun<'_> {
             topologies: &state.payloads.topologies,
             effects: &mut state.client_effects,
         };
+        // A step on the client's fast path returns its effects. Any other has queued them.
         let Some(step) =
             simulated
                 .client
@@ -192,7 +194,7 @@ impl ActiveRun<'_> {
     #[inline(never)]
     fn apply_client_effects(&mut self, id: ClientId, sched: &mut Scheduler) {
         let now = sched.now();
-        // No effect gives a client another input, so this vector needs no stack discipline.
+        // No effect gives a client another input, so the vector does not change during the loop.
         for index in 0..self.state.client_effects.len() {
             let state = &mut *self.state;
             match &state.client_effects[index] {

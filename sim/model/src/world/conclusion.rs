@@ -92,6 +92,7 @@ impl WorldState {
         let max_reconnects = self.plan.extensions().max_reconnects.unwrap_or(u32::MAX);
         let (setting, limit, what) = match stop {
             StopReason::Settled | StopReason::Deadline => return None,
+            // `count_server_dial` stops a run with the same reason as the event limit does.
             StopReason::EventBudget
                 if self
                     .server_dials
@@ -119,6 +120,7 @@ impl WorldState {
         };
 
         let mut stopped = BudgetExhaustion::new(now, limits.load_until, setting, limit);
+        // By default, a run may have the events that its load explains, plus a reserve.
         if stop == StopReason::EventBudget
             && let Some((reserve, spent)) = self.exceeded_load()
         {

@@ -116,6 +116,7 @@ impl ActiveRun<'_> {
             Err(why) => TcpEvent::ConnectFailed { from, to, why },
         };
 
+        // The record does not say which of a real client's connections it concerns.
         if self.external.is_some()
             && self
                 .state

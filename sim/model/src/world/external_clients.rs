@@ -108,6 +108,7 @@ impl ActiveRun<'_> {
         let mut applied = 0;
         while let Some(&(client, effect)) = effects.get(applied) {
             applied += 1;
+            // In the trace, real clients are numbered after the modelled ones.
             let client = ClientId(first_external + client.0);
             match effect {
                 Effect::Dial(slot, address) => {

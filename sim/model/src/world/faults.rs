@@ -279,6 +279,7 @@ impl ActiveRun<'_> {
                 self.restart_with(process, changes, sched)
             }
             TimelineAction::Terminate(process, grace) => self.terminate(process, grace, sched),
+            // An exercise is a workload for real servers. Modelled servers ignore it.
             TimelineAction::Exercise(index) => {
                 for node in (0..self.state.nodes.len() as u16).map(NodeId) {
                     self.send_input(InstanceId::Node(node), Input::Exercise(index), sched);

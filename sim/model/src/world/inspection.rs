@@ -164,6 +164,7 @@ fn compare_with_primary<'a>(
         node.server.primary().is_none() && node.server.replids().0 == replica.replids().0
     })?;
 
+    // A replica that is behind merely lags, unless it has read an entry and not applied it.
     let unapplied_since = if primary.server.offset() == replica.offset() {
         None
     } else {

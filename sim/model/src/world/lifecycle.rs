@@ -75,6 +75,7 @@ impl ActiveRun<'_> {
                     .as_ref()
                     .is_some_and(|other| other.name == version.name)
             };
+            // The input names the version by the first restart in the plan that has it.
             let index = (self.state.plan.restart_changes()).position(|(_, other)| is_same(other));
             let index = index.expect("the changes are part of the plan");
             self.send_input(process, Input::ChangeVersion(index), sched);

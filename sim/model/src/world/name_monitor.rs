@@ -59,6 +59,7 @@ impl ActiveRun<'_> {
         let is_current = known.is_some_and(|address| addresses.contains(&address));
         if !is_current && let Some(address) = addresses.first() {
             *known = Some(*address);
+            // A library that does not watch idle connections keeps those to the old address.
             if notices_close {
                 self.close_client_connections(id, sched);
             }

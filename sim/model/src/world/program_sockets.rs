@@ -46,6 +46,7 @@ impl ActiveRun<'_> {
                 net.send(sched, now, conn, side, &message)
             }
             EndpointAction::Send(message) => {
+                // For a modelled process, `due_half_close` polls for the arrival of this FIN.
                 if message == HALF_CLOSE && self.state.real.is_none() {
                     clients.half_closed.push(conn);
                 }

@@ -145,6 +145,7 @@ impl ActiveRun<'_> {
                 let owner = match self.state.plan.program_name(program) {
                     // A program that starts its own servers may be testing either side.
                     _ if self.state.plan.name == NO_SCENARIO => Owner::Unknown,
+                    // This program administers the servers, and is not one of their clients.
                     OPERATOR => Owner::Servers,
                     _ => Owner::Client,
                 };

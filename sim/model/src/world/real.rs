@@ -519,6 +519,7 @@ impl ActiveRun<'_> {
             Effect::Record(event) => self.emit_and_trigger(&event, sched),
             Effect::Log { text, hashed } => {
                 let host = self.host_of(process);
+                // A crash report contains raw memory, so it stays out of the trace hash.
                 if hashed {
                     self.state.recorder.hash.absorb_log(now, host, &text);
                 }
@@ -544,6 +545,7 @@ impl ActiveRun<'_> {
                     steps.on_sentinel_error(sentinel, command, error);
                 }
             }
+            // The process has ended by itself, and is started again as its supervisor would.
             Effect::Restart => match process {
                 InstanceId::Node(node) => {
                     if self.node_mut(node).life.alive {

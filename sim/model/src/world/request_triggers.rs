@@ -79,8 +79,8 @@ impl ActiveRun<'_> {
                 continue;
             }
 
-            // If the first trigger's request has other names than the plan assumed, the run is
-            // repeated with them.
+            // A timeline refers to the first trigger's request by names such as `request/node`.
+            // If the plan has assumed other values for them, the run is repeated with these.
             let names = RequestNames::of(&plan, node, request.slot);
             if index == 0
                 && names != plan.extensions().request_names

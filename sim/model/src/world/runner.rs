@@ -270,6 +270,8 @@ impl ScenarioRunner {
         external: &mut dyn ExternalClients,
         controller: Option<&mut dyn RunController>,
     ) -> Result<UnjudgedRun, ServerError> {
+        // Whether a real client gives up on a request or resends it is known only later. So all
+        // checks are off here, and read the tape afterwards.
         self.state.recorder.checks = Checks::new(&self.plan, |_| false);
         self.prepare(choices)?;
 
@@ -310,6 +312,7 @@ impl ScenarioRunner {
             conclusion = observed.run.conclusion.clone();
             nodes = observed.run.nodes().collect();
         } else {
+            // A `visit` is a recording of real clients, and its `guests` replay it.
             let mut external = plan.visit.as_ref().map(|visit| visit.guests());
             let clients = external
                 .as_mut()

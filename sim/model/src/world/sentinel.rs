@@ -381,6 +381,7 @@ impl ActiveRun<'_> {
         let now = sched.now();
         let state = &mut *self.state;
         let model = &mut state.modelled_sentinels[usize::from(id.0)];
+        // A command with the wrong arguments causes no event, so the step tracker is told here.
         if let Input::Command(command) = input
             && let Some(error) = model.sentinel.arity_error(command)
         {
@@ -398,6 +399,8 @@ impl ActiveRun<'_> {
             hellos: &mut state.hellos,
             effects: &mut state.sentinel_effects,
         };
+        // A `call` is a real client's request. Its arguments are kept outside the model, so it is
+        // executed there, on a report of the Sentinel's state.
         if let (Input::Request(peer, request), Some(clients)) = (input, &mut self.external)
             && let Some(call) = request.command.call()
         {
@@ -470,6 +473,7 @@ impl ActiveRun<'_> {
                 }
             }
             Effect::WakeAt(at) => {
+                // `at` counts from the turn's start, but the timer starts after the disk writes.
                 let at = at + end.since(sched.now());
                 sched.schedule(at, ScheduledEvent::SentinelWake(id, generation).into());
             }

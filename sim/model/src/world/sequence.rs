@@ -78,6 +78,7 @@ impl ActiveRun<'_> {
         let deadline = wait.within.map_or(Time::NEVER, |within| since + within);
 
         let steps = &self.state.recorder.steps;
+        // `Accepted` waits until the commands of the previous step have had their replies.
         let holds = if wait.state == AwaitedState::Accepted {
             match usize::from(item).checked_sub(1) {
                 // A failed step ends the sequence, even with `may_fail`.

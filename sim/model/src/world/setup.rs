@@ -211,6 +211,7 @@ impl WorldState {
         );
         net.set_peers(plan.program_hosts().collect());
         assign_paths(&mut net, &plan, names.len() as u32);
+        // The bus paths of a large cluster share random streams, which saves memory for each pair.
         if plan.buses().count() > MAX_NODES_WITH_OWN_STREAMS {
             let first = plan.bus_host(NodeId(0)).0;
             net.set_mesh(first..first + plan.nodes.len() as u32, "bus");
@@ -230,6 +231,7 @@ impl WorldState {
         let real =
             launcher.map(|launcher| Box::new(RealServerDriver::new(launcher, &plan, chooser)));
 
+        // The replies, logs and `INFO` of real servers are not enough for every check.
         let judged = |check| launcher.is_none() || can_judge(&plan, check);
         WorldState {
             behaviour,

@@ -29,6 +29,7 @@ impl TraceRecorder {
     ) {
         let at = conclusion.at;
         let healed_at = plan.limits.heal_at;
+        // The recording of the real clients, if the run has any.
         let visit = plan.visit.as_deref();
 
         for (id, open) in (0..).map(ClientId).zip(&conclusion.open_commands) {
@@ -300,7 +301,8 @@ fn format_finding(
         .map(|name| format!(" --client {name}"))
         .unwrap_or_default();
 
-    // The command of a stall only stands for its client.
+    // A stall is an outage without an open command. Its `command` only stands for the client, so
+    // that command's key is not named.
     let is_stall = matches!(found.cause, Cause::NeverResumed | Cause::NoConnection);
     let mut why = found.why;
     if !is_stall

@@ -128,6 +128,7 @@ impl Connection {
         }
 
         let round_trip = new.round_trip();
+        // If the new segment is lost too, it takes a tail loss probe to reveal the earlier losses.
         if new.losses > 0 {
             // The probe resends the last segment. If that is the only one missing, the probe waits
             // as long as the timeout.

@@ -62,6 +62,7 @@ impl RunChartBuilder {
 
         let plan = &self.deployment.plan;
         let mut nodes = Vec::new();
+        // A program that runs without a scenario has only a placeholder for a node.
         if plan.names().has_servers() {
             for (node, roles) in (0..).map(NodeId).zip(&self.roles) {
                 let name = plan.names().short_node(node).to_owned();

@@ -257,6 +257,7 @@ impl DiagramBuilder {
                 ));
             }
 
+            // A finding comes last in its instant, and has no place in a redirect chain.
             self.entries.push(CandidateDiagramRow {
                 order: u64::MAX,
                 client: of,
@@ -490,6 +491,7 @@ impl Sink for DiagramBuilder {
 
     fn record(&mut self, record: &Record) {
         self.order += 1;
+        // This is read before the record is applied, to recognize a link's first time up.
         let linked = matches!(record.event, Event::Node(node, _) if self.run.node(node).linked);
         self.run.observe(record);
         self.update_statuses();
@@ -604,6 +606,7 @@ impl DiagramBuilder {
         let names = self.run.names().shortened();
         let now = self.run.at();
         let host = names.role(from);
+        // The fault of a node, unlike that of a path, has the same host at both ends.
         if from == to {
             return false;
         }

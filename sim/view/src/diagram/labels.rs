@@ -270,6 +270,7 @@ pub(super) fn process_event_label(what: ProcessEvent) -> String {
 /// of the affected path.
 pub(super) fn fault_label(kind: FaultKind, of: FaultKind, to: Option<&str>) -> (String, NoteStyle) {
     let path = to.map_or("network".to_owned(), |to| format!("path to {to}"));
+    // An orderly exit is traced as a `Crash` whose `of` is `Shutdown`, but is no fault.
     if of == FaultKind::Shutdown {
         return ("process ends".to_owned(), NoteStyle::State);
     }

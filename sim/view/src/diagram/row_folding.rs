@@ -264,6 +264,7 @@ impl DiagramCondenser<'_> {
         };
 
         fold.until = fold.until.max(at);
+        // The members serve only to undo a fold of one, so the first few are enough.
         if fold.members.len() <= 2 * REDIRECTS_SHOWN as usize {
             fold.members.push(index);
         }

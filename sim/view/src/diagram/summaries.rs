@@ -76,6 +76,7 @@ impl DiagramBuilder {
             routine: false,
             content: DiagramEntryContent::Note {
                 at,
+                // The operator has no column, so the note spans the diagram.
                 host: ColumnSubject::Host(HostRole::Operator),
                 detail: label.clone(),
                 label,

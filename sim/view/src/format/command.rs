@@ -95,6 +95,7 @@ fn describe_special(command: Command, names: DisplayNames<'_>) -> Option<String>
         Command::ClusterPeer(_, node) => format!("{name} {}", names.node(node)),
         Command::ClientCapaUnknown => "CLIENT CAPA of an unknown name".to_owned(),
         Command::ClientCapaBare => "CLIENT CAPA without a name".to_owned(),
+        // A real client's command, whose text is in the recording (`visit`).
         Command::Module(_, call) => {
             let request = names.visit().and_then(|visit| visit.request(call));
             request.unwrap_or(name).to_owned()

@@ -136,6 +136,7 @@ impl Describe for Reply {
             }
             Reply::DualChannelSync => append!(text, "+DUALCHANNELSYNC"),
             Reply::Encoding(encoding) => append!(text, encoding.name()),
+            // The reply to a real client's command, whose text is in the recording (`visit`).
             Reply::Module(call) => {
                 let reply = names.visit().and_then(|visit| visit.reply(call));
                 append!(text, reply.unwrap_or("a reply"));

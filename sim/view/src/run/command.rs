@@ -114,6 +114,8 @@ impl TrackedCommand {
         kind: CommandKind,
         verdict: GateVerdict,
     ) -> CommandAttemptKind {
+        // A command of another kind is a part of this transaction. The issue and each redirect
+        // account for one attempt, so any further attempt is a resend.
         let resumed = matches!(self.now, CommandStatus::Postponed(by, _) if by == node);
         let attempt = if resumed {
             CommandAttemptKind::Resumed

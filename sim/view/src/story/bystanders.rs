@@ -133,6 +133,7 @@ impl EventGrouper {
             subjects == EventGroupHosts::Others || objects == EventGroupHosts::Others;
         let is_client = |host| run.client_at(host).is_some();
         let has_client = is_client(subject) || object.is_some_and(is_client);
+        // `quiet` is the time for which the group stays open without a new member.
         let (is_grouped, quiet) = match record.event {
             Event::Net(TcpEvent::Delivered {
                 from, to, message, ..

@@ -10,6 +10,8 @@ impl Describe for ClientEvent {
         match self {
             ClientEvent::Heard { .. } => append!(text, "receives a message"),
             ClientEvent::SubscriptionLost { channel, again } => {
+                // `again` means that the library resubscribes by itself, or has not noticed. A run
+                // with a `visit` has real clients.
                 let then = match again {
                     true => "the application is not notified",
                     false if names.visit().is_some() => "it does not resubscribe",

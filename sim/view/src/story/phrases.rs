@@ -281,6 +281,7 @@ fn process_phrase(event: ProcessEvent) -> SummaryPhrase {
 
 fn fault_phrase(kind: FaultKind, of: FaultKind, is_of_path: bool) -> SummaryPhrase {
     match kind {
+        // An orderly exit is traced as a `Crash` whose `of` is `Shutdown`, but is no fault.
         _ if of == FaultKind::Shutdown => phrase("exits cleanly", "exit cleanly"),
         FaultKind::Cut => phrase(
             "has its paths to {} cut (FAULT)",

@@ -279,6 +279,7 @@ impl Describe for Message {
             Message::Request(request) => append!(text, request.command),
             Message::Reply { reply, .. } => append!(text, reply),
             Message::Stream(entry) => match entry.op {
+                // These two entries are not Valkey's: they belong to the remedy `target-holds`.
                 ReplOp::HandOver(target) => {
                     let target = text.names.listener(target);
                     append!(text, "\"a failover to ", target, " is in progress\"");

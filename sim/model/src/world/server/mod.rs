@@ -94,6 +94,7 @@ impl ModelledServer {
     /// Prepares for a new run, which starts with this behaviour and the replication ID of `root`.
     pub(super) fn reset(&mut self, initial: &'static Behaviour, root: NodeId) {
         self.forget_connections();
+        // The pattern is exhaustive, so that a new field cannot leak into the next run unnoticed.
         let ModelledServer {
             server,
             behaviour,

@@ -60,6 +60,7 @@ impl ModelledServer {
         now: Time,
     ) -> Option<TriggerMessage> {
         match side {
+            // The connection is beyond `maxclients`, and only waits to be rejected.
             ConnectionSide::Acceptor if cookie == EXCESS_COOKIE => None,
             ConnectionSide::Acceptor => {
                 let Message::Request(request) = message else {
@@ -84,6 +85,7 @@ impl ModelledServer {
                 let Message::Reply { reply, .. } = message else {
                     return None;
                 };
+                // A newline only keeps the link alive while a full resync is prepared.
                 let answers_hand_over =
                     self.server.awaits_psync_failover_reply() && *reply != Reply::NewLine;
                 answers_hand_over.then_some(TriggerMessage::PsyncFailoverReply)

@@ -153,6 +153,8 @@ impl ActiveRun<'_> {
             is_running && model.busy_until <= now,
             "a process that is dead, stopped or busy has no turn"
         );
+        // After a signal such as `SIGCONT`, `epoll_wait` fails with `EINTR`, so the timers run
+        // before any input is read.
         let interrupted = std::mem::take(&mut model.interrupted);
 
         // A connection's output buffer is what the network has not delivered yet.
@@ -268,6 +270,7 @@ impl ActiveRun<'_> {
         while let [effect, rest @ ..] = remaining {
             if let Effect::Send(slot, message) = effect
                 && *slot != ConnSlot::OPERATOR
+                // The reply to a pending `PSYNC FAILOVER` can fire a trigger.
                 && model.handover_slot.is_none()
                 && let Some(&Some(conn)) = model.slots.get(slot.0 as usize)
             {

@@ -178,6 +178,7 @@ impl TimelineStepTracker {
     /// Records that `step` is about to run. `sentinel` is the Sentinel that it addresses, if any.
     pub(super) fn start(&mut self, step: usize, sentinel: Option<SentinelId>, fault_active: bool) {
         self.statuses[step] = APPLIED;
+        // If a disturbed operation does not complete, its step is interrupted, not unfinished.
         let disturbed =
             fault_active || self.roles.contains(&None) || !self.dead_sentinels.is_empty();
         let operation = |kind, process| PendingAdminOperation {
@@ -209,6 +210,7 @@ impl TimelineStepTracker {
                 }
             }
         } else if let TimelineAction::Send(_, commands) = action {
+            // A successful `SHUTDOWN` gets no reply, and neither do the commands after it.
             let has_reply = |number: &u32| !plan.real.commands[*number as usize].is("SHUTDOWN");
             let awaited = commands.clone().take_while(has_reply);
             self.raw_requests
@@ -286,6 +288,8 @@ impl TimelineStepTracker {
     }
 
     /// Completes, abandons or disturbs the pending operations, as a node's event implies.
+    ///
+    /// An operation is disturbed if a fault or another command may keep it from completing.
     fn observe_node(&mut self, node: NodeId, event: &ServerEvent) {
         let process = InstanceId::Node(node);
         match *event {
