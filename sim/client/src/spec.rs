@@ -352,6 +352,7 @@ fn check_workload(workload: &Workload) -> Result<(), String> {
         }
         WorkloadPace::Open { max_open, .. } => u32::from(max_open),
     };
+    // The limit keeps the indexes of batches within 16 bits.
     if most_open > MAX_OPEN {
         return Err(format!(
             "a client could have {most_open} commands open: expected at most {MAX_OPEN}"

@@ -81,7 +81,8 @@ impl Client {
         let is_open = (self.breakers.iter())
             .any(|breaker| breaker.pool == pool && breaker.probe_at.is_some());
 
-        // A round that has begun is completed, and subscribers do not use the pool.
+        // A round is the policy's series of dials between two backoffs. One that has begun is
+        // completed, and subscribers do not use the pool.
         if !is_open
             || !failures.is_multiple_of(dials)
             || class == ConnectionPurpose::Subscriber
@@ -93,6 +94,7 @@ impl Client {
         // `retry_dial` counts the last dial of the round.
         self.batches.batch_mut(batch).dial_failures = failures.saturating_add(dials - 1);
         self.clear_results(batch);
+        // The rejection takes time, so that a client without a backoff cannot stop the clock.
         self.sleep(spec, ctx, batch, REJECTION_TIME, AfterBackoffAction::Reject);
         true
     }

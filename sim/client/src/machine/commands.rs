@@ -46,6 +46,7 @@ impl Client {
         next: impl Fn(&mut Context<'_>) -> GeneratedCommand,
     ) {
         let count = u64::from(spec.workload.pipeline).min(self.commands_left(spec));
+        // A draining client has been told to issue no new commands.
         if count == 0 || self.draining {
             return;
         }
@@ -55,6 +56,7 @@ impl Client {
             .take(ConnectionPurpose::Shared, self.primary, ctx.now);
         for index in 0..count {
             let generated = next(ctx);
+            // The commands of an open loop have no worker.
             if index == 0 && worker != NO_WORKER {
                 let worker_state = &mut self.workers[usize::from(worker)];
                 worker_state.remaining_commands = count as u16;

@@ -138,6 +138,7 @@ impl Client {
         }
 
         self.end_outage(addr);
+        // A client that dialled this connection to follow a redirect can now move to its node.
         if self
             .pending_switch
             .is_some_and(|moving| moving.slot == slot)
@@ -145,6 +146,8 @@ impl Client {
             self.complete_move(spec, ctx);
         }
 
+        // A probe is the query for the primary. `asks_also` marks a slot map query that no refresh
+        // waits for.
         if std::mem::take(&mut self.conns.conn_mut(slot).probe) {
             self.send_probe_query(spec, ctx, slot);
         }

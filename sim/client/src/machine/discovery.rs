@@ -202,6 +202,8 @@ impl Client {
             self.abandon_node(spec, ctx, self.probe.addr);
         }
 
+        // In a refresh, a Sentinel client only confirms the node that a Sentinel has named. Any
+        // other client follows a replica's reply to its primary, and probes that next.
         let by_sentinel = spec.policy.sentinel.is_some();
         match (self.probe.goal, reported) {
             (PrimaryLookupReason::None, _) => {}

@@ -103,6 +103,7 @@ pub(super) fn generate(
     let kind = spec.mix.select_command(kind);
     let key = key as u32;
 
+    // Each type of value has its own range of keys.
     let strings = first_key(spec, client, 0);
     let counters = first_key(spec, client, 1);
     let lists = first_key(spec, client, 2);
@@ -126,6 +127,7 @@ pub(super) fn generate(
         WorkloadCommandKind::Del => (Command::Del(string, take_write_id()).into(), Some(string)),
         WorkloadCommandKind::MGet => {
             let count = u32::from(workload.mget_keys);
+            // The keys are consecutive: inside the range, and in a cluster under one hash tag.
             let free = strings.wrapping_add(key.min(workload.keys.saturating_sub(count)));
             let from = first_key_with_tag(spec, strings, key, count, free);
             let more = workload.mget_keys - 1;

@@ -387,11 +387,13 @@ impl Client {
         }
         self.conns.conn_mut(slot).first_timeout = None;
 
+        // A tag names either an application's command or a kind of the library's own requests.
         if let Some(number) = tag.part_of() {
             if let Some(batch) = self.command_index.batch_of(number) {
                 self.on_command_reply(spec, ctx, slot, batch, reply);
             }
         } else if reply == Reply::Error(ErrorKind::MaxClients) && tag == RequestTag::PUSHED {
+            // The server has sent this unasked, and will close the connection.
             self.on_refusal(spec, ctx, slot);
         } else if let Reply::Published(message) = reply {
             ctx.effects
@@ -407,6 +409,7 @@ impl Client {
         } else if let Reply::Sentinel(event) = reply {
             self.on_sentinel_event(spec, ctx.now, Some(event));
         } else if tag == LibraryRequestKind::Events.tag() {
+            // The confirmation counts as a switch, because one may have been missed until now.
             self.on_sentinel_event(spec, ctx.now, None);
         }
     }

@@ -221,6 +221,7 @@ impl Client {
         source: ReplyConnectionRef,
         alone: bool,
     ) {
+        // Some libraries do not check the reply to a subscription, and take a refusal for success.
         let is_ignored = self.ignores_refusal(spec, member);
         if is_ignored {
             self.in_flight[member as usize].answer = LastReplyKind::Served;
@@ -424,6 +425,7 @@ impl Client {
     ) {
         let to = redirect.to;
         let policy = &spec.policy;
+        // The slot map learns from a redirect even if the command does not follow it.
         if policy.cluster.is_some() {
             self.batches.batch_mut(batch).asking = matches!(redirect.kind, RedirectKind::Ask(_));
             self.update_slot_map(spec, ctx, redirect, source);
@@ -477,6 +479,7 @@ impl Client {
         self.adopt_epoch(batch, redirect);
         let bounces = self.record_hops(spec, ctx, batch, source);
         let mut wait = policy.redirect_delay.wait(followed, "redirect-wait", ctx);
+        // The bounce guard delays the return to a node that has already redirected the command.
         if let Some(guard) = policy.bounce_guard
             && let Some(bounces) = bounces
         {
@@ -553,6 +556,7 @@ impl Client {
                 redirectors.insert(*place, &mut member.redirected_by, node);
             }
 
+            // A library that knows only one node resends there, whatever the redirect says.
             let target = if spec.policy.same_node_only {
                 node
             } else {
@@ -600,6 +604,8 @@ impl Client {
             to
         };
 
+        // The scope is what moves to the target: this command, or the whole client. The reach is
+        // the connection that is used: one kept open (`Warm`), a new pool, or a new connection.
         match (policy.scope, policy.reach) {
             (RedirectScope::Command, _) => {
                 entry.addr = to;

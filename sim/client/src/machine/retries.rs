@@ -78,6 +78,7 @@ impl Client {
         entry.asking = false;
         entry.cause = CommandOutcome::Unreachable;
 
+        // With this setting a subscriber dials at a fixed interval, and no limit applies.
         if let Some(wait) = policy.subscriber_redial
             && entry.class == ConnectionPurpose::Subscriber
         {
@@ -206,6 +207,7 @@ impl Client {
         let entry = self.batches.batch_mut(batch);
         let failed_addr = entry.addr;
         let is_subscriber = entry.class == ConnectionPurpose::Subscriber;
+        // A connection failure refreshes the slot map only at the end of a round of dials.
         let needs_refresh = match entry.cause {
             CommandOutcome::Error(kind) => kind != ErrorKind::TryAgain,
             CommandOutcome::Served
@@ -237,6 +239,8 @@ impl Client {
     }
 
     /// Holds back or interrupts a batch whose node has an outage. Returns true if it did.
+    ///
+    /// An outage here is the client's record of a node whose connections have failed.
     #[inline]
     pub(super) fn wait_out_outage(
         &mut self,
@@ -255,6 +259,7 @@ impl Client {
         }
 
         let outage = &mut self.outages[index];
+        // The library finds out that an idle connection is closed only by sending a command on it.
         if outage.unnoticed_closes > 0 && class == ConnectionPurpose::Shared {
             outage.unnoticed_closes -= 1;
             self.clear_results(batch);

@@ -259,6 +259,7 @@ impl Client {
                     self.primary = redirect.to;
                 } else if let Some(topology) = &mut self.topology {
                     let slots = &mut topology.slots;
+                    // In some libraries, `MOVED` to the owner's replica moves the shard's slots.
                     let promoted =
                         policy.moved_promotes && slots.promote(moved, redirect.to, ctx.topologies);
                     if policy.moved_corrects && !promoted {

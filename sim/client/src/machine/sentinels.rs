@@ -237,6 +237,7 @@ impl Client {
         if policy.order == SentinelQueryOrder::InTurn {
             self.sentinels.advance(spec);
         }
+        // Some libraries dial every node now, and delay the switch if the old primary seems up.
         if policy.checks_nodes && self.check_nodes(spec, ctx) {
             self.finish_probe(spec, ctx.now);
         } else if policy.check_role {

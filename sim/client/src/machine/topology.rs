@@ -358,6 +358,7 @@ impl Client {
 
         let is_first_map = !topology.slots.is_filled();
         topology.slots.replace_map(table, ctx.topologies);
+        // The library takes `refresh_cost` to process the map, which delays the waiting commands.
         topology.query = TopologyRefreshState::Processing;
         topology.deadline = ctx.now + policy.refresh_cost;
 

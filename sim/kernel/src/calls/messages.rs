@@ -145,6 +145,7 @@ fn receive_message(caller: &mut impl Caller, fd: RawFd, header: Address, flags: 
             rights.extend(descriptors.into_iter().flat_map(RawFd::to_le_bytes));
         }
 
+        // The length includes the padding to a word, as `CMSG_SPACE` does.
         let used = (rights.len() as u64).next_multiple_of(8).min(control_size);
         let returned_flags = (libc::MSG_CTRUNC * i32::from(has_lost_some))
             | (libc::MSG_TRUNC * i32::from(message.truncated_bytes > 0));

@@ -59,6 +59,7 @@ fn set_option(
                 (integer? != 0).then_some(caller.memory().read_u32(value + 4)?);
         }
         (SOL_SOCKET, libc::SO_SNDBUF) => {
+            // Linux doubles the value, to allow for its own bookkeeping.
             let capacity = 2 * integer? as usize;
             file.options.send_buffer = Some(capacity.clamp(MIN_SEND_BUFFER, MAX_SEND_BUFFER));
             if caller.files().send_buffer(id).is_some() {
@@ -77,6 +78,7 @@ fn set_option(
             }
             _ => return Err(Errno::INVAL.into()),
         },
+        // These options are read-only.
         (
             SOL_SOCKET,
             libc::SO_ERROR
@@ -118,6 +120,7 @@ fn get_option(
         }
         (SOL_TCP, libc::TCP_INFO) => {
             let mut info = vec![0; TCP_INFO_BYTES];
+            // Only the first field, `tcpi_state`, is emulated.
             info[0] = (caller.files().stream(id)).map_or(TCP_CLOSE, EmulatedStreamEnd::tcp_state);
             info
         }

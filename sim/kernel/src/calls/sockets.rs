@@ -216,6 +216,7 @@ fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> 
                 Errno::INPROGRESS
             }
         },
+        // A blocking call waits for the running attempt instead of failing.
         Some(Err(Errno::ALREADY)) if caller.may_block(id, 0) => Errno::INPROGRESS,
         Some(Err(error)) => return Err(error.into()),
         Some(Ok(())) => return SUCCESS,

@@ -105,6 +105,7 @@ pub(super) fn receive<C: Caller>(
     flags: i32,
     describe: impl FnOnce(&mut C, &mut ReceivedMessage) -> Result<(), CallError>,
 ) -> CallResult {
+    // A blocked call is attempted again, and continues after the bytes that it has received.
     let done = caller.progress().transferred;
     let wanted = total_length(buffers);
     let capacity = wanted.saturating_sub(done).min(TRANSFER_LIMIT);
@@ -128,6 +129,7 @@ pub(super) fn receive<C: Caller>(
         && caller.files().get(id).socket_type == libc::SOCK_STREAM;
     describe(caller, &mut message)?;
     if let Some(unwanted) = message.attachment {
+        // Descriptors that the call has not taken are closed.
         caller.receive_descriptors(unwanted, 0, false)?;
     }
 
@@ -222,6 +224,7 @@ pub(super) fn send(caller: &mut impl Caller, id: FileId, request: &SendRequest) 
     caller.progress().transferred += count;
     let is_over = done + count >= total || !caller.may_block(id, request.flags);
     let result = is_over.then_some((done + count) as i64);
+    // `pace_write` suspends the thread if the write takes virtual time.
     match (caller.pace_write(count, result), result) {
         (Some(suspended), _) => Ok(suspended),
         (None, Some(result)) => returning(result),

@@ -299,7 +299,8 @@ impl EmulatedDisk {
             file.path = Arc::clone(&to);
         }
 
-        // The event carries the old and the new contents, if they are small.
+        // The event carries the old and the new contents, if they are small. They show whether a
+        // new `nodes.conf` had to be synced.
         let old = (replaced.as_ref()).filter(|file| file.contents.len() as u64 <= SMALL_FILE);
         let new = if self.length(&to) <= SMALL_FILE {
             self.contents(&to)

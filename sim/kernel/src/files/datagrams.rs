@@ -121,12 +121,14 @@ impl OpenFileTable {
             // UDP drops what a full receive buffer cannot hold.
             let _ = self.queue_datagram(receiver, bytes, Some(SocketAddress::Inet(source)));
         } else if to.port() == DNS_PORT {
+            // The simulated resolver answers at any address, and its reply must come from that one.
             socket.name_server = Some(to);
             self.output.push(KernelOutput::DnsQuery {
                 socket: id,
                 bytes: bytes.to_vec(),
             });
         } else if is_local && socket.peer.is_some() {
+            // Linux reports ICMP's "port unreachable" only to a connected socket.
             socket.error = Some(Errno::CONNREFUSED);
             self.notify(id);
         }

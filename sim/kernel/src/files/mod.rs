@@ -571,6 +571,7 @@ impl OpenFileTable {
             }
         });
 
+        // A preloaded server's failed write is reported anyway: it shows what has been executed.
         if !self.reports_failed_writes
             && let Some(error) = error
         {
@@ -650,6 +651,7 @@ impl OpenFileTable {
         match file.kind {
             EmulatedFileKind::Stream(stream) => match stream.pipe {
                 Some(other) => self.finish(other),
+                // `shut_down` has already reported the close.
                 None if stream.shut_down => {}
                 None => {
                     // Linux resets a connection that is closed with unread input.

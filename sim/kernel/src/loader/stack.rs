@@ -54,6 +54,7 @@ impl InitialStack {
             values.random_bytes,
         ];
         let strings = parts.concat();
+        // The rounding keeps the length of a path or of the environment from moving stack frames.
         let mut next = CEILING - (strings.len() as u64).next_multiple_of(BLOCK_BYTES);
         let [arguments, environment, program, platform, random] = parts.map(|part| {
             let start = next;
@@ -74,6 +75,7 @@ impl InitialStack {
         for entry in read("auxv")?.as_chunks::<8>().0.as_chunks::<2>().0 {
             let [key, original] = entry.map(u64::from_le_bytes);
             let value = match key {
+                // The real vDSO is left out. Its replacement, if there is one, was added above.
                 libc::AT_SYSINFO_EHDR => continue,
                 libc::AT_PHDR => executable.program_headers,
                 libc::AT_ENTRY => executable.entry,

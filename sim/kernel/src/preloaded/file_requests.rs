@@ -46,6 +46,7 @@ impl EmulatedKernel {
             request::FILE_OPENED => {
                 if let Some(path) = self.private_path(second) {
                     self.disk.on_opened(now, descriptor, path, third);
+                    // The library may now record writes to it in the journal, without a request.
                     self.permit_journaling(descriptor, true);
                 }
             }
@@ -60,6 +61,7 @@ impl EmulatedKernel {
                 self.permit_journaling(copy, is_writable);
             }
             request::FILE_TRUNCATED => self.disk.on_truncated(descriptor, second),
+            // The next call may destroy the file's contents, which a power loss must restore.
             request::FILE_DISCARDING => match self.private_path(first) {
                 Some(path) => self.disk.before_discarding(&path),
                 None => self.disk.discarded_contents = None,

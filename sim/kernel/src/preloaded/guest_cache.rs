@@ -50,6 +50,7 @@ impl EmulatedKernel {
         let events = &self.channel.events;
         let read_ahead = &self.channel.read_ahead;
         events.clear();
+        // The cache describes only the server, not its forked children.
         if pid == self.server_pid {
             self.channel.epoll.store(call.arguments[0] as u32, Relaxed);
         }
@@ -80,7 +81,7 @@ impl EmulatedKernel {
         ready.len().min(capacity) as i64
     }
 
-    /// Applies the calls that the guest has served itself.
+    /// Applies the calls that the guest (the preloaded library) has served itself and journaled.
     pub(super) fn replay_journal(&mut self, pid: u32) -> Result<(), KernelError> {
         let mut journal = std::mem::take(&mut self.journal);
         let used = self.channel.journal.used();

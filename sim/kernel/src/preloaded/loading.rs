@@ -24,6 +24,7 @@ impl EmulatedKernel {
         address_salt: u64,
     ) -> Result<[u64; 6], KernelError> {
         let [real_pid, ..] = self.await_request(LOADING, directory)?;
+        // To lower the base of its mappings, the server was started with a huge stack limit.
         if MappingBase::of_children() == MappingBase::Lowered {
             // The C library sizes the stacks of threads by the real limit. The call fails if a
             // wrapper script has set a smaller one, which then stays.

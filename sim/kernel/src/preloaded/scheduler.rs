@@ -303,6 +303,7 @@ impl EmulatedKernel {
         let channel = &self.channel;
         channel.thread.store(slot as u32, Relaxed);
         channel.pid.store(pid, Relaxed);
+        // The library's cache of descriptors describes only the server, not its forked children.
         channel.cached.store(pid == self.server_pid, Relaxed);
         let has_children = pid == self.server_pid && self.processes.len() > 1;
         channel.has_children.store(has_children, Relaxed);
@@ -317,6 +318,7 @@ impl EmulatedKernel {
                 ..
             })
         );
+        // A thread that was interrupted may still have made calls, which the journal shows.
         self.end_slice(self.channel.journal.used() > 0 || !was_interrupted);
 
         // The journaled calls came before this one, and count even if the process has died since.
@@ -403,6 +405,7 @@ impl EmulatedKernel {
                 probe_error = Some(error);
             }
 
+            // If a debugger may stop the server, checks do not count, which turns the limits off.
             checks += u64::from(!self.may_be_debugged);
             if checks > STALL_SECONDS * CHECKS_PER_SECOND {
                 return Err(KernelError::Stalled(STALL_SECONDS));

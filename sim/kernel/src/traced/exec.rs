@@ -191,6 +191,7 @@ impl TracedKernel {
             return Ok(CallDisposition::Reschedule);
         }
 
+        // A server's executable may be replaced by another build. `role` says what the image is.
         let (chosen, role) = self.choose_image(&program);
         let image = find_image(&self.filesystem, &self.process().working_directory, &chosen)?;
         let [path, staged] = self
@@ -250,11 +251,13 @@ impl TracedKernel {
         self.map_shared_memory(registers)?;
         // The loader may unmap the entry point.
         registers.rip = self.shared.stage_string(SYSCALL_THEN_BREAKPOINT)?;
+        // Unless `cpuid` traps, the program can discover `RDRAND`, which no seed controls.
         self.exposes_rdrand |= self.inject(registers, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])? < 0;
 
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
             random_bytes: &self.entropy().next_bytes(16),
+            // The shared memory has the vDSO that reads the virtual clock.
             vdso: Some(SHARED_MEMORY),
         };
         let entry = loader::reload(

@@ -193,6 +193,7 @@ impl TracedKernel {
         prerequisites::check()?;
         let pin = CpuPin::to_idlest_processor();
         let filesystem = OverlayFileSystem::create(options)?;
+        // The wall clock is an offset from the monotonic clock, which starts at `UPTIME`.
         let wall_offset = options.wall_clock.as_nanos().saturating_sub(UPTIME);
         let shared = SharedProgramMemory::create(wall_offset).map_err(KernelError::Spawn)?;
 

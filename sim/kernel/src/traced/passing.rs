@@ -38,6 +38,7 @@ impl TracedKernel {
             files.push(match target {
                 DescriptorTarget::Emulated(id) => PassedFile::Emulated(id),
                 DescriptorTarget::Real(file) => {
+                    // The receiver reopens the file through this handle, even if it is unlinked.
                     let handle = rustix::fs::open(
                         self.real_link(*fd),
                         OFlags::PATH | OFlags::CLOEXEC,

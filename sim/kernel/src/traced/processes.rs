@@ -223,6 +223,7 @@ impl TracedKernel {
             other => return unsupported(format!("clone with the flags {other:#x}")),
         };
 
+        // `CLONE_PARENT` makes each real process a child of the simulator, which reaps it.
         let real_flags = flags & !EMULATED_FLAGS | if is_thread { 0 } else { libc::CLONE_PARENT };
         let status =
             self.start_on_linux(Sysno::clone, [real_flags as u64, stack, 0, child_tid, tls])?;
@@ -380,6 +381,7 @@ impl TracedKernel {
             ));
         }
 
+        // The `Termination` timer exists once the simulation has sent `SIGTERM` to the machine.
         let is_terminated =
             wait_status == libc::SIGTERM && self.timers.contains_key(&KernelTimerId::Termination);
         if pid == self.first_pid

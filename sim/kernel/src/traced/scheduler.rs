@@ -164,7 +164,8 @@ impl TracedKernel {
         let calls = thread.calls_without_waiting;
         let may_stall = now >= thread.no_stall_before;
 
-        // A server generates no load, and a test waits only seconds for it to write a snapshot.
+        // `throttle` slows a thread that never waits, such as a load generator. A server is exempt:
+        // it generates no load, and a test waits only seconds for it to write a snapshot.
         let pause = self.schedule.throttle(calls);
         let stall = if pause > 0 && !self.is_in_server() {
             pause
@@ -322,6 +323,7 @@ impl TracedKernel {
         let (result, yields) = match self.serve_call() {
             Ok(CallDisposition::Return(result)) => (result, false),
             Ok(CallDisposition::Yield(result)) => (result, true),
+            // Linux has executed another call in place of this one, so the thread must repeat it.
             Ok(CallDisposition::PassToLinux) if self.thread().has_left_call => {
                 (self.thread().rewind_call(), false)
             }

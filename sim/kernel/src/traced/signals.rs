@@ -262,6 +262,7 @@ impl TracedKernel {
         receiver.map_or(Ok(()), |tid| self.signal_thread(tid, signal))
     }
 
+    /// Sends a signal to one thread. A signal that is already pending is not queued twice.
     pub(super) fn signal_thread(
         &mut self,
         tid: u32,
@@ -282,10 +283,12 @@ impl TracedKernel {
             return self.end_process(pid, number);
         }
 
+        // As on Linux, a blocked signal stays pending even if it is ignored.
         let is_discarded = self.processes[&pid].signal_actions.discards(number)
             && thread.tracee.signal_mask()? & set_of(number) == 0;
         if !is_discarded && thread.signals.insert(number, signal).is_none() {
             thread.is_woken = true;
+            // If a call has consumed an earlier one, its real signal is still queued and is reused.
             if thread.dequeued_signals & set_of(number) == 0 {
                 thread.tracee.send_signal(number)?;
             }

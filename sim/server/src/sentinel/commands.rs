@@ -21,6 +21,7 @@ impl Sentinel {
             self.process_hello(hello, ctx);
             Reply::Int(1)
         } else if command == Command::Subscribe(EVENTS) {
+            // `EVENTS` stands for all channels (`PSUBSCRIBE *`).
             self.set_subscriber(peer, true);
             Reply::Subscribed
         } else if !self.monitors
@@ -29,6 +30,7 @@ impl Sentinel {
                 Command::Sentinel(SentinelQuery::PrimaryAddress | SentinelQuery::Primaries)
             )
         {
+            // After `SENTINEL REMOVE` there is no primary to report.
             Reply::Nil
         } else if let Command::Sentinel(query) = command {
             Reply::Sentinel(self.answer_query(query, ctx))

@@ -279,6 +279,7 @@ impl Sentinel {
         let max_link_down = self.config.down_after.times(10) + down_for;
 
         let eligible = self.replicas().filter(|replica| {
+            // A link that was never up reports -1.
             let seconds = replica.link_down_seconds.max(0) as u64;
             !replica.is_sdown
                 && replica.is_connected()
@@ -324,6 +325,7 @@ impl Sentinel {
             .filter(|instance| is_syncing(instance.reconf));
         let mut in_progress = syncing.count() as u32;
 
+        // `order` stands for the order of Valkey's hash table, which decides who goes first.
         for position in 0..self.order.len() {
             if in_progress >= self.config.parallel_syncs {
                 break;
@@ -340,6 +342,8 @@ impl Sentinel {
             if let ReplicaReconfState::Sent(at) = reconf
                 && elapsed_exceeds(ctx.now, at, self.config.timers.replica_reconf_timeout)
             {
+                // `REPLICAOF` is sent again below. The flag keeps the replica done regardless, as
+                // `SRI_RECONF_DONE` stays set in Valkey.
                 self.instances[index].reconf = ReplicaReconfState::Done;
                 self.instances[index].reconf_timed_out = true;
                 self.emit(SentinelEvent::ReconfSentTimeout, id, ctx);

@@ -46,6 +46,7 @@ impl Sentinel {
         // Sentinel discovers replicas from the primary's INFO.
         if self.is_primary(index) {
             for node in particulars.replicas.iter() {
+                // Sentinel knows nodes by address, so a replica that has moved is a new instance.
                 let replica =
                     InstanceId::Node(self.moved_replicas.get(&node).copied().unwrap_or(node));
                 if self.index_of(replica).is_none() {
@@ -72,9 +73,10 @@ impl Sentinel {
         }
 
         instance.info_at = Some(now);
-        // Only a reply advances `info_refresh` (`sentinelRefreshInstanceInfo`, 8.0.1), so the INFO
-        // of the first phase stays due until it is answered.
+        // Only a reply advances `info_refresh` (`sentinelRefreshInstanceInfo`, 8.0.1), so the first
+        // INFO after time zero (`phases.info`) stays due until it is answered.
         instance.phases.info = instance.phases.info.filter(|at| *at > now);
+        // These conditions shorten a replica's INFO period to a second, which supersedes that INFO.
         // A link that was never up (-1) does not count, because every run starts with one.
         instance.phases.info_superseded |=
             self.objectively_down || self.failover.is_in_progress() || link_down_seconds > 0;

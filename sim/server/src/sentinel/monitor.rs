@@ -164,9 +164,11 @@ impl Sentinel {
             self.config.timers.info_period
         };
         let ping_period = self.ping_period();
+        // A hello is a PUBLISH. A write pause would hold it back, and the PINGs behind it too.
         let postponed = self.would_be_postponed(index);
 
-        // A command is due when its period has passed, or at its first send time (`phases`).
+        // A command is due when its period has passed. A Sentinel that was running before time zero
+        // is partway through each period, so it also has a first send time for each (`phases`).
         // `take_if_due` clears that time. For INFO the reply does, unless `info_superseded` is set.
         let instance = &mut self.instances[index];
         let period_passed =

@@ -350,6 +350,9 @@ impl Dataset {
         }
     }
 
+    /// Applies `op`, and returns whether its write ID had been applied before.
+    ///
+    /// A write's ID stands for its value. A list is stored in reverse, with its head at the end.
     #[inline]
     fn apply_to_keys(&mut self, op: ReplOp) -> Result<WriteDuplicateStatus, WrongType> {
         match op {

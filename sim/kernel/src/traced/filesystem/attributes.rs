@@ -43,6 +43,7 @@ pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
             kernel.descriptor(fd)?;
             kernel.succeed_with(to, &statfs_struct())
         },
+        // No file has extended attributes, so the list is empty.
         listxattr(path) => kernel.identify(CWD, path, 0).and(SUCCESS),
         llistxattr(path) => kernel.identify(CWD, path, NOFOLLOW).and(SUCCESS),
         flistxattr(fd) => kernel.identify(fd, 0, AT_EMPTY_PATH).and(SUCCESS),

@@ -55,6 +55,7 @@ impl OverlayFileSystem {
             "/proc/sys/kernel/hostname".as_ref(),
             format!("{}\n", options.host_name).as_bytes(),
         )?;
+        // These are defaults, so a file that the container has brought along stays.
         for (path, text) in self.policy.container_files {
             if !self.resolve(path.as_ref(), LastSymlink::Keep)?.is_private {
                 self.write_machine_file(path.as_ref(), text.as_bytes())?;

@@ -83,12 +83,15 @@ impl TracedKernel {
         target.ok_or(Errno::BADF)?.real_mut().ok_or(otherwise)
     }
 
+    /// Serves `open`. Linux opens a real file, or its private copy if the call may change it.
     fn open(&mut self, at: RawFd, path: Address, flags: i32, mode: u32) -> CallResult {
+        // A repeated call that has opened a named pipe still waits for the other end.
         if let Some(fd) = self.progress().opened {
             return self.await_other_end(fd);
         }
         let path = self.read_path_at(at, path)?;
         let has = |wanted: i32| flags & wanted == wanted;
+        // A path such as `/dev/stderr` may stand for an emulated file, which Linux cannot open.
         if let Some(fd) = descriptor_named(&path) {
             let command = if has(libc::O_CLOEXEC) {
                 libc::F_DUPFD_CLOEXEC
@@ -109,6 +112,7 @@ impl TracedKernel {
         };
         let file = self.resolve(path, last)?;
         if !has(libc::O_TRUNC) && flags & libc::O_ACCMODE != libc::O_WRONLY {
+            // The file is noted as one of the user's that the program reads.
             self.filesystem.on_opened(&file);
         }
         let changes = flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0;
@@ -129,6 +133,7 @@ impl TracedKernel {
             Ok(FileType::RegularFile | FileType::Directory | FileType::Symlink) => {
                 file.real_path.clone()
             }
+            // `/dev/random` and `/dev/urandom` return bytes from the seed.
             Ok(FileType::CharacterDevice)
                 if file.path.as_os_str().as_bytes().ends_with(b"random") =>
             {
@@ -149,6 +154,7 @@ impl TracedKernel {
             Ok(_) => return unsupported("open of a device"),
         };
         if has(libc::O_TRUNC) || file.metadata.is_none() {
+            // If this file's lines are being reported, the remaining ones must be read first.
             self.before_truncation(&file.path);
         }
         let staged = self.shared.stage_string(real_path.as_os_str().as_bytes())?;

@@ -136,6 +136,7 @@ impl TracedKernel {
                 fs::remove_file(entry.path()).or_else(|_| fs::remove_dir_all(entry.path()))?;
             }
         }
+        // The cache may name a directory that has just been removed.
         self.filesystem.known_directories.borrow_mut().clear();
 
         for number in missing {
@@ -192,6 +193,7 @@ impl TracedKernel {
                  VmRSS:\t{} kB\nThreads:\t{threads}\n",
                 PAGES << 2
             ),
+            // Sanitizers read their options here. `LeakSanitizer` cannot work in a traced process.
             "environ" => return Ok(Some([NO_LEAK_CHECK, &real(file)?].concat())),
             "auxv" | "cmdline" | "comm" => return real(file).map(Some),
             _ => return Ok(None),

@@ -554,6 +554,7 @@ impl ConfigSetting {
             },
         };
 
+        // A message has room for three words, so a value of several numbers is packed into them.
         Ok(ConfigSetting {
             parameter,
             value: bits as u32,

@@ -277,6 +277,7 @@ impl Server {
                     self.stop_waiting(slot);
                     self.clients[slot.0 as usize].input.clear();
                     self.reply(slot, tag, Reply::Error(ErrorKind::Unblocked), turn);
+                    // A `CLIENT KILL` in the same turn takes this reply back.
                     self.clients[slot.0 as usize].has_unsent_unblock = true;
                     self.close_asap(slot);
                 }
@@ -361,6 +362,7 @@ impl Server {
         } else if let BlockingOperation::Postponed(request) = client.blocked
             && turn.behaviour.postponed_unblock == PostponedUnblockRule::Panics
         {
+            // `replyToBlockedClientTimedOut` has no case for a postponed client (issue 2111).
             if reason == ClientUnblockMode::Timeout {
                 turn.effects.push(Effect::Panic);
                 return None;

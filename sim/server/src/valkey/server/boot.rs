@@ -212,6 +212,8 @@ impl Server {
         turn: &mut EventLoopTurn<'_>,
     ) {
         let restarted = start == ServerStartMode::Now;
+        // A process that ran before time zero (`Earlier`) defines the configuration file. One that
+        // starts now reads that file, and so loses any `CONFIG SET` that was not rewritten.
         match start {
             ServerStartMode::Earlier { .. } => {
                 expand_persistence(turn.config);
@@ -254,6 +256,7 @@ impl Server {
         self.restore_dataset(from_aof, offset, turn.now);
 
         self.primary = primary;
+        // The first connection slot is the operator's (`ConnSlot::OPERATOR`), which has no peer.
         self.open_slot(HostId(u32::MAX));
         self.start_crons(start, turn);
 
@@ -285,6 +288,7 @@ impl Server {
             ServerStartMode::Earlier { .. } => {
                 self.trace_role(turn);
                 if primary.is_some() {
+                    // The node synced before time zero, and owes the ACK that ends a full resync.
                     self.link.first_ack_due = true;
                     self.connect_with_primary(turn);
                 }

@@ -14,6 +14,7 @@ impl Server {
     /// `replicationCron` every second, or every 100 ms during a failover (line 1445).
     pub(super) fn server_cron(&mut self, turn: &mut EventLoopTurn<'_>) {
         let period = Duration(1_000_000_000 / u64::from(turn.config.hz));
+        // `late` is the time that this host's event loop takes to wake for a timer.
         self.next_cron = turn.now + period + self.clock.late;
         if self.shutdown_cron(turn) {
             return;
@@ -21,6 +22,7 @@ impl Server {
 
         self.update_paused_actions(turn);
         self.save_cron(turn);
+        // From 9.0 a thread downloads a snapshot, and its wait for the first line can time out.
         self.link.header_wait.expire(turn.now);
 
         let replication_period = match self.failover.state {
@@ -31,6 +33,7 @@ impl Server {
             self.replication_cron(turn);
         }
 
+        // The modelled `clientsCron` only closes idle clients and redirects blocked ones.
         if self.cluster.is_some() || turn.config.timeout.0 > 0 {
             self.clients_cron(turn);
         }

@@ -197,6 +197,7 @@ impl Server {
                 Reply::Subscribed
             }
             Command::Publish(channel) => self.publish_command(slot, channel, turn),
+            // A Sentinel's PUBLISH on `__sentinel__:hello`.
             Command::Hello(hello) => {
                 self.publish_and_propagate(HELLO, MessageId::of_hello(hello), turn)
             }
@@ -237,6 +238,7 @@ impl Server {
             }
             Command::ConfigSet(setting) => self.config_set(setting, turn),
             Command::ReadOnly | Command::ReadWrite => {
+                // Outside a cluster, these commands came with `CLIENT CAPA redirect` (8.0).
                 if !turn.behaviour.capa && self.cluster.is_none() {
                     return Reply::Error(ErrorKind::ClusterDisabled);
                 }
@@ -508,7 +510,7 @@ impl Server {
         let mut receivers = 0;
         let first_effect = turn.effects.len();
 
-        // Patterns do not match shard channels.
+        // `EVENTS` stands for `PSUBSCRIBE *`. Patterns do not match shard channels.
         let by_pattern =
             (self.subscribers.clients_of(EVENTS)).filter(|_| shard_channel_key(channel).is_none());
         for slot in self.subscribers.clients_of(channel).chain(by_pattern) {
@@ -516,6 +518,7 @@ impl Server {
                 tag: RequestTag::PUSHED,
                 reply: Reply::Published(message),
             };
+            // The limit bounds the simulator's memory. A turn that exceeds it ends the run.
             if turn.effects.len() <= self.fan_out_limit {
                 turn.effects.push(Effect::Send(slot, message));
             }

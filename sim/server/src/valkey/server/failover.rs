@@ -93,6 +93,7 @@ impl Server {
         // Neither a timeout nor CLIENT UNPAUSE ends this pause, only `clearFailoverState`.
         self.pause_writes(PausePurpose::DuringFailover, Time::NEVER, turn);
         if let Some(target) = to {
+            // This has an effect only under the remedy target-holds.
             self.announce_target(target, turn);
         }
         self.trace_failover(FailoverEnd::Underway, turn);
@@ -134,6 +135,7 @@ impl Server {
             return;
         }
 
+        // The target is the replica named by `TO`, or else the first one that has caught up.
         let Some(candidate) = self.failover.known_target() else {
             self.choose_target(turn);
             return;

@@ -24,6 +24,7 @@ impl Server {
         let ReplState::Transfer(replid, offset) = self.link.repl_state else {
             return;
         };
+        // The download thread (9.x) may have timed out while it waited for the first line.
         if !self.link.header_wait.receive(HeaderWait::Idle) {
             return;
         }

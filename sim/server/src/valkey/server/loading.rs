@@ -220,6 +220,7 @@ impl Server {
         }
 
         self.trace_role(turn);
+        // A node that loads at startup accepts no bus connections, so their data have waited.
         while let Some(input) = self.deferred_bus_input.pop_front() {
             self.handle(input, turn);
         }

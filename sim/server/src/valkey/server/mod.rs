@@ -384,6 +384,7 @@ impl Server {
                 self.import_lost(slot, turn);
                 self.free_client(slot);
             }
+            // A link is an outgoing connection, to a slot migration's target or to the primary.
             Input::LinkConnected(link)
             | Input::LinkFailed(link, _)
             | Input::LinkMessage(link, _)
@@ -400,6 +401,7 @@ impl Server {
             }
             Input::LinkClosed(link) => self.link_lost(link, turn),
             Input::Terminate => self.handle_sigterm(turn),
+            // `clusterAcceptHandler` accepts no connection while the node loads at startup.
             Input::Bus(..) if self.loads_from_disk() => self.deferred_bus_input.push_back(input),
             Input::Bus(peer, input) => {
                 self.commands_this_turn += 1;

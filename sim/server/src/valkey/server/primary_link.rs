@@ -303,6 +303,7 @@ impl Server {
                 self.trace_role(turn);
             }
             ReplState::Received { ref mut closed, .. } => {
+                // The node does not read the link while it loads, so `finish_loading` handles this.
                 *closed = true;
                 self.link.repl_state = state;
             }
@@ -313,6 +314,7 @@ impl Server {
             },
             ReplState::Connected => {
                 self.cache_primary(turn);
+                // Under the remedy target-holds, clients may be held for this primary's failover.
                 self.stop_holding(turn);
                 self.connect_with_primary(turn);
                 self.trace_role(turn);
@@ -390,6 +392,8 @@ impl Server {
                 self.link.repl_state = ReplState::ReceiveAddress;
             }
             ReplState::ReceiveAddress => {
+                // Valkey writes these commands with the previous one, but Nagle's algorithm holds
+                // them back until its reply arrives.
                 let mut outstanding = 1;
                 let is_dual_channel =
                     turn.behaviour.dual_channel && turn.config.dual_channel_replication_enabled;
@@ -412,6 +416,7 @@ impl Server {
                     self.link.repl_state = ReplState::ReceiveCapa(outstanding - 1);
                     return;
                 }
+                // Under the remedy demote-when-connected, the node is still a primary here.
                 if self.primary.is_none() {
                     // `update_failover_status` continues in this turn's `beforeSleep`.
                     self.link.repl_state = ReplState::Ready;
@@ -456,6 +461,7 @@ impl Server {
         match reply {
             Reply::NewLine => {}
             Reply::Continue { replid, epoch } => {
+                // Only the remedy epoch-redirect sends an epoch.
                 self.adopt_epoch(epoch);
                 if replid != self.replid {
                     // The cached primary's id becomes the second one, the new one is adopted, and
@@ -473,6 +479,7 @@ impl Server {
                 }
 
                 self.link.repl_state = ReplState::Connected;
+                // A node that synced before time zero owes the ACK that ends a full resync.
                 if std::mem::take(&mut self.link.first_ack_due) {
                     self.send_ack(turn);
                 }
@@ -499,6 +506,8 @@ impl Server {
             }
             // The snapshot follows.
             Reply::DualChannelSync => match turn.behaviour.dual_channel_reply {
+                // Before PR 2659 the old primary takes this for a refusal, although the target
+                // has promoted itself.
                 HandOverDualChannelRule::Refuses
                     if self.failover.state == FailoverState::InProgress =>
                 {
@@ -620,8 +629,10 @@ impl Server {
             // `replicationSendAck` runs during GETACK. Recorded replicas accordingly replied with
             // the offset before GETACK, and acknowledged the rest a second later.
             ReplOp::GetAck => self.send_primary(Command::ReplConfAck(previous_offset.into()), turn),
+            // The remedy target-holds announces and cancels a failover with these two entries.
             ReplOp::HandOver(target) => self.handle_failover_announcement(target, turn),
             ReplOp::HandOverOff => self.stop_holding(turn),
+            // A cluster primary that shuts down asks one replica to take over (9.0).
             ReplOp::TakeOver(replica) => self.handle_takeover_request(replica, turn),
             // A client can block in XREAD on a replica.
             ReplOp::XAdd(key, _) if !self.blocked.is_empty() => self.serve_stream(key, turn),

@@ -74,6 +74,8 @@ impl Server {
 
         let kind = request.command.kind();
         let flags = self.effective_flags(slot, kind, turn);
+        // A gate is one check of `processCommand`. The order of the gates matters only if some of
+        // them do not simply pass the command, which is rare.
         let verdict = match self.active_gates(slot, kind, flags, turn) {
             0 => Some(GateVerdict::Passed),
             active => self.verdict(active, slot, &request, kind, flags, turn),
@@ -195,6 +197,7 @@ impl Server {
     ) -> Flags {
         let flags_of = |kind: CommandKind| {
             let flags = turn.behaviour.redis.command_flags(kind);
+            // These versions replicate `CLUSTER SETSLOT`, so a write pause postpones it.
             if kind == CommandKind::ClusterSetSlot && turn.behaviour.cluster.replicates_setslot {
                 flags.with(Flags::MAY_REPLICATE)
             } else {
@@ -289,6 +292,8 @@ impl Server {
                 }
             }
             Gate::StaleData => {
+                // From 7.0 a script without a shebang is tested after all gates, so loading, a
+                // pause or MULTI comes first.
                 if self.refuses_stale_data(turn)
                     && !flags.any(Flags::STALE)
                     && !self.stops_script_first(slot, kind, flags, turn)

@@ -45,6 +45,7 @@ impl Server {
             return Some(Reply::Error(error));
         }
         if self.primary.is_none() {
+            // Only the remedy epoch-redirect sends an epoch, which orders redirects.
             self.adopt_epoch(epoch);
         }
 

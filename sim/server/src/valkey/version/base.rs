@@ -224,12 +224,15 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
     let (number, suffix) = parse_version(version_string)?;
     let is_release_candidate = suffix.starts_with("rc");
     match number {
+        // A development build reports 255.255.255. It is taken for that of October 2024.
         (255, 255, 255) => Some(BaseVersion::V8_0_1),
         (6, 2, 0..8) => Some(BaseVersion::V6_2_7),
         (6, 2, _) => Some(BaseVersion::V6_2),
         (7, 0, _) => Some(BaseVersion::V7_0),
         (7, 2, _) => Some(BaseVersion::V7_2_7),
+        // These numbers belong to Redis releases.
         (7, 4, _) | (8, 2.., _) => redis_base_of(version_string),
+        // A patch number from `CANDIDATE` on is a release candidate of the next version.
         (7, 9, CANDIDATE) => Some(BaseVersion::V8_0_0Rc1),
         (7, 9, patch) if patch > CANDIDATE => Some(BaseVersion::V8_0_1),
         (8, 0, 0) if suffix == "rc1" => Some(BaseVersion::V8_0_0Rc1),
@@ -238,6 +241,7 @@ fn base_of(version_string: &str) -> Option<BaseVersion> {
         (8, 0, _) => Some(BaseVersion::V8_0_9),
         (8, 1, 0..2) => Some(BaseVersion::V8_1_1),
         (8, 1, patch) if patch < CANDIDATE => Some(BaseVersion::V8_1),
+        // It is unknown which of these candidates include PR 2329.
         (9, 0, 0) if is_release_candidate => None,
         (9, 0, patch) if patch >= CANDIDATE => Some(BaseVersion::V9_1),
         (9, 0, _) => Some(BaseVersion::V9_0),

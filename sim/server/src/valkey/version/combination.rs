@@ -37,12 +37,13 @@ pub enum BehaviourNameError {
     NeedsMigrations(Remedy, BaseVersion),
 }
 
-/// Returns the remedy that `base` already includes for `axis`.
+/// Returns the remedy that `base` already includes for `axis`, the rule that a remedy changes.
 const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
     match (base, axis) {
         (_, RemedyTargetRule::DownReports) if !base.behaviour().stale_down_reports => {
             Some(Remedy::ExpireDownReports)
         }
+        // These versions have no `CLIENT CAPA redirect` or, like 8.0.0-rc1, predate its fixes.
         (
             BaseVersion::V6_2_7
             | BaseVersion::V6_2
@@ -55,6 +56,7 @@ const fn built_in(base: BaseVersion, axis: RemedyTargetRule) -> Option<Remedy> {
             | BaseVersion::Redis8_8,
             _,
         ) => None,
+        // `Merged` is the fix for issue 821 that Valkey merged into 8.0.0-rc2 (PR 871).
         (_, RemedyTargetRule::WhileInProgress) => Some(Remedy::Merged),
         (
             BaseVersion::V9_0 | BaseVersion::V9_1 | BaseVersion::V9_2,

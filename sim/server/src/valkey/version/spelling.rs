@@ -52,6 +52,7 @@ fn canonical_among(text: &str, known: &[&str]) -> Option<String> {
         .take_while(|word| !is_variant(word))
         .collect();
     let (number, candidate) = match words[..] {
+        // A tag that is only a variant, as in `valkey:alpine`.
         [] if tag != image => ("latest", None),
         [number] => (number.strip_prefix('v').unwrap_or(number), None),
         [number, rc] if rc.starts_with("rc") => (number.trim_start_matches('v'), Some(rc)),

@@ -147,7 +147,9 @@ impl CommandParser<'_> {
         let recorded = self.symbols.is_some();
         Ok(match (&*name.join(" ").to_ascii_uppercase(), arguments) {
             ("GET", [key]) => Command::Get(self.parse_key(key)?),
+            // The model's MGET takes consecutive key numbers, but a recording has key names.
             ("MGET", [first, rest @ ..]) if !recorded => mget(first, rest)?,
+            // A value is ignored, because the model stores the ID of the write in its place.
             ("SET", [key, _]) => Command::Set(self.parse_key(key)?, self.write()),
             ("INCR", [key]) => Command::Incr(self.parse_key(key)?, self.write()),
             ("DEL", [key]) => Command::Del(self.parse_key(key)?, self.write()),
@@ -246,6 +248,8 @@ impl CommandParser<'_> {
             },
             ("SUBSCRIBE", [channel]) => Command::Subscribe(self.parse_key(channel)?),
             ("EVAL" | "EVAL_RO", [body @ .., "1", key]) => {
+                // The model runs no Lua, so it recognizes a script by its text. The recordings
+                // spell the two with a shebang as `server.call`.
                 let script = match (name, &*body.join(" ")) {
                     ("EVAL", GET_SCRIPT) => Script::Get,
                     ("EVAL", SET_SCRIPT) => Script::Set(self.write()),
@@ -262,6 +266,7 @@ impl CommandParser<'_> {
             }
             ("PSYNC", ["?", "-1"] | ["?", "-1", "FAILOVER"]) => Command::Psync {
                 replid: None,
+                // Without a replication ID the offset is not compared.
                 offset: 0.into(),
                 failover: arguments.len() == 3,
                 epoch: None,
@@ -682,6 +687,7 @@ pub fn print(
             out(&[Keywords(name), Filler(&body), Filler("1"), Key(key)]);
         }
         Command::Subscribe(EVENTS) => out(&[Keywords("PSUBSCRIBE *")]),
+        // Only a shard channel has a key, by which it is routed.
         Command::Subscribe(channel) => out(&[name, command.key().map_or(Channel(channel), Key)]),
         Command::Publish(channel) => out(&[
             name,

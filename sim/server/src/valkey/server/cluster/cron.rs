@@ -31,6 +31,8 @@ impl Cluster {
         // The first pass over the peers counts those in `PFAIL` and opens missing links.
         let mut budget = self.reconnect_budget(turn.config.cluster_node_timeout);
         let mut due = std::mem::take(&mut self.peers_to_visit);
+        // Valkey visits every peer. For speed, the model skips those whose compact summary shows
+        // that there is nothing to do, and `summarize` renews the summaries of the others.
         due.extend(self.due_peers(turn.now, turn.config.cluster_node_timeout));
         for &peer in &due {
             if self.node(peer).health == NodeFailureFlag::PossiblyFailing {
@@ -142,6 +144,8 @@ impl Cluster {
         self.node_mut(peer).health = NodeFailureFlag::PossiblyFailing;
         self.trace(ClusterEvent::PossiblyFailing { peer }, turn);
         let rules = &turn.behaviour.cluster;
+        // Without one of these version rules, only incoming gossip causes a count. `size` is the
+        // number of voting primaries, and a sole one gets no report from another.
         let counts_reports_now =
             (self.size == 1 && rules.sole_primary_marks_fail) || rules.fail_checked_at_pfail;
         if counts_reports_now && self.myself().is_voting_primary() {

@@ -142,7 +142,7 @@ impl Cluster {
     fn schedule_election(&mut self, turn: &mut EventLoopTurn<'_>) -> bool {
         let rules = &turn.behaviour.cluster;
         let Some(terms) = ElectionDelayTerms::new(rules, turn.config.cluster_node_timeout) else {
-            // `random() % 0`
+            // With a node timeout below 30 ms, some versions compute `random() % 0` and crash.
             turn.effects.push(Effect::Panic);
             return false;
         };
@@ -154,6 +154,7 @@ impl Cluster {
             self.rank(turn)
         };
         let jitter = terms.jitter(self.me, self.nodes.len(), turn.chance);
+        // Since 9.1 a replica of rank zero does not wait if all siblings report the failure too.
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {

@@ -61,6 +61,7 @@ impl Cluster {
         let node = self.node_mut(entry.node);
         match entry.health {
             NodeFailureFlag::Reachable => {
+                // Under `OfAll` (8.0) only a voting primary can withdraw its report.
                 if is_voter || rules.failure_reports != FailureReportCountRule::OfAll {
                     node.remove_report(sender);
                 }
@@ -68,6 +69,7 @@ impl Cluster {
                 // Without evidence of a failure, adopt the sender's PONG time. Clocks may differ by
                 // 500 ms.
                 let pong_time = Time::ZERO + Duration::secs(u64::from(entry.pong_received));
+                // Before PR 2512, a node did that even for a peer that it could not reach itself.
                 let is_trusted =
                     rules.gossip_about_lost || node.health == NodeFailureFlag::Reachable;
                 if is_trusted

@@ -66,6 +66,7 @@ impl Server {
                 suspected: node.health == NodeFailureFlag::PossiblyFailing,
                 failed: node.is_failed(),
                 connected: id == cluster.me || node.link.state != BusLinkState::None,
+                // A replica is listed with its primary's epoch (`nodeEpoch`).
                 epoch: cluster.node(node.replicaof.unwrap_or(id)).config_epoch,
                 offset: match (id == cluster.me, node.is_primary()) {
                     (true, true) => self.offset,

@@ -312,6 +312,7 @@ impl Server {
                     // (`replicationSetPrimary`, 8.0.1, replication.c:3754).
                     self.cached_primary = cached;
                     if turn.behaviour.cluster.stands_when_synced {
+                        // This remedy makes the node sync before it stands for election.
                         self.cached_primary = None;
                         self.link.down_since = None;
                     }

@@ -176,6 +176,7 @@ impl Cluster {
                 self.del_node_slots(sender);
             }
             Some(primary) => {
+                // Some versions drop a delayed packet that would demote a primary of a later epoch.
                 if self.is_stale(
                     sender,
                     primary,

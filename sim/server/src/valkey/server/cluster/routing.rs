@@ -41,6 +41,7 @@ impl Server {
         flags: Flags,
         turn: &mut EventLoopTurn<'_>,
     ) -> bool {
+        // Some versions update a restarted node's cluster state before the first `clusterCron`.
         if self.cluster.as_deref().is_some_and(Cluster::is_starting) && self.loading.is_none() {
             self.with_cluster(turn, Cluster::update_state_at_startup);
         }
@@ -155,6 +156,7 @@ impl Server {
             && keys.missing
             && !turn.has_defect(InjectedDefect::AskUnsaid)
         {
+            // Before Redis PR 9526 the reply was `-ASK` in that case too.
             return if keys.existing && turn.behaviour.redis.half_moved_waits {
                 CommandRouting::Nobody(ErrorKind::TryAgain)
             } else {
@@ -181,6 +183,7 @@ impl Server {
         if owner == cluster.me || reads_here {
             CommandRouting::Myself
         } else if turn.has_defect(InjectedDefect::MovedToFirstOwner) {
+            // A shard is identified by its original primary.
             CommandRouting::Moved(hash_slot, cluster.node(owner).shard)
         } else {
             CommandRouting::Moved(hash_slot, owner)

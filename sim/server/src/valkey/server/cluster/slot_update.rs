@@ -91,6 +91,7 @@ impl Cluster {
             && same_shard;
         let emptied = (moved_from_my_primary > 0 || is_failover_of_empty_shard)
             && self.node(my_primary).slots == 0;
+        // Before Valkey 8.0, the successor is a node that claims exactly the lost slots.
         let is_successor = if turn.behaviour.cluster.successor_by_shard {
             same_shard
         } else {
@@ -98,6 +99,7 @@ impl Cluster {
         };
 
         if emptied && (turn.config.cluster_allow_replica_migration || is_successor) {
+            // A change of shard clears migrating and importing slots, and asks for a full resync.
             self.set_primary(sender, !same_shard, !same_shard, turn);
             self.todo.broadcast |= turn.behaviour.cluster.news != RoleBroadcastTiming::WithNextPing;
             self.todo.save_config = true;
@@ -138,6 +140,8 @@ impl Cluster {
                     self.set_claimed(range, sender, true);
                     continue;
                 }
+                // An owner that has stopped claiming the slot loses it whatever its epoch
+                // (`owner_not_claiming_slot`).
                 let outbid = self.node(node).config_epoch < epoch;
                 if claims && !outbid && !turn.has_defect(InjectedDefect::OlderClaimWins) {
                     continue;
@@ -210,8 +214,8 @@ impl Cluster {
         self.trace(event, turn);
     }
 
-    /// Handles slots that the sender does not claim. A migrating or importing slot is passed by
-    /// itself.
+    /// Handles slots that the sender does not claim. A migrating or importing slot comes as a range
+    /// of its own, so only the first slot is tested for a migration.
     fn slots_not_claimed(
         &mut self,
         slots: SlotRange,
@@ -287,6 +291,7 @@ impl Cluster {
         // Up to 9.1 a replica keeps its primary-failed flag when it changes primary.
         myself.primary_failed &= turn.behaviour.cluster.stale_fail_flag;
 
+        // Before PR 885 (`keeps_old_place`), a node kept its offset from the old shard.
         self.actions.push(ClusterToServerAction::SetPrimary {
             primary,
             full_sync: full_sync && !turn.behaviour.cluster.keeps_old_place,

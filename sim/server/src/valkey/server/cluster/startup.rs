@@ -108,6 +108,7 @@ impl Cluster {
         self.nodes.reserve_exact(spec.replica_of.len());
         self.owners = SlotTable::default();
         for (index, replicaof) in spec.replica_of.iter().enumerate() {
+            // Cluster mode flattens a chain of replicas. The primary at its top names the shard.
             let root = self.top_primary_of(NodeId(index as u16));
             let mut node = ClusterNode::new(root);
             node.replicaof = replicaof.map(|_| root);
@@ -232,6 +233,7 @@ impl Cluster {
         turn: &mut EventLoopTurn<'_>,
     ) -> Option<NodeId> {
         let now = turn.now;
+        // A scenario can also say that its nodes had loaded the file before time zero.
         let loaded = start == ServerStartMode::Now || self.spec.loaded;
         self.load_config(loaded, turn);
 
@@ -259,6 +261,7 @@ impl Cluster {
                     .filter(|node| node.is_voting_primary())
                     .count() as u32;
                 self.role_broadcast_pending = !self.myself().is_primary();
+                // Unless the pings are staggered (`in_turn`), all nodes ping at time zero.
                 if in_turn {
                     self.randomize_ping_ages(turn);
                 }
@@ -311,6 +314,7 @@ impl Cluster {
         self.last_vote_epoch = self.disk.last_vote_epoch;
 
         for (node, line) in self.nodes.iter_mut().zip(&self.disk.lines) {
+            // `nodes.conf` has no offsets. The initial ones stay; `boot` clears them at a restart.
             let offset = node.offset;
             *node = ClusterNode::new(line.shard);
             node.offset = offset;

@@ -176,6 +176,7 @@ impl Server {
             return Reply::Error(error);
         }
 
+        // The connection takes its ID from the same counter as the link to a primary.
         self.link.number.0 += 1;
         let link = self.link.number;
         let job = MigrationJob {
@@ -315,6 +316,7 @@ impl Server {
                 if self.pause_is_over(export, turn) {
                     return Err(MigrationStep::Fails(MigrationFailure::PauseOver));
                 }
+                // Writes stay paused for at least this long, so that the target's claim can arrive.
                 let until = turn.now + PROPAGATION;
                 export.paused_until = export.paused_until.max(Some(until));
                 self.pause_writes(PausePurpose::DuringSlotMigration, until, turn);
@@ -373,6 +375,8 @@ impl Server {
     }
 
     /// `proceedWithSlotMigration`, including the effects of a change of slot ownership.
+    ///
+    /// An `Err` ends the job with that step, which may be its success.
     pub(super) fn proceed_with_export(
         &mut self,
         job: &mut MigrationJob,
