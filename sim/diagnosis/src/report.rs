@@ -190,6 +190,7 @@ impl DiagnosedOutage {
             }
         });
 
+        // If a real client's outage has no shard, `self.shard` may be just the default.
         let is_shard_known = self.outage.shard.is_some() || !plan.is_external(client);
         let names_shard = plan.cluster.is_some() && is_shard_known;
         ExplainedOutage {
@@ -233,6 +234,7 @@ impl ClientRemedy {
             return Vec::new();
         };
 
+        // `plan.visit` is the recording of the real clients, which has the text of their errors.
         let error = (plan.visit.as_ref())
             .and_then(|clients| clients.command_error(data.client?, data.command?.0));
         let proven = match (finding.check, data.cause) {

@@ -90,6 +90,7 @@ pub fn nodes_conf(
         text.push('\n');
     }
 
+    // A node that is alone starts as a cluster of its own, and shares no epoch with the others.
     let current_epoch = if cluster.is_alone(me) {
         0
     } else {

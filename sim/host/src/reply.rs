@@ -257,6 +257,7 @@ fn convert_array(
 ) -> Option<Reply> {
     let count = u16::try_from(items.len()).ok()?;
     if command == CommandKind::MGet {
+        // A caller that needs the values stores them itself.
         return Some(Reply::Elements(ReplyValuesRef { first: 0, count }));
     }
 

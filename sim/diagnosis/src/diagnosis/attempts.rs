@@ -169,7 +169,8 @@ impl Attempts {
 
         scan.found.failed.compact_sort_by_key(|attempt| attempt.at);
 
-        // A request that was left behind in an earlier outage does not explain this one.
+        // A request that was left behind in an earlier outage does not explain this one. It was
+        // overtaken when the client was served again, which the recording of real clients shows.
         if let Some(clients) = &plan.visit {
             scan.found.waits.retain(|wait| {
                 let overtaken_at = clients.overtaken_at(outage.client, wait.command);
@@ -223,7 +224,8 @@ impl<'a> AttemptScan<'a> {
         (self.is_external && self.is_in_shard(peer)) || self.open.iter().any(is_awaited)
     }
 
-    /// A modelled client abandons a connection attempt without a trace event.
+    /// Records the connection attempts that a modelled client has abandoned. The trace has no
+    /// event for that, so it is inferred from a command that stops waiting without being sent.
     fn on_open_commands(&mut self, at: Time, open: &'a [OpenCommand]) {
         for command in std::mem::replace(&mut self.open, open) {
             let WaitReason::Connection(address) = command.wait_reason else {
@@ -288,6 +290,7 @@ impl<'a> AttemptScan<'a> {
             TrafficEvent::Dialled(over) => {
                 self.expect_answer(at, over, AttemptFailure::NotAccepted(over.peer))
             }
+            // A request without a command is the library's own, such as a handshake.
             TrafficEvent::Sent(over, None) => {
                 self.expect_answer(at, over, AttemptFailure::Unanswered(over.peer))
             }

@@ -52,6 +52,7 @@ impl ClientView<'_> {
             Some(node) if available.nodes.contains(&node) => {
                 self.at_server(state, node, command, length)
             }
+            // The client may rightly use a replica for reads, or the new owner of a moved slot.
             Some(node)
                 if (reads_replicas && state.node(node).is.primary.is_some())
                     || self.may_have_taken_slot(state, node) =>
@@ -185,12 +186,14 @@ impl ClientView<'_> {
             ))
         } else if sentinel.primary == Some(named) {
             let history = state.node(named).history;
+            // `reconfigured_by` caused the node's last change, which need not be the demotion.
             let demoted_at = history
                 .demoted_at
                 .filter(|at| *at == history.reconfigured_at);
             let demotion = history.reconfigured_by.zip(demoted_at);
             Some(WrongAdvice::OldPrimary(id, named, demotion))
         } else {
+            // A leader lists the old primary in `SENTINEL MASTERS` until its failover ends.
             Some(WrongAdvice::LeaderNotSwitched(id, named))
         }
     }
@@ -240,6 +243,7 @@ impl ClientView<'_> {
             WaitReason::Redial { .. } => Delay(ClientActivity::DialBackoff(to)),
             WaitReason::Retry { .. } => Delay(ClientActivity::RetryBackoff),
             _ if state.is_slow(from, to) => Unreachable(PathProblem::Slow(to)),
+            // A healthy system may take this long too.
             _ if length <= self.latency => Delay(ClientActivity::Sending(to)),
             WaitReason::Connection(_) if was_disrupted => Unreachable(PathProblem::MissedDial(to)),
             _ if was_disrupted => Unreachable(PathProblem::Retransmitting { to, lacks_timeout }),
@@ -290,7 +294,7 @@ impl ClientView<'_> {
         let old = host.map_or(StaleTarget::Vacant(address), StaleTarget::Host);
 
         let is_silent = target.is_none_or(|node| state.is_silent(self.requests.from, node, since));
-        // The client has had no occasion to choose a node since the right one is there.
+        // The wait began before the right node was available, so the client could not choose it.
         let is_trapped = is_silent && since < available.since;
         let answering = target.filter(|node| !is_silent && state.is_running(*node));
         let is_brief = since + length <= since.max(available.since) + self.latency;
@@ -427,6 +431,7 @@ impl ClientView<'_> {
             }
             (Some(_), None) => StayReason::SwitchNotApplied,
             (None, _) if is_replica => StayReason::IgnoresDemotion,
+            // If the primary was never promoted, there was no change to discover.
             (None, _) if state.node(available.nodes[0]).promoted_at > Time::ZERO => {
                 StayReason::NoDiscovery
             }

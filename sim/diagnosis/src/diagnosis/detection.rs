@@ -54,6 +54,7 @@ impl<'a> FailureTimers<'a> {
             recoveries: BTreeMap::new(),
             by_node: plan.nodes.iter().map(|_| Vec::new()).collect(),
         };
+        // A timer's start and expiry are derived from each other with the plan's timeouts.
         if may_change_timeouts(plan) {
             return timers;
         }

@@ -107,6 +107,7 @@ impl<'a> ClientView<'a> {
         if let AttemptFailure::Looped(legs) = failure {
             return Obstacle::Loop(total.all, state.diagnose_loop(legs));
         }
+        // A failure without a host is a command that the library never sent.
         let [host] = failure.hosts(&state.plan)[..] else {
             return self.unless_misled(
                 state,
@@ -158,6 +159,7 @@ impl<'a> ClientView<'a> {
                 Stale(Staleness::OldAddress(host))
             }
             (AttemptFailure::Redirected(leg), _) => {
+                // A primary without slots is in no slot map.
                 let is_unlisted = |id: &NodeId| {
                     state.node(*id).is.primary.is_none() && state.node(*id).membership.is_empty
                 };

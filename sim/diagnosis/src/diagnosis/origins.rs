@@ -88,6 +88,7 @@ pub(crate) fn find(
     let node = data.node?;
     let (since, until) = data.period?;
 
+    // Replay the run to the last instant at which the bad state still held.
     let mut cursor = recorder.cursor();
     cursor.advance(Time(until.0.saturating_sub(1)));
     let bad = BadState {
@@ -249,7 +250,8 @@ impl BadState<'_> {
             let is_down = aware.all(|(_, sentinel)| sentinel.sdown_nodes.contains(&node));
             is_down.then_some(SentinelNeglect::MarkedDown { has_moved })
         } else {
-            // No Sentinel lists the node.
+            // No Sentinel has listed the node since it last emptied its list of replicas, at
+            // `relisted`. The node's DNS record may have been missing at that time.
             let mut records = plan.dns().records.iter();
             let record = records.find(|record| record.process() == Some(InstanceId::Node(node)));
             let lacked_record = sentinels().all(|(id, sentinel)| {

@@ -79,7 +79,7 @@ pub fn owner_of_cause(cause: Cause) -> Owner {
         Owner::Unknown
     } else if check.description().class != CheckClass::Clients
         || matches!(cause, ByServer | ToNobody | NoPrimaryYet)
-        // The world names the owner of a client program's failure, so this is a server's script.
+        // A client program's failure gets its owner elsewhere, so this is a server's script.
         || check == CheckId::ProgramFailed
     {
         // No client can make a server break its own rules.

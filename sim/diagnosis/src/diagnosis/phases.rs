@@ -138,6 +138,7 @@ impl DiagnosedOutage {
     /// Splits `outage`, which `recorder` must have watched.
     pub fn new(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> DiagnosedOutage {
         let changes = &recorder.clients[&outage.client].changes;
+        // A shard is identified by its initial primary. Node 0 stands in if none is known.
         let shard = outage
             .shard
             .or_else(|| stuck_shard(changes, outage))
@@ -372,6 +373,7 @@ fn obstacle_segments(
     let latency = plan.longest_round_trip(group).times(ROUND_TRIPS);
     let start = replay_start(changes, outage, shard);
     let timers = FailureTimers::new(recorder);
+    // A silence is an outage in which a subscriber missed published messages.
     let silence = silence_of(plan, outage);
     let attempts = Attempts::scan(plan, changes, outage, shard, start, latency);
 
@@ -390,6 +392,7 @@ fn obstacle_segments(
         let state = &cursor.state;
         if has_changed {
             let before = std::mem::replace(&mut servers, state.servers_of(client.requests));
+            // The first node is the newest primary.
             if before.ok().map(|nodes| nodes[0]) != servers.as_ref().ok().map(|nodes| nodes[0]) {
                 able_since = now;
             }
@@ -424,6 +427,7 @@ fn obstacle_segments(
                     since: able_since,
                 };
                 is_served = now < outage.since && client.could_be_served(state, &available);
+                // Only a modelled client has a policy.
                 if client.policy.is_some() {
                     let command = representative_command(client.open, outage.kind, shard);
                     let wait = command
@@ -507,7 +511,8 @@ fn external_obstacle(
         return Some(obstacle);
     }
 
-    // Once nothing fails, the traffic of a client with a dead consumer is that of its other roles.
+    // A consumer is the part of a client that pops or subscribes. If its outage goes on without
+    // further failures or dials, it has stopped, and any traffic is that of the other parts.
     let may_be_dialling = last_failure
         .is_some_and(|attempt| matches!(attempt.failure, AttemptFailure::NotAccepted(_)))
         && !client.has_found(state, available);

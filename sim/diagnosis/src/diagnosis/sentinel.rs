@@ -225,6 +225,7 @@ impl DeploymentState {
             if node.is.link == LinkState::Up {
                 return false;
             }
+            // Sentinel tolerates a link that was lost up to ten `down-after` periods before SDOWN.
             (node.history.link_lost_at.zip(down_at))
                 .is_some_and(|(lost, down)| lost + plan.config.down_after.times(10) < down)
         };

@@ -178,6 +178,7 @@ impl<'a> ClientView<'a> {
         event: TrafficEvent,
     ) {
         match event {
+            // A request without a command is the library's own, such as a handshake.
             TrafficEvent::Dialled(over) | TrafficEvent::Sent(over, None) => {
                 self.last_contact = Some((over.peer, ContactOutcome::Pending));
                 if state.plan.node_at(over.peer).is_some() {

@@ -106,6 +106,7 @@ impl TrackedClusterState {
                 why: CannotFailOver::Expired,
             } => self.election = ElectionState::Lost,
             ClusterEvent::CannotFailOver { why } => self.election = ElectionState::Barred(why),
+            // The replica and its primary both have this event, and the primary pauses.
             ClusterEvent::ManualFailoverStarted { replica } => {
                 self.paused_for = (replica != id).then_some(replica)
             }

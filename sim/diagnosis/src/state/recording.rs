@@ -191,7 +191,8 @@ impl<'a> OutageRecorder<'a> {
         if let Some(history) = self.history_at(observing_host(&event))
             && let Some(mut event) = history.traffic.decode(at, &event)
         {
-            // The trace does not show an error inside the reply to `EXEC`.
+            // The trace does not show an error inside the reply to `EXEC`. A `Module` reply goes to
+            // a real client, whose recording has the text.
             if let TrafficEvent::Replied {
                 reply,
                 command: Some(_),
@@ -217,9 +218,11 @@ impl<'a> OutageRecorder<'a> {
                 if let (Some(number), Reply::Redirect(redirect)) = (tag.number(), reply) {
                     self.redirects.insert((to, number), redirect.kind);
                 }
+                // News is a reply that can name the primary: a Sentinel's, or a slot map.
                 ClientKnowledge::is_news(self.plan.names().role(from), reply)
                     && self.history_at(to).is_some()
             }
+            // A start script's dials of Sentinels can explain the role in which its node starts.
             TcpEvent::Dialled { from, to, .. } | TcpEvent::Connected { from, to, .. } => {
                 self.plan.node_at(from).is_some() && self.plan.node_at(to).is_none()
             }
@@ -342,7 +345,8 @@ impl Sink for OutageRecorder<'_> {
                     command, verdict, ..
                 },
             ) => {
-                // Some states of a node show only in its answers.
+                // Some states of a node show only in its answers, so a record is kept if it changes
+                // the gate, or test in `processCommand`, that stops writes.
                 let last = &mut self.write_gates[usize::from(node.0)];
                 let gate = closed_gate(verdict);
                 ReadOrWrite::of(command) == ReadOrWrite::Write

@@ -50,6 +50,7 @@ impl Refusals {
     pub(crate) fn observe(&mut self, plan: &Plan, record: &Record) {
         match record.event {
             Event::Net(TcpEvent::Dialled { from, to, .. }) => {
+                // A node's end of the cluster bus is a host of its own, which does not replicate.
                 if plan
                     .node_at(from)
                     .is_some_and(|node| plan.node_host(node) == from)

@@ -117,6 +117,7 @@ impl SentinelState {
         }
 
         // At its start, a Sentinel logs `+monitor` and reads its replicas from its file.
+        // `SENTINEL MONITOR` logs that too, but after a `SENTINEL REMOVE` has cleared `primary`.
         let is_starting = self.primary.is_some();
         if matches!(what, E::SwitchPrimary | E::Reset) || (what == E::Monitor && !is_starting) {
             self.relisted = Some((at, what));

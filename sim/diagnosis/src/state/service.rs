@@ -173,9 +173,11 @@ impl ServiceHistory {
         for id in plan.sentinels() {
             history.update_sentinel(Time::ZERO, id);
         }
+        // At these times, a node refused a real client as it would have refused any other.
         for (node, time) in plan.visit.iter().flat_map(|clients| clients.refusals()) {
             history.interrupt(plan.node_host(*node), *time..*time);
         }
+        // The addresses of host names follow those of the nodes.
         for index in 0..plan.names.len() {
             history.update_name(Time::ZERO, Addr((plan.nodes.len() + index) as u16));
         }
@@ -490,6 +492,7 @@ impl ServiceHistory {
         let id = plan.addresses.node(address)?;
         let node = self.node(id, time);
         if node.has_moved && plan.dns().record_at(address).is_none() {
+            // The client knows only the old address, and no DNS record follows the node.
             None
         } else if node.primary_since.is_some() {
             Some(id)
@@ -516,6 +519,7 @@ impl ServiceHistory {
             Route::Shard(id) if !self.state.moves_slots => {
                 smallvec![self.newest_primary(plan.shard_of(id), time)]
             }
+            // A slot that may have moved, or is unknown, can need any shard that has slots.
             Route::Shard(_) | Route::UnknownShard => {
                 let exists = |shard: &&usize| {
                     self.members[shard]
@@ -547,6 +551,7 @@ impl ServiceHistory {
 
         // The servers can change at a recorded change, or at either end of an interruption.
         let client_host = plan.client_host(demand.client);
+        // The hosts of servers have the lowest IDs.
         let of_nodes = self
             .interruptions
             .range(..(HostId(plan.servers()), Time::ZERO));

@@ -51,6 +51,7 @@ impl DeploymentState {
                 self.node_mut(node).shuts_down = true;
             }
             (_, Annotation::Intervention(Intervention::MoveSlots)) => self.moves_slots = true,
+            // Opening a migration names no owner. Naming the known owner moves nothing.
             (_, &Annotation::Intervention(Intervention::SetSlot(slot, owner)))
                 if owner.is_none() || owner != self.known_owner(slot) =>
             {
@@ -285,7 +286,8 @@ impl DeploymentState {
         if kind == FaultKind::Healed {
             self.routing_changed_at = at;
         } else if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
-            // The refusals of a dead primary explain why the Sentinels know no replica.
+            // A host's refusals are kept until it restarts, because those of a dead primary explain
+            // why the Sentinels know no replica.
             self.sentinel_refusals.remove(&from);
         }
 
@@ -299,6 +301,7 @@ impl DeploymentState {
                     faults.remove(index);
                 }
             } else if kind != FaultKind::Reset {
+                // Unlike a reset of connections, this fault lasts until it is healed.
                 faults.push_back(TrackedPathFault {
                     kind,
                     to,

@@ -112,6 +112,7 @@ impl ChangedLines {
 
             let [old, new] = [patch.original(), patch.modified()]
                 .map(|path| path.filter(|path| *path != "/dev/null"));
+            // A deleted file has no lines to watch.
             let Some(new) = new else { continue };
             let mut file = ChangedFile {
                 path: SourcePath::of_diff(old, new),

@@ -271,8 +271,10 @@ impl RealServerDeployment {
         let clock = self.servers.clock();
         let server = &mut self.servers[index];
         match input {
+            // The process has been running since the warm-up.
             Input::Start if server.is_running() => self.announce(index, context.effects),
             Input::Start => self.start(index, context)?,
+            // After `SIGCONT`, Linux makes `epoll_wait` fail with `EINTR`.
             Input::Continue => {
                 if let Some(kernel) = server.kernel_mut() {
                     kernel.interrupt();
@@ -497,7 +499,8 @@ impl RealServerDeployment {
             let earlier_effects = context.effects.len();
             self.run_turn(index, context)?;
             for effect in &mut context.effects[earlier_effects..] {
-                // The lines of a crash report are not hashed.
+                // An unhashed line belongs to a crash report. The final inspection mixes the
+                // effects of all processes, so the line must name its server.
                 if let Effect::Log {
                     text,
                     hashed: false,

@@ -90,6 +90,7 @@ pub(super) fn run(
     let gossip = node_timeout.map(|timeout| Duration(timeout.as_nanos() / 2).min(SYNC_TIMEOUT));
     warm_up.advance(SECOND + gossip.unwrap_or_default())?;
 
+    // Sentinels that are `new` begin the scenario without knowing each other or the replicas.
     if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
         // Each Sentinel polls `INFO` at a phase of its own.
         let timers = &sentinels.config.timers;
@@ -104,6 +105,7 @@ pub(super) fn run(
     }
 
     warm_up.advance_to_random_phase()?;
+    // Another command keeps the links from being idle at time zero.
     warm_up.feed_streams()?;
     warm_up.settle_nodes()?;
 

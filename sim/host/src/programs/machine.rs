@@ -191,6 +191,7 @@ impl ProgramMachine {
             container: options.container.as_ref(),
             file_policy: &FILE_POLICY,
             seed: options.seed,
+            // The load sets scheduling delays. `Throttled` also slows a thread that never waits.
             load: if substitute.is_some() {
                 MachineLoad::Throttled
             } else if options.is_self_contained {
@@ -217,6 +218,7 @@ impl ProgramMachine {
         if let Some(directory) = chosen_directory(command) {
             kernel.start_in(&directory);
         }
+        // The program may append a line to this file for each start and end of a call.
         kernel.follow_file(super::CALLS_FILE.as_ref());
         kernel.call_log = crate::call_logs::create(&options.host_name)?;
 
@@ -384,6 +386,7 @@ impl ProgramMachine {
             KernelOutput::HalfClosed(socket) => {
                 outputs.push(ProgramOutput::HalfClosed(public(socket)).into())
             }
+            // The `Closed` that follows reports the reset.
             KernelOutput::Reset(socket) => self.resetting = Some(socket),
             KernelOutput::Closed(socket) if self.connections.remove(&socket) => {
                 let reset = self.resetting.take() == Some(socket);

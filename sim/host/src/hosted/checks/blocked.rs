@@ -59,8 +59,10 @@ impl BlockingRole {
 
         match (name, words) {
             ("BLPOP" | "BRPOP" | "BLMPOP", _) => pop("LLEN", usize::MAX),
+            // The second key is the destination, for which the client does not wait.
             ("BLMOVE" | "BRPOPLPUSH", _) => pop("LLEN", 1),
             ("BZPOPMIN" | "BZPOPMAX" | "BZMPOP", _) => pop("ZCARD", usize::MAX),
+            // `$` waits for any new entry. With several streams, it is the ID of just the last one.
             ("XREAD", [.., b"$"]) if keys(2).len() == 1 => pop("XLEN", 1),
             ("WAIT" | "WAITAOF", [_, counts @ .., _]) => BlockingRole::Wait(
                 counts
@@ -195,6 +197,7 @@ impl BlockedClientCheck {
                 // A later write may have filled the waiter's key. Its length will show that.
                 (BlockingRole::Pop { probe, keys }, BlockingRole::Write(written))
                     if blocked_by <= command.sent_at
+                        // An exempt observer is in `MONITOR` mode, and cannot read keys.
                         && !observer.is_exempt_from_pauses()
                         // `XREAD` ignores the entries that were there before it.
                         && (*probe != "XLEN" || (command.name == "XADD" && database == other.database)) =>

@@ -176,6 +176,7 @@ impl ReplicaComparisons {
         if status.loading || !self.is_periodic {
             return false;
         }
+        // An observer that is exempt from pauses is in `MONITOR` mode, and cannot read keys.
         if !observer.is_idle() || observer.is_exempt_from_pauses() {
             return sampling.replies.is_some();
         }

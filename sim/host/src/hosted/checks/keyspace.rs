@@ -294,6 +294,7 @@ fn key_difference(
                 differing.map(|part| Some(format!("a {} {part}", primary.kind)))
             }
         }
+        // A key in a slot that its node does not serve has no contents to compare.
         [Some(_), Some(_)] | [None, None] => return None,
         [Some(only), None] | [None, Some(only)] => {
             let lacking = usize::from(both[0].is_some());
@@ -301,6 +302,7 @@ fn key_difference(
             // Each node hides expired keys by its own clock, and still counts them.
             let may_be_hidden = match only {
                 Some(contents) => contents.expiry.may_have_passed(nodes[lacking].clock),
+                // The expiry of a key in an unserved slot is unknown, so the sizes decide.
                 None => size(lacking) >= size(1 - lacking),
             };
             if may_be_hidden {

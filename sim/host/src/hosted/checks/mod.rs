@@ -302,6 +302,7 @@ impl Checks {
                     self.durability.flag_missing_write(index, key);
                 }
             }
+            // This count shows which requests of real clients have written. See `external_writes`.
             ObserverQuery::ChangeCount => {
                 let text = reply.text().unwrap_or_default();
                 let fields = info::fields(&text);
@@ -526,6 +527,7 @@ impl Checks {
             .replicated_writes
             .take_final_data(node, |op| !was_read || survives(op));
 
+        // A write whose slot has moved may live on in another shard, so it is presumed to survive.
         for write in self.written_slots.moved_writes() {
             // This operation fits a key of any type.
             let _ = state.data.apply(opaque_op(write));

@@ -260,7 +260,7 @@ impl ReplicatedWriteTracker {
 
         let state = self.node_mut(node);
         let earlier = std::mem::replace(&mut state.myself, myself.clone());
-        // 8.0 keeps the keys of its last slots.
+        // A primary of 8.0 that loses its last slots keeps their keys, so its key count decides.
         let deletes = status.replication.role == Role::Primary
             && !state.restarting
             && earlier.slots != myself.slots
@@ -308,6 +308,7 @@ impl ReplicatedWriteTracker {
         let is_primary = status.replication.role == Role::Primary;
         let same_id = state.replid == status.replid && !restarting;
         let appends = state.own_data.is_some() && !restarting;
+        // A primary that continues its own history is advanced by its writes, not by statuses.
         if same_id && appends {
             return;
         }

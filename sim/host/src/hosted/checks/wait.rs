@@ -226,6 +226,7 @@ impl WaitChecks {
             };
 
             let read_key = |observer: &mut ProcessObserver, purpose| {
+                // An exempt observer is in `MONITOR` mode, and cannot read keys.
                 observer.set_exempt_from_pauses(false);
                 if is_cluster {
                     observer.send(&["READONLY"], ObserverQuery::Ignored);

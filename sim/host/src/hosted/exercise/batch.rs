@@ -115,6 +115,7 @@ impl BatchWriter<'_> {
 
     /// Draws a value for the placeholder `name`. Returns `None` for a payload that is not known yet.
     fn expand_placeholder(&mut self, name: &str) -> Option<Vec<u8>> {
+        // `anchor` is the key that keeps database 0 from being empty.
         if name == "anchor" || KEYS.contains(&name) {
             return Some(self.key_name(name));
         }

@@ -159,6 +159,7 @@ impl ExerciseState {
         if let Entry::Vacant(entry) = self.rows.entry(step) {
             let tables = servers.binaries().all().map(|binary| binary.commands());
             let tables = tables.collect::<Result<Vec<_>, _>>()?;
+            // List every write command, so that the coverage shows those that never succeed.
             let writes = tables[0]
                 .0
                 .iter()
@@ -204,6 +205,7 @@ impl ExerciseState {
         // The keys must be in the slots of the node, or of its primary.
         let member_of = |node| observers[index].status()?.member(node);
         let tags = match member_of(NodeId(index as u16)) {
+            // Without a slot map, any hash tag will do.
             None => vec![0],
             Some(member) => {
                 let owner = member.primary.map_or(Some(member), member_of);

@@ -89,6 +89,7 @@ pub(super) fn interpret(
             }
         }
         BatchPart::Closing => {
+            // In a batch that waits for replicas, the wait follows this `ROLE`.
             batch.blocked_at = (kind == RowKind::Wait).then_some(now);
             let (before, after) = batch.offset_before.zip(primary_offset(&reply))?;
             if before < after && !batch.writes.is_empty() {
@@ -139,6 +140,7 @@ pub(super) fn check_blocked_clients(
     for connection in clients.blocked_on_keys().collect::<Vec<_>>() {
         let slot = || slot_of(clients.batches[connection].tag);
         let unserved = match server.node().and_then(|node| status.member(node)) {
+            // A node does not redirect the clients that block on a slot which it is importing.
             Some(member) if member.is_importing => None,
             // A cluster node releases only the clients that it can redirect by a key
             // (`disconnectOrRedirectAllBlockedClients`, 9.1.2, blocked.c).

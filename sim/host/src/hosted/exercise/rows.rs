@@ -233,6 +233,7 @@ impl ExerciseRows {
                     .map(|row| (*family, *row))
             })
             .collect();
+        // `FLUSHALL` would also remove the keys of clients and of the scenario's own commands.
         let has_other_data = !plan.groups.is_empty()
             || plan.visit.is_some()
             || !plan.real.commands.is_empty()
@@ -241,6 +242,7 @@ impl ExerciseRows {
         if !has_other_data {
             texts.push((CommandFamily::Keyspace, FLUSH_KEYS));
         }
+        // The padding of slow snapshots is a function library, and `send` may load others.
         if plan.real.commands.is_empty() && padding_bytes(plan).is_none() {
             texts.extend(FLUSH_FUNCTIONS.map(|row| (CommandFamily::Script, row)));
         }
@@ -248,6 +250,7 @@ impl ExerciseRows {
             |(family, text): (CommandFamily, &str)| TemplateRow::parse(family, text, tables);
         let mut all: Vec<TemplateRow> = texts.into_iter().filter_map(parse).collect();
 
+        // A write command that no template calls gets a row from its documentation.
         let table = Arc::clone(&tables[0]);
         let commands = all.iter().flat_map(|row| &row.commands);
         let called = commands
@@ -261,6 +264,7 @@ impl ExerciseRows {
         });
         all.extend(others.filter_map(|(name, command)| derive_row(name, command)));
 
+        // `$each` draws from the plain writes, and from those of `families` if there are any.
         let is_plain = |row: &&TemplateRow| row.is_plain_write();
         let mut plain: Vec<TemplateRow> = all.iter().filter(is_plain).cloned().collect();
         if plain.iter().any(|row| families.contains(&row.family)) {

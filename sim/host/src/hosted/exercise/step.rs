@@ -232,6 +232,7 @@ impl NodeExercise {
     /// Sends a primary the rows of one period.
     fn send_to_primary(&mut self, target: &mut BatchTarget<'_, '_>) {
         let rows = Arc::clone(&self.rows);
+        // Parked connections block without a timeout, on keys that nothing writes.
         self.park(target);
 
         let has_blocked = target

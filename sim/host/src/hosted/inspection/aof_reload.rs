@@ -47,6 +47,7 @@ pub(super) fn check(
         };
         if let Some(found) = before.differences(&after, false).into_iter().next() {
             let subject = if found.is_key { "key " } else { "" };
+            // In the comparison, the data before the reload have the place of the primary's.
             let [before, after] = [found.at_primary, found.at_replica]
                 .map(|value| value.unwrap_or_else(|| "missing".to_owned()));
             let why = format!(

@@ -156,6 +156,7 @@ fn compare_with_primary(
     differences.retain(|found| found.is_key || !is_behind);
     let mut data = ReplicaDataDiff::new(primary.node, status.offset, differences);
     if is_behind {
+        // The lag is the replica's fault if the stream has reached it and no pause holds that back.
         data.unapplied_since = deployment
             .relay()
             .stream_arrived_beyond(usize::from(node.0), status.offset);

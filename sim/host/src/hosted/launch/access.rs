@@ -114,6 +114,7 @@ pub(super) fn server_config_lines<'a>(
     }
 
     if access.restricts_default_user {
+        // Rebound then logs in with an account of its own.
         lines.push(format!("user {0} on >{0} ~* &* +@all", admin_user()));
     }
     lines

@@ -189,6 +189,7 @@ impl VerifiedServerBinary {
             modules: Arc::clone(modules),
             program,
             sanitizer_runtime,
+            // The breakpoints' addresses fit only the binary from which they were read.
             watched_lines: watched_lines
                 .filter(|lines| lines.hash == build.hash)
                 .cloned(),

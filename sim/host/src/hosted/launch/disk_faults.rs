@@ -81,6 +81,7 @@ impl DiskFaultState {
             .filter_map(|fault| fault.fsync_latency())
             .max();
         let room = context.chooser.below(stream, "free-space", LAST_BYTES);
+        // A disk that is already full keeps the room that it has left.
         disk.free_bytes = is_full.then(|| disk.free_bytes.unwrap_or(room));
         disk.sync_latency = latency;
 

@@ -185,7 +185,8 @@ impl RealServers {
         let fraction = context
             .chooser
             .between(stream, "clock", Duration::ZERO, Duration::secs(1));
-        // A build that reads the clock more often is ahead by about this much.
+        // The salt varies a run without changing the scheduler's choices. It advances the clock by
+        // about as much as a build would that reads the clock more often.
         let skew = Duration::micros(self.plan.extensions().entropy_salt % 8);
         self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction + skew);
 

@@ -55,6 +55,8 @@ impl ProbedProgram<'_> {
         const FILE: &str = "probe.conf";
         let directory = super::run_files::create_directory()
             .map_err(|error| ServerProbeError::Directory(error.to_string()))?;
+        // jemalloc's thread would run at unpredictable times, and the memory test after a crash
+        // cancels threads, which Rebound does not simulate.
         let config = format!(
             "bind 127.0.0.1\nport {PORT}\njemalloc-bg-thread no\ncrash-memcheck-enabled no\n"
         );
@@ -83,6 +85,7 @@ impl ProbedProgram<'_> {
             watch_files: false,
         })?;
         kernel.set_wall_clock(self.epoch);
+        // Without preemption a thread runs until it blocks, which a module's thread may never do.
         if !modules.is_empty() {
             kernel.enable_preemption();
         }

@@ -57,6 +57,7 @@ impl SettingProber<'_> {
         name: &str,
         default: &str,
     ) -> Result<ProbedSetting, ServerProbeError> {
+        // `CONFIG SET` refuses even the current value of an immutable setting.
         let is_mutable = self.try_value(name, default, default)?.is_none();
         let complaint = self.try_value(name, TEXT, default)?;
 

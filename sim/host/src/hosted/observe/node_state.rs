@@ -162,6 +162,7 @@ impl NodeStateTracker {
         if now.loading {
             let config = &plan.nodes[usize::from(me.0)].config;
             let (from, takes) = match self.status {
+                // A process without an earlier status is starting.
                 None => (DatasetOrigin::Disk, config.dataset_load),
                 Some(_) => (DatasetOrigin::Primary, config.snapshot_load),
             };

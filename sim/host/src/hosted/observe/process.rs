@@ -250,7 +250,8 @@ impl ProcessObserver {
             }
             InstanceId::Sentinel(by) => {
                 let event = SentinelLogEvent::parse(text)?;
-                // `false-quorum` would blame it for the events that are missing before it.
+                // Reworded events are missing from the trace, and without them the check
+                // `false-quorum` would take this ODOWN for unfounded.
                 if self.has_reworded_events && event.kind == SentinelEvent::ObjectivelyDown {
                     return None;
                 }

@@ -151,6 +151,7 @@ impl NodeStatus {
             primary: primary.or(in_cluster.map(AddressBook::of)),
             replid: field("master_replid")?.to_owned(),
             offset: number("master_repl_offset")?,
+            // `second_repl_offset` is one beyond the last offset of the previous history.
             previous: previous.map(|(replid, next)| (replid.to_owned(), next.saturating_sub(1))),
             online_replicas: online.count(),
             loading: number("loading") == Some(1),

@@ -195,7 +195,9 @@ impl ServerSideClientConnection {
         while let Some(frame) = self.decoder.next_frame()? {
             let (tag, reply) = match parse_push(plan, &frame, context) {
                 Some(Some(message)) => (RequestTag::PUSHED, message),
+                // A Sentinel event to which no modelled client reacts.
                 Some(None) => continue,
+                // The server sends this error unasked, before it closes the connection.
                 None if is_refusal(&frame) => {
                     (RequestTag::PUSHED, Reply::Error(ErrorKind::MaxClients))
                 }
@@ -305,6 +307,7 @@ impl ServerSideClientConnection {
             })?;
         replies.count_reply(std::mem::take(&mut self.postponed));
 
+        // The rest does not apply to a Sentinel.
         if self.node.is_none() {
             return Ok(reply);
         }

@@ -104,6 +104,7 @@ fn handshake_message(bytes: &[u8], sender: NodeId, ids: &mut ReplIdAndShardMap) 
         },
         _ => {
             let error = Resp::Error(lines[0].strip_prefix('-')?.to_owned());
+            // An error has the same translation for every command, so any will do.
             answer(Command::Ping.kind(), &error, Default::default(), |_, _| {
                 None
             })

@@ -262,6 +262,7 @@ impl Relay {
             KernelOutput::Connect { socket, to } => self.links.dial(servers, socket, to, effects),
             KernelOutput::Wrote { socket, bytes, .. } if self.clients.contains(socket) => {
                 self.clients.send_output(socket, &bytes, replies, context)?;
+                // A client that does not report its reads takes all output at once.
                 if !self.clients.has_receive_window(socket, context) {
                     servers.with_files(socket, |files| files.acknowledge(socket, bytes.len()));
                 }

@@ -73,6 +73,7 @@ impl OperatorCommand {
                 if let Some(option @ ("auth-pass" | "auth-user" | "rename-command")) =
                     name.strip_prefix("sentinel ")
                 {
+                    // The first word is the primary's name, which `set` already has.
                     let arguments = split_config_line(value).into_iter().flatten().skip(1);
                     commands.push(set(option).into_iter().chain(arguments).collect());
                 }

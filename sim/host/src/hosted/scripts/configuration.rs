@@ -176,6 +176,7 @@ impl ScriptedConfiguration {
             ("aclfile", [path]) if self.is_complete && !path.is_empty() => {
                 return self.include(path, read_file);
             }
+            // This is the flag `--sentinel`.
             ("sentinel", []) if self.is_complete => return Ok(()),
             ("sentinel", [word, rest @ ..]) if self.is_complete => {
                 ("sentinel ", word.to_ascii_lowercase(), rest)
@@ -199,6 +200,7 @@ impl ScriptedConfiguration {
         let is_refused =
             server_config_refusal(&name, &value).is_some() && !TOPOLOGY.contains(&&*current_name);
         if self.is_complete && is_refused {
+            // Connections to the script's port will lead to the one that Rebound has assigned.
             if name == "port" {
                 self.port = value.parse().ok();
             }

@@ -98,6 +98,7 @@ pub(super) fn in_container(
     let spec = pod.spec();
     let server = &host.servers[host.index];
     let container = &spec.containers[script.container];
+    // A pod has the address and the data directory of its first server: its node, if it has one.
     let ip = *host.servers[pod.members[0]].address().ip();
     let expand = |text: &String| text.replace(POD_IP_REFERENCE, &ip.to_string());
 
@@ -122,6 +123,8 @@ pub(super) fn in_container(
         .as_ref()
         .and_then(|path| path.ancestors().nth(2))
         .filter(|path| path.parent().is_some());
+    // A hook runs in the existing container. Any other script starts from the image's files, unless
+    // a container that restarts keeps its own, as under Docker.
     options.container = Some(ContainerView {
         root: pod
             .files
@@ -142,6 +145,7 @@ pub(super) fn in_container(
         user: container.user,
     });
 
+    // The folder's variables come from Rebound's command line, and override the container's.
     let command = ProgramCommand::in_container(
         script.words.iter().map(expand),
         pod.files.folder.variables.clone(),

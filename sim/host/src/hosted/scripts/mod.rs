@@ -180,6 +180,7 @@ impl NodeScriptRunner {
         context: &mut Context<'_>,
     ) -> Result<bool, ServerError> {
         let index = host.index;
+        // The scripts must see what the pod's servers have written to their configuration files.
         self.carry_rewrites_over(host)?;
         self.rewrite_targets.remove(&index);
 

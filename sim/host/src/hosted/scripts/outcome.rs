@@ -102,6 +102,7 @@ impl NodeScriptRunner {
         context: &mut Context<'_>,
     ) -> Result<Option<AfterScript>, ServerError> {
         let (cause, has_failed) = match exit {
+            // This cause is for a start script, which must execute the server instead of exiting.
             ProgramExit::Code(0) => (Cause::UnfinishedScript, false),
             ProgramExit::Code(_) => (Cause::ExitCode, true),
             ProgramExit::Signal(_) => (Cause::FatalSignal, true),
@@ -115,6 +116,7 @@ impl NodeScriptRunner {
         );
 
         match script.phase {
+            // The script was told to end, so its exit is orderly.
             ScriptPhase::Init | ScriptPhase::Start if script.is_terminated => {
                 context.effects.push(Effect::Exited(true))
             }
@@ -204,6 +206,7 @@ impl NodeScriptRunner {
         let read_file = |path: &str| script.machine.read_file(path);
         match ScriptedConfiguration::read(
             arguments.get(1..).unwrap_or_default(),
+            // A container's settings are complete: they replace the scenario's.
             !self.pods.is_empty(),
             &read_file,
         ) {
@@ -257,6 +260,7 @@ impl NodeScriptRunner {
             .and_then(|()| write_config_file(&volume, &text))
             .map_err(|error| write_error(&error))?;
 
+        // The server runs on a copy of the script's file, so its rewrites must be carried back.
         if let Some(path) = configuration
             .file
             .and_then(|file| script.machine.lasting_path(&file))

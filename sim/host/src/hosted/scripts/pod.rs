@@ -96,6 +96,7 @@ pub(super) fn match_pods(
             },
             members,
             containers,
+            // The first start then creates the pod, as it would replace a deleted one.
             is_deleted: true,
             is_pending: false,
             finished_init_containers: 0,

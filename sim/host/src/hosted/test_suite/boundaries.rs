@@ -57,6 +57,7 @@ fn parse_result(line: &str) -> Option<(&str, bool)> {
     prefixed.or_else(|| {
         INFIXES.iter().find_map(|(marker, has_failed)| {
             let (name, _) = line.split_once(marker)?;
+            // The Sentinel suite prints the time first, as in `12:34:56> name`.
             let after_time =
                 name.trim_start_matches(|letter: char| letter.is_ascii_digit() || letter == ':');
             Some((after_time.strip_prefix("> ").unwrap_or(name), *has_failed))

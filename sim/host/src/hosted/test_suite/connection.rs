@@ -158,6 +158,7 @@ impl SuiteConnection {
             let has = |flag| found.is_some_and(|(_, command)| command.has_flag(flag));
 
             // A command is learned at its first reply, unless that is large or ends a slow script.
+            // An audit replays the learned commands in its own scenarios.
             let is_cheap = tokens.clone().nth(MAX_LEARNED_SIZE).is_none()
                 && !(has("@scripting") && now.since(request.sent_at) > MAX_SCRIPT_TIME);
             let learned = if is_cheap && request.further_replies == 0 {
@@ -184,6 +185,7 @@ impl SuiteConnection {
 
             let digests = tokens.clone().map(|token| digest((token.kind, token.text)));
             let reply_digest = if has("nondeterministic_output_order") {
+                // A sum does not depend on the order of the elements.
                 digests.fold(0, u64::wrapping_add)
             } else {
                 digest(digests.collect::<Vec<_>>())

@@ -71,12 +71,14 @@ pub(super) fn record(
         };
 
         for output in outputs {
+            // The substitute is the build under test, which runs in place of the suite's servers.
             if let TracedOutput::Substitute(process, event) = output {
                 traffic.on_event(now, process, event, &mut tests);
             } else if let TracedOutput::Process(process, change) = output {
                 traffic.on_change(process, &change, &mut tests);
             } else if let TracedOutput::Line { bytes, .. } = output {
                 tests.on_line(&String::from_utf8_lossy(&bytes));
+                // A breakpoint fires once, and the next test may reach the same lines.
                 machine.restore_breakpoints();
                 if run.last_test.is_some_and(|name| tests.has_just_ended(name)) {
                     break 'suite None;

@@ -79,6 +79,7 @@ pub(super) fn run_kernel(
 
     let kernel = server.kernel_mut().expect("a turn needs a process");
     kernel.fork_delay = save;
+    // A slow snapshot is sent while it is written, so that the replica does not time out.
     kernel.child_output_bytes = if save >= SLOW_SAVE {
         padding_bytes(plan)
     } else {
@@ -87,7 +88,8 @@ pub(super) fn run_kernel(
     let chooser = &mut *context.chooser;
     let longest_step = plan.extensions().clock_step;
     if in_scenario && longest_step > Duration::ZERO {
-        // The seed decides the times of turns. A draw for each would fill a schedule.
+        // The time of the turn already depends on the seed. A random draw in each turn would make
+        // the run's schedule of choices very long.
         let random = xxh3_64(&context.now.nanos().to_le_bytes());
         kernel.set_clock_step(Duration(random % longest_step.as_nanos()));
     }
@@ -107,6 +109,7 @@ pub(super) fn run_kernel(
         }
 
         match (event, id, &plan.sentinel) {
+            // Each read takes its share of the load time. An AOF may consist of a snapshot alone.
             (ServerDiskOrLogEvent::Read { name, bytes, size }, ..)
                 if (name.ends_with(".rdb") || name.ends_with(PADDED_FILES[0]))
                     && load >= SLOW_LOAD =>

@@ -120,6 +120,8 @@ impl Turn<'_> {
             .max(self.kernel().now());
 
         // The kernel reports the observer first, so the offset is that before this turn's writes.
+        // An ambiguous write is a real client's request whose reply does not say whether it wrote.
+        // The change count, `rdb_changes_since_last_save`, decides that.
         let counts_changes =
             self.relay.has_ambiguous_writes(index) || self.checks.awaits_change_count(index);
         let has_writes = counts_changes || self.relay.has_open_writes(index);
@@ -329,7 +331,8 @@ impl Turn<'_> {
             KernelOutput::Wrote { socket, bytes, .. } if self.operator.owns(socket) => {
                 self.kernel().files.acknowledge(socket, bytes.len());
                 let replies = self.operator.receive(socket, &bytes)?;
-                // The other connections stand for clients, and a status after each reply would double their cost.
+                // A command on the operator's connection 0 may have changed the node's state. The
+                // others stand for clients, and a status after each reply would double their cost.
                 if replies.iter().all(|(command, _)| command.connection == 0) {
                     self.observer().mark_stale();
                 }
@@ -465,6 +468,7 @@ impl Turn<'_> {
                     let table = reply.text().unwrap_or_default();
                     self.servers.cluster_ids.learn(node, incarnation, &table);
 
+                    // The table shows when unanswered PINGs were sent, which starts failure timers.
                     let time_zero =
                         self.servers[self.index].wall_clock(self.servers.clock(), Time::ZERO);
                     let pings =
@@ -697,6 +701,7 @@ impl Turn<'_> {
 
         let is_loading_strictly = observer.status().is_none_or(|status| status.loading)
             && !self.checks.durability().loads_truncated_aof(self.index);
+        // Valkey documents some exits after a disk fault, and those are not crashes.
         if server.excuse_exit(
             exit,
             report.as_deref(),

@@ -324,6 +324,7 @@ impl DurabilityChecks {
 
             // Two restarts from the same file must give the same data.
             if appended.is_empty() {
+                // The incarnation changes when the server loses its volume.
                 if let Some((volume, file, earlier)) = &state.last_recovery
                     && *volume == server.incarnation()
                     && *file == aof

@@ -282,6 +282,7 @@ impl SafetyRuleMonitor {
                 "CLUSTER",
                 "INFO" | "NODES" | "SLOTS" | "SHARDS" | "MEET" | "SAVECONFIG" | "REPLICATE",
             ) => {}
+            // Any other subcommand may change slots or members, which overrides the epochs.
             ("CLUSTER", _) => self.resharded = true,
             ("DEBUG", _) => {
                 self.resharded = true;
@@ -329,6 +330,7 @@ impl SafetyRuleMonitor {
                 .then(LinkResyncReader::default),
             ..WatchedServerState::default()
         };
+        // Real clients (`plan.visit`) and scripts can send `FAILOVER` with `FORCE` too.
         new.failover.may_be_forced = self.plan.visit.is_some() || servers.has_scripts();
         new.context.now = servers.clock().kernel_time(now);
 
@@ -406,6 +408,7 @@ impl SafetyRuleMonitor {
         } else {
             watched.on_requests_arrived(bytes);
             watched.failover.on_bytes_arrived(peer, bytes);
+            // The nodes come before the Sentinels among the servers.
             if peer < self.plan.nodes.len() {
                 if let Some(resyncs) = &mut watched.resyncs {
                     resyncs.on_bytes_arrived(socket, peer, bytes);
@@ -521,6 +524,7 @@ impl SafetyRuleMonitor {
         match (&mut watched.sentinel, &mut watched.cluster) {
             (Some(rules), _) => rules.on_bytes_written(socket, bytes, context),
             (_, Some(rules)) if is_on_bus => rules.on_bytes_written(socket, bytes, context),
+            // A `REPLCONF ACK` shows that the node's replication link is up.
             (_, Some(rules)) if failover::acknowledged_offset(bytes).is_some() => {
                 rules.record_link_up(context.now);
             }
@@ -637,11 +641,13 @@ impl SafetyRuleMonitor {
     ) {
         let in_scenario = servers.clock().in_scenario();
         let watched = &mut self.watched[index];
+        // Rules that have lost track of their Sentinel may have misjudged it.
         if watched.sentinel.take_if(|rules| rules.is_lost).is_some() {
             watched.context.violations.clear();
         }
 
         for (cause, text) in watched.context.violations.drain(..) {
+            // Without its usual message, a snapshot that merely ends early would pass for corrupt.
             if cause == Cause::CorruptSnapshot
                 && servers[index]
                     .binary()

@@ -341,6 +341,7 @@ impl RealServerInstance {
             // A later power loss must not bring back the old files.
             self.idle_disk.write_back();
             fs::remove_dir_all(directory)?;
+            // In a new incarnation, the checks expect no memory of earlier votes.
             if method == StartMethod::Direct {
                 self.incarnation += 1;
             } else {
@@ -370,12 +371,14 @@ impl RealServerInstance {
         } else {
             // The node keeps its data.
             let load = startup_load(&self.config);
+            // Redis 6.2 serves clients once per 2 MB that it loads, so it needs a larger file.
             if load >= SLOW_LOAD && !has_load_step_setting(&self.binary) {
                 add_filler(&directory.join("dump.rdb"), load)?;
             }
             return Ok(());
         }
 
+        // The padding makes a snapshot large enough to be saved and loaded slowly.
         if let (InstanceId::Node(_), Some(bytes)) = (self.id, padding_bytes(plan)) {
             let snapshot = padded_snapshot(bytes, self.binary.is_at_least(7, 0));
             for name in PADDED_FILES {
@@ -422,6 +425,7 @@ impl RealServerInstance {
             ));
         }
 
+        // The salt changes the server's random bytes without changing the scheduler's choices.
         let seed = self.draw_seed(chooser) ^ plan.extensions().entropy_salt;
         let ip = self.address.ip().to_string();
         // `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
@@ -477,6 +481,7 @@ impl RealServerInstance {
             seed,
             address_salt: plan.extensions().entropy_salt,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
+            // A slow load needs the file accesses, and so may any condition that is not a request.
             watch_files: padding_bytes(plan).is_some()
                 || plan.real.conditions.len() > plan.request_triggers().count(),
         })
@@ -487,6 +492,7 @@ impl RealServerInstance {
         if let Some(lines) = &self.binary.watched_lines {
             kernel.set_breakpoints(&lines.offsets);
         }
+        // Without preemption a thread runs until it blocks, which these threads may never do.
         if has_io_threads || !modules.is_empty() {
             kernel.enable_preemption();
         }

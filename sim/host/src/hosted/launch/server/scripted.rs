@@ -70,6 +70,7 @@ impl RealServerInstance {
                     .rfind(|(name, _)| name == wanted)
                     .map(|(_, value)| value.clone())
             };
+            // A Sentinel saves `current-epoch`, so a file without it has no earlier votes either.
             if value_of("sentinel current-epoch").is_none() {
                 self.forget_identity();
             }

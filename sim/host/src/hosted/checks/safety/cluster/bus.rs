@@ -163,6 +163,7 @@ impl ParsedBusMessage {
             3 => BusMessageBody::Fail(ClusterNodeName::parse(data)?),
             5 => BusMessageBody::VoteRequest,
             6 => BusMessageBody::Vote,
+            // `clusterMsgDataUpdate` has an epoch of 8 bytes, a name of 40, and then the slots.
             7 => BusMessageBody::Update(
                 ClusterNodeName::parse(data.get(8..)?)?,
                 Box::new(SlotBitmap::parse(data.get(48..)?)),
@@ -182,6 +183,7 @@ impl ParsedBusMessage {
             slots: SlotBitmap::parse(&bytes[offset::SLOTS..]),
             no_failover: short(offset::NODE_FLAGS)? & NO_FAILOVER != 0,
             state_ok: bytes[offset::STATE] == 0,
+            // `CLUSTERMSG_FLAG0_PAUSED` and `CLUSTERMSG_FLAG0_FORCEACK`.
             paused: bytes[offset::MESSAGE_FLAGS] & 1 != 0,
             forced: bytes[offset::MESSAGE_FLAGS] & 2 != 0,
         })

@@ -138,6 +138,8 @@ impl ClusterNodeRules {
             return;
         };
 
+        // The `FAIL` flag may have been cleared since the election began, or be missing from a
+        // `nodes.conf` that the node could not save.
         let has_failed = self.previous_view.has_failed(primary)
             || self.saved.has_failed(primary)
             || self.candidate.recovery_epoch >= epoch
@@ -186,6 +188,7 @@ impl ClusterNodeRules {
         let limit = timeout.times(factor + 1)
             + Duration::secs(u64::from(self.config.repl_ping_replica_period) + 2);
         let age = match self.candidate.replicated_at {
+            // `untimed` means that the server's timers cannot be predicted, as after a clock jump.
             _ if factor == 0 || context.untimed => None,
             None => Some("it had not replicated since its start".to_owned()),
             Some(at) => (context.is_past(at, limit))
@@ -247,6 +250,7 @@ impl ClusterNodeRules {
             .map(|node| &node.slots);
         let is_takeover = requested == Some(RequestedFailoverKind::Takeover);
         let was_handed_over = self.headers.get(&primary).is_some_and(follows);
+        // An operator may have assigned slots by hand, which needs no election.
         let was_given_slots = context.resharded && *inherited != Some(&self.saved.myself().slots);
         if is_takeover || was_handed_over || was_given_slots {
             return;
@@ -254,6 +258,7 @@ impl ClusterNodeRules {
 
         let voters = self.voter_count();
         let epoch = self.saved.myself().epoch;
+        // The trace takes the victory from here if the log lacks it.
         if votes > 0 && epoch == election {
             self.unlogged.witness(WitnessedAction::Victory(epoch));
         }

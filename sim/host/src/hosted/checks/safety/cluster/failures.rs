@@ -83,6 +83,7 @@ impl ClusterNodeRules {
                 if new.has_address && !self.failures.has_fail_message(*name) {
                     self.judge_fail_mark(*name, context);
                 }
+                // Loading delays the next view, so the flag may then have been set long before now.
                 if !self.failures.was_interrupted {
                     self.failures.marked_at.insert(*name, context.now);
                 }

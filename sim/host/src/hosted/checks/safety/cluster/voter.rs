@@ -105,6 +105,7 @@ impl ClusterNodeRules {
                 && candidate.is_none_or(|candidate| candidate == request.message.sender)
         });
         if let Some(request) = answered.clone().next() {
+            // The trace takes the vote from here if the log lacks it.
             self.unlogged
                 .witness(WitnessedAction::Vote(request.message.sender, epoch));
         }
@@ -147,6 +148,7 @@ impl ClusterNodeRules {
         }
 
         // The candidate must not claim a slot that another primary has with a newer epoch.
+        // Disclaimed slots are exempt, because any node may take a slot that its owner has dropped.
         let [before, after] = views.map(|view| {
             let mut newer = view
                 .voters()
@@ -158,6 +160,7 @@ impl ClusterNodeRules {
                 Some((slot, *name, node.epoch))
             })
         });
+        // The node may have judged the request by either view, so both must forbid the vote.
         if before != after {
             return None;
         }

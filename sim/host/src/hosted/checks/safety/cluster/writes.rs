@@ -167,6 +167,7 @@ impl ClusterNodeRules {
             self.judge_start("announced the cluster state ok", context);
         }
 
+        // The trace takes the start and the timeout of the pause from here if the log lacks them.
         if let Some(pause) = &self.writes.pause
             && self.saved.myself().is_voter
         {
@@ -188,6 +189,7 @@ impl ClusterNodeRules {
             pause.offset.get_or_insert(message.offset);
         }
 
+        // Before 8.1, the timeout is five seconds whatever the scenario says.
         let timeout = (self.config.cluster_manual_failover_timeout).min(Duration::secs(5));
         // A node also replicates the deletion of the keys in a slot that it loses.
         if let Some(paused) = pause.offset
