@@ -141,6 +141,7 @@ pub fn is_known(written: &str) -> bool {
 
 /// Returns the treatment of a setting that the model lacks, and the reason if it is unsupported.
 pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static str>) {
+    // This parameter of ElastiCache is no setting of the model, but selects a drill's steps.
     if name == CLOSE_ON_REPLICA_WRITE {
         return (SettingTreatment::Simulated, None);
     }
@@ -162,6 +163,7 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
     }
 
     if let Some(reason) = find(UNSUPPORTED) {
+        // `ip` is the default of `cluster-preferred-endpoint-type`.
         let is_default = value.is_empty() || (name.starts_with("cluster-") && value == "ip");
         return if is_default {
             (SettingTreatment::Default, None)
@@ -195,7 +197,7 @@ pub fn check_value(name: &str, value: &str) -> Result<(), String> {
         .map_or("", |(_, default)| default);
 
     let words: &[&str] = match default {
-        // It also takes the name of an algorithm.
+        // Its default is `no`, but it also takes the name of an algorithm, such as `lz4`.
         _ if name == "repl-compression" => return Ok(()),
         "yes" | "no" => &["yes", "no"],
         "noeviction" => &[

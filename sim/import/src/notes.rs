@@ -188,6 +188,7 @@ impl ImportNotes {
 
         let text = format!("{place}: {text}");
         if matches!(kind, UnreadKind::Service | UnreadKind::Object) {
+            // These wait for `report_bystanders`, which makes one unknown of a long list.
             self.bystanders.push((name, text));
         } else if kind == UnreadKind::Field {
             self.unknown_within(UnknownScope::of_field(&name), text);

@@ -77,6 +77,7 @@ fn read_pipes(
         // The pipes can outlive the child if it has passed them to another process.
         if let Some(status) = exit {
             let stdout_has_ended = pipes[0].is_none();
+            // After a success without output, that process may still deliver the reply.
             let awaits_reply = status.success() && outputs[0].is_empty();
             if stdout_has_ended || (!awaits_reply && now >= deadline.min(last_read + LINGER)) {
                 break;

@@ -139,6 +139,7 @@ impl CliCommand {
             });
         }
 
+        // `CONFIG GET *` matches every setting, unless a shell on the way has expanded the `*`.
         if request.contains(&"*") && reply.trim_start().starts_with("(empty ") {
             return Err(CollectError::ExpandedPattern);
         }

@@ -242,6 +242,7 @@ pub fn collect(
         announce("the server of your command");
         let mut instance = AskedInstance::new(cli, None);
         let mut info = instance.info();
+        // A URL can list several hosts. The first one that answers is enough.
         for fallback in &cli.fallbacks {
             if info.is_ok() {
                 break;
@@ -330,7 +331,7 @@ impl<'c> Collector<'c> {
     /// Asks a server for its settings and clients, and learns the addresses of the other members of
     /// its deployment.
     fn read_server(&mut self, instance: &mut AskedInstance<'_>, info: &InfoOutput) {
-        // A failure is among the replies, where it becomes an unknown.
+        // `ask` records a failure among the replies, and the import reports it from there.
         let _ = instance.ask(&["CONFIG", "GET", "*"], |text| {
             let settings = parse_pairs(text).filter(|pairs| !pairs.is_empty())?;
             Some((redact::settings(settings, &mut self.passwords), ()))
@@ -360,7 +361,7 @@ impl<'c> Collector<'c> {
         let has_sentinels = clients.ok().map(|list| list.has_sentinels);
         if has_sentinels != Some(false) && !self.has_topology && !self.has_subscribed {
             self.has_subscribed = true;
-            // The command itself may take seconds to start.
+            // The command itself may take seconds to start, as the time of `CLIENT LIST` shows.
             match self.find_sentinels(instance, HELLO_PERIOD + 2 * began.elapsed()) {
                 Ok(0) if has_sentinels.is_some() => {
                     instance.fail("SUBSCRIBE", &CollectError::SilentSentinels)

@@ -68,6 +68,7 @@ pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>)
             return true;
         }
 
+        // A setting at its default stays too. Only those without effect on a failover are dropped.
         let (treatment, _) = catalog::classify(&name, &setting.value());
         if treatment == SettingTreatment::Unknown {
             // The setting of a module can be a password too.

@@ -32,6 +32,7 @@ pub fn mask_command_names(processes: &mut [ProcessConfig]) {
         };
 
         let is_new_name = |name: &str| name.eq_ignore_ascii_case(new);
+        // Disabling a command, or giving it a standard name, reveals no secret.
         let is_public = ["", "SLAVEOF", "REPLICAOF", old]
             .into_iter()
             .any(is_new_name);
@@ -39,6 +40,7 @@ pub fn mask_command_names(processes: &mut [ProcessConfig]) {
             names.push(new.clone());
         }
 
+        // `old` needs a mask too if an earlier line has introduced it as a new name.
         for name in [old, new] {
             if let Some(index) = names
                 .iter()

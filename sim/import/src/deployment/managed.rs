@@ -91,6 +91,7 @@ pub fn report_refusals(
             "The servers have no CONFIG command, as on a managed service. If this is one, pass --platform with one of {}.",
             Platform::all().map(Platform::name).join(", ")
         );
+        // A cluster or `--mode` settles how a primary is replaced, so a warning is enough.
         if is_cluster || options.mode.is_some() {
             notes.warn(question);
         } else {

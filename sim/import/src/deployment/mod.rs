@@ -195,6 +195,7 @@ impl ImportedDeployment {
             || self.servers().any(ImportedSettings::is_cluster)
             || self.server_infos.iter().any(InfoOutput::is_cluster);
         let shown_mode = match (is_cluster, self.has_sentinels) {
+            // Manifests can hold both kinds of deployment, and `--mode` then selects one.
             (true, true) if options.mode.is_some() && !self.containers.is_empty() => None,
             (true, true) => {
                 let fix = if self.containers.is_empty() {

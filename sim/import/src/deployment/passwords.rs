@@ -117,6 +117,7 @@ fn match_sent_passwords(processes: &mut [ProcessConfig], notes: &mut ImportNotes
             .flat_map(|directive| accepted(directive, sign))
             .collect()
     };
+    // These are the signs of a password and of its SHA-256 hash in an ACL rule.
     let plain = all_accepted('>');
     let hashes = all_accepted('#');
 

@@ -147,6 +147,7 @@ impl ImportedSentinel {
                     &mut self.settings.server_config,
                     notes,
                 )?;
+                // The model has passwords, but neither ACL users nor renamed commands.
                 let treatment = if word == "auth-pass" {
                     SettingTreatment::Simulated
                 } else {

@@ -91,6 +91,7 @@ impl MonitoredPrimary {
                      an operator adds one, with a majority as quorum (--set quorum=N)."
                 );
                 match &file.container {
+                    // A Sentinel's reply shows a monitored primary, so nothing is assumed.
                     _ if has_reply => {}
                     Some(facts) if facts.is_uncertain => notes.assume(text),
                     Some(_) => notes.unknown_in_script_at("start", &file.place, text),
@@ -112,6 +113,8 @@ impl MonitoredPrimary {
             self.sentinels.push(sentinel);
         }
 
+        // The number of plain files is no count of Sentinels, because one may be a template for
+        // all. It counts if a manifest starts them, or if some files monitor another primary.
         let has_containers = files.iter().any(|file| file.container.is_some());
         if has_containers || self.sentinels.len() < files.len() {
             self.sentinel_count = self.sentinel_count.max(Some(self.sentinels.len()));
@@ -242,6 +245,7 @@ impl MonitoredPrimary {
             }
         }
 
+        // A Sentinel's own count outranks the number of files.
         if let Some(count) = observed_count {
             self.sentinels.truncate(count);
         }

@@ -178,6 +178,7 @@ impl ImportedSettings {
 
         if is_access_setting(&name) {
             access::import((&name, None), directive, &mut self.server_config, notes)?;
+            // The model has passwords, but neither ACL users nor renamed commands.
             let treatment = match &*name {
                 "requirepass" | "primaryauth" => SettingTreatment::Simulated,
                 _ if value.is_empty() => SettingTreatment::Default,
@@ -265,7 +266,8 @@ impl ImportedSettings {
             _ => text.as_str().into(),
         };
 
-        // The newest behaviour accepts every value, and the whole scenario is validated later.
+        // A minimal scenario tests the value against the model's limits. It has the newest version,
+        // which accepts every value. The drill is validated later with its own version.
         let config = json!({&name: value});
         let scenario = json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
         let Err(error) = validate_document(&scenario, "") else {
@@ -304,6 +306,7 @@ fn check_server_syntax(name: &str, text: &str) -> Result<(), String> {
             "at least one byte, such as 16384 or 1mb",
         )
     } else if accepts("100") {
+        // The model's parser accepts a number, so the setting is numeric.
         (
             text.parse::<u64>()
                 .is_ok_and(|number| number.to_string() == text),

@@ -69,7 +69,7 @@ pub fn groups(
         *sum = sum.saturating_add(count);
     }
 
-    // Each library also gets two probes.
+    // Each library also gets two probes: a writer and a reader that measure outages.
     let most = u64::from(MAX_CLIENTS) - 2 * counts.len() as u64;
     let total: u64 = counts.values().copied().map(u64::from).sum();
     let wanted = options.clients.map_or(total, u64::from).min(most);
@@ -180,6 +180,7 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
         .iter()
         .flat_map(|list| list.libraries.keys())
         .filter_map(|library| library.nearest_preset(mode));
+    // The library is a guess if it is the default one, and no `CLIENT LIST` reports it.
     let is_default = preset_for(default_library(deployment), mode).ok()?.name == name;
     if !is_default || reported.any(|(preset, _)| preset.name == name) {
         return None;
@@ -272,6 +273,7 @@ pub fn add_pace(
         } else {
             format!("Half of the {rate} commands per second that INFO reports are writes")
         };
+        // A client waits between its commands, so the total rate is `clients` / think time.
         let think_micros = (clients * 1_000_000 / kept).min(seconds * 1_000_000);
         (format!("{think_micros}us"), text)
     } else {
@@ -320,6 +322,8 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibr
         names.extend(named.aliases);
     }
 
+    // A preset for Sentinel or a cluster has the mode in its name. A recipe is a library with
+    // the settings that Rebound recommends.
     for name in names {
         let in_mode = match name.strip_suffix("-recipe") {
             Some(base) => format!("{base}-{mode}-recipe"),

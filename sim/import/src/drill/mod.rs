@@ -66,6 +66,7 @@ pub fn build(
     let mode = deployment.mode(options, notes)?;
     steps::check_platform(deployment.platform, mode, drill)?;
     let mut servers = DrillServers::new(deployment, mode, options, notes)?;
+    // A position is a choice of the shard that fails, or of the pod that is the primary.
     let positions = servers.arrange(deployment, drill, options, notes);
     if options.position >= positions {
         return Err(format!("--position: expected a number below {positions}").into());
@@ -261,6 +262,7 @@ fn check_reboot_period(
 
     let text =
         format!("No reply shows {NAME}, so the drill has 0. Pass sentinel.conf, or --set it.");
+    // Sentinel pings every second, so only a longer load is sure to meet a `PING`.
     if seconds(config.dataset_load) > 1 {
         notes.unknown(text);
     } else {
@@ -383,6 +385,7 @@ fn add_disk_times(
         scenario.set_setting(name, format!("{millis}ms"));
     }
 
+    // The extremes of this assumption are disks four times as fast, and half as fast.
     let other_speeds = [millis / 4, millis * 2].map(|millis| disk_times(&format!("{millis}ms")));
     let text = format!(
         "The {} MB that INFO reports are saved and loaded at {} MB/s (--set dataset-load, \

@@ -87,7 +87,8 @@ pub fn of_deployment<'a>(
     let workload_of =
         |member: &RolloutMember<'_>| controlled_pod(&member.name).map(|facts| &facts.workload);
 
-    // A rollout begins at the end, and an operator leaves the primaries for last.
+    // A rollout begins at the end of this list. A controller thus goes by descending ordinal, and
+    // an operator leaves the primaries for last. A `.svc` name shows a pod even without a manifest.
     let mut members = members(plan, drill, parameters);
     members.compact_sort_by_key(|member| match controlled_pod(&member.name) {
         Some(facts) => (Some(&facts.workload), ordinal(&facts.host)),
@@ -148,6 +149,7 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
         (Some(RolloutPace::LateReadiness) | None, Some(_)) => readiness.state,
     };
 
+    // At worst, a server becomes ready just after a probe, and the next one notices it.
     let lateness = if parameters.pace == Some(RolloutPace::LateReadiness) {
         readiness.period
     } else {

@@ -98,8 +98,10 @@ pub fn timeline(
     let replica = successor_among(plan, replicas_of(plan, primary));
     let node = &plan.nodes[usize::from(primary.0)];
     let name = plan.node_name(primary);
+    // An endpoint is the DNS name through which a managed service leads clients to the primary.
     let endpoint_time = endpoint_failover_time(plan);
     let has_endpoint = endpoint_time.is_some();
+    // The seconds until the primary is replaced, or 0 if nothing replaces it.
     let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
 
     // Processes in the background of the primary's container end with it.

@@ -134,6 +134,7 @@ pub fn upgrade_target(
         .servers()
         .filter_map(|server| server.container.as_ref()?.version.clone());
     let source = options.from.clone().or(reported.chain(images).next());
+    // Valkey begins at 7.2, so an earlier version is one of Redis.
     let is_redis = source.is_some_and(|source| source.contains("redis"))
         || running.starts_with("redis")
         || is_before(running, FORK);

@@ -71,10 +71,13 @@ fn classify_lines(lines: &[InputLine]) -> Vec<LineKind> {
 
         for line in run {
             let previous = kinds.last().copied().unwrap_or(LineKind::Other);
+            // In a pipe, `CONFIG GET` prints a value, which can be any text, below its name.
             let is_value = lines[..kinds.len()]
                 .last()
                 .is_some_and(|name| is_known(name.text.trim()));
             let first_word = line.text.split_once(' ').map_or("", |(word, _)| word);
+            // `vars` begins the last line of `nodes.conf`. A reply of names and values begins with
+            // a setting, with a Sentinel's field `name`, with an index, or with a bracket of JSON.
             kinds.push(match line.text.as_str() {
                 _ if is_value || !line.has_content() || first_word == "vars" => previous,
                 _ if is_info => LineKind::Info,

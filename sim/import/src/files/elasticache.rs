@@ -60,6 +60,7 @@ pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec
             ["PARAMETERS", .., name, value, source]
                 if is_name(name)
                     && SOURCES.contains(&source)
+                    // `True` or `False` is the column `IsModifiable`, so such a row lacks columns.
                     && !matches!(name, "True" | "False") =>
             {
                 parameters.push(parameter(name, value))

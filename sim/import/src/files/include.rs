@@ -15,6 +15,7 @@ pub fn expand(
     read: &mut dyn FnMut(&str) -> Option<Vec<InputLine>>,
     notes: &mut ImportNotes,
 ) -> Vec<ConfigDirective> {
+    // The list is a stack, so the directives of an included file come next.
     let mut pending: Vec<_> = directives.into_iter().rev().collect();
     let mut expanded = Vec::new();
     let mut included = 0;

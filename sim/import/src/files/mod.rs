@@ -152,6 +152,7 @@ impl InitInputs {
             directive::parse(&text.lines, &mut errors),
         );
 
+        // The entry is not needed if a container of its kind has a file that is among the inputs.
         let peers = self
             .processes
             .iter()
@@ -351,6 +352,7 @@ fn expand_includes(
     texts: &[InputText],
     notes: &mut ImportNotes,
 ) {
+    // An included text is used up, and then describes no process of its own.
     // A file that only replicas include still describes the primary.
     let uses_up = !file.sets("replicaof");
     let is_sentinel = file.is_sentinel;

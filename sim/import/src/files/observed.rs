@@ -134,6 +134,7 @@ impl InitInputs {
             .iter()
             .flat_map(|process| &process.directives);
         let is_explained = text.contains("NOPERM") || directives.any(renames_command);
+        // Files can replace `CONFIG GET`, and defaults can replace `CLIENT LIST`.
         let is_dispensable =
             (lacks_settings && self.has_server_file()) || text.contains("(CLIENT LIST");
 
@@ -171,6 +172,7 @@ impl InitInputs {
                 is_set && !servers().any(|server| !server.is_reply && server.sets(name))
             };
 
+        // The setting, its field in `INFO`, and its default in each of the two spellings.
         let shown = [
             ("appendonly", "aof_enabled", ["0", "no"]),
             ("cluster-enabled", "cluster_enabled", ["0", "no"]),
@@ -183,6 +185,7 @@ impl InitInputs {
             None => {
                 is_whole
                     && !process.is_reply
+                    // A text with only `user` lines is an ACL file, which shows no settings.
                     && process
                         .directives
                         .iter()
@@ -255,6 +258,7 @@ fn override_containers(
     replies: &[ProcessConfig],
     notes: &mut ImportNotes,
 ) {
+    // A reply with `replicaof`, even an empty one, describes one node. Any other applies to all.
     let (of_nodes, shared): (Vec<_>, Vec<_>) =
         replies.iter().partition(|reply| reply.sets("replicaof"));
     let declares_roles = containers.iter().any(|process| process.is_replica());

@@ -40,6 +40,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
         return raw_map(lines);
     };
 
+    // `ACL LIST` has a whole directive in each item.
     let pairs = if items.first()?.text.starts_with("user ") {
         directive::parse(&items, &mut errors)
     } else {

@@ -159,6 +159,7 @@ fn is_prompt(text: &str) -> bool {
         return false;
     };
     let first = words[0];
+    // A comment, a template, JSON and a YAML key can also have a word that ends with such a sign.
     if first.starts_with(['#', '{', '<', '"']) || first.ends_with(':') {
         return false;
     }

@@ -58,6 +58,7 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
         "tls-client-key-file-pass",
     ]
     .contains(&previous(0).trim_start_matches('-'))
+        // `sentinel auth-pass` has the name of the primary before the password.
         || previous(1) == "auth-pass"
         || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*previous(0)));
 
@@ -80,6 +81,7 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
         value
     };
 
+    // These are variables, operators, paths and ordinary words in the place of a password.
     let is_syntax = password.starts_with(['$', '`', '%', '>', '<', '|', '.'])
         || ["", "with", "yes", "no", "true", "false"].contains(&password);
     (!is_syntax).then(|| password.trim_end_matches([';', ')']))
@@ -231,7 +233,7 @@ impl PasswordPlaceholders {
             **text = self.mask_text(text);
             self.mask_hashes(text);
             for password in self.0.clone() {
-                // The default of a variable.
+                // The password can be the default of a variable, as in `${NAME:-password}`.
                 **text = text.replace(
                     &format!(":-{password}}}"),
                     &format!(":-{}}}", self.replace(&password)),

@@ -75,6 +75,7 @@ impl<'d> DrillPod<'d> {
             dns_name: spec.dns_name.clone(),
             starts_after: predecessor.map(|pod| pod.host_name.clone()),
             ready_after_seconds: spec.facts.readiness.delay,
+            // Docker restarts the same container with its files, whereas a pod gets a new one.
             reuses_containers: !facts.is_pod,
             restarts_servers: matches!(facts.restart, RestartPolicy::AfterSeconds(_)),
             data: match facts.storage {
@@ -96,6 +97,7 @@ impl<'d> DrillPod<'d> {
         container: &ContainerSpec,
         files: &mut BTreeMap<PathBuf, String>,
     ) -> ScriptContainer {
+        // A run assigns the pod's address, and substitutes it for this reference.
         let text = |text: &str| text.replace(&address_of(&self.spec.facts.host), POD_IP_REFERENCE);
         let words = |words: &[InputLine]| words.iter().map(|word| text(&word.text)).collect_vec();
         let image = &container.image;
@@ -150,6 +152,7 @@ impl<'d> DrillPod<'d> {
             user: container
                 .user
                 .unwrap_or(if image.is_bitnami { BITNAMI_USER } else { 0 }),
+            // BusyBox's `sh` has some of Bash's extensions, so Bash stands in for it.
             sh_is_bash: image.has_busybox(),
             variables,
             mounts,

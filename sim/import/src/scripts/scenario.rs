@@ -102,6 +102,7 @@ fn dns_records(plan: &Plan, pods: &[DrillPod<'_>]) -> Vec<DnsRecordDraft> {
             leads_to: Some(NameList::Several(members)),
             ttl: None,
             vanish: Some(vanishes),
+            // A ClusterIP has its address even while no pod is ready.
             always_resolves: (vanishes && alias.has_cluster_ip).then_some(true),
         }
     };

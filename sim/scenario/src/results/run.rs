@@ -240,6 +240,7 @@ fn serialize_owner<S: serde::Serializer>(
 
 impl<'de> Deserialize<'de> for Finding {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // JSON stores only the `owner` of `data`. Its cause is rebuilt from the cause's name.
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "struct Finding")]
         struct StoredFinding {

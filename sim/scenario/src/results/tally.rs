@@ -117,6 +117,7 @@ impl SweepTally {
             }
         }
 
+        // The worst runs are those with the longest chain of redirects for one command.
         if run.hops.max_chain > 0 && self.is_among_worst(seed, run.hops.max_chain) {
             let entry = SeedByChainLength {
                 max_chain: run.hops.max_chain,
@@ -153,6 +154,7 @@ impl SweepTally {
         self.events += run.events;
         add_buckets(&mut self.chains, [(chain_bucket(run.hops.max_chain), 1)]);
 
+        // The digest is a sum, so that it does not depend on the order of the runs.
         self.digest = self.digest.wrapping_add(digest_term(seed, run));
     }
 

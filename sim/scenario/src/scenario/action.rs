@@ -262,6 +262,9 @@ impl ActionKind {
     }
 
     /// Returns the properties of this kind when it targets a node or paths.
+    ///
+    /// `real_time` says why a live run, on real servers in real time, cannot perform the action.
+    /// `untimed` is the action's form in `explore`, which has no clock.
     pub const fn description(self) -> ActionDescription {
         match self {
             ActionKind::Command | ActionKind::Sentinel => ActionDescription {
@@ -496,6 +499,7 @@ impl TimelineAction {
             Self::Terminate(process, _) => (Kind::Terminate, process.into(), None),
             Self::Wait => (Kind::Wait, Target::Deployment, None),
             Self::Zone(zone, ref parts) => {
+                // The parts are the same action on each of the zone's processes.
                 (parts[0].kind(), Target::Zone(zone), parts[0].duration())
             }
             Self::Exercise(_) => (Kind::Exercise, Target::Deployment, None),

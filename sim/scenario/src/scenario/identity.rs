@@ -138,7 +138,8 @@ impl Plan {
             | ActionTarget::Deployment => None,
         }?;
 
-        // Any other node has only its data to lose, which the model simulates.
+        // A process saves its configuration in a cluster, with Sentinels, or at `CONFIG REWRITE`.
+        // Any other has only its data to lose, which the model simulates.
         let saves_configuration = self.cluster.is_some()
             || self.sentinel.is_some()
             || self

@@ -246,12 +246,15 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
         reasons.push(format!("dual-channel-replication-enabled: {why}"));
     }
 
+    // These are the modelled times to serve, save, load and boot, which no server setting controls.
     let defaults = Config::default().machine_times();
     for ((name, value), (_, default)) in config.machine_times().into_iter().zip(defaults) {
         if value != default {
             reasons.push(format!("{name} depends on the machine"));
         }
     }
+    // This value is short for `appendonly yes` with `appendfsync always`. A live run does not
+    // expand it in the configuration that it writes.
     if config.persistence == Persistence::Everything {
         reasons.push("a killed server keeps only what it has saved".to_owned());
     }

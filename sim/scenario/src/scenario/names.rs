@@ -301,6 +301,7 @@ impl<'a> DisplayNames<'a> {
             )
         };
 
+        // Real clients are numbered after the modelled ones, and are found by their display names.
         let mut external = (self.plan.modelled_clients()..total).map(ClientId);
         if let Some(client) = external.find(|client| self.client(*client) == text) {
             return Ok(client);

@@ -201,6 +201,7 @@ impl NormalizationResult {
                     quoted(&text)
                 );
                 self.errors.push(FieldError::new(join(path, name), message));
+                // A valid stand-in keeps validation from reporting this field again.
                 1.0
             }
         };

@@ -240,6 +240,7 @@ impl ScenarioOverride {
             OverrideField::Config(key) => self.set_on_nodes(document, &["config", &key], value)?,
             OverrideField::Behaviour => self.set_on_nodes(document, &["behaviour"], value)?,
             OverrideField::Network => {
+                // `loss` is another spelling of `loss_ppm`, so the old value must go.
                 if self.key == "loss" {
                     remove(document, &["network", "loss_ppm"]);
                 }
@@ -251,6 +252,7 @@ impl ScenarioOverride {
             }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {
+                // The old value has the field's canonical name. `normalize` renames the new one.
                 let setting = SENTINEL_SETTINGS.iter().find(|(name, ..)| *name == key);
                 let field = setting.map_or(&*key, |(_, field, _)| field);
                 set(

@@ -108,7 +108,8 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
         Value::Null | Value::Bool(_) | Value::Object(_) => return false,
     };
     let Some(written) = split_config_line(&line) else {
-        // Only the mistake is kept, for validation to report.
+        // The line has unbalanced quotes and may hold a password. A lone quote keeps only the
+        // mistake, for validation to report.
         *value = "\"".into();
         return true;
     };
@@ -119,7 +120,8 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
         .skip(leading_words)
         .filter(|word| !word.is_empty())
     {
-        // An ACL rule adds a password with `>` or `#`, and removes one with `<` or `!`.
+        // An ACL rule adds a password with `>` or `#`, and removes one with `<` or `!`. A
+        // placeholder is plain text, so it needs `>` or `<` even in place of a hash.
         let (sign, password) = match word.split_at_checked(1) {
             _ if name != "user" => ("", WrittenPassword::Plain(word)),
             Some((sign @ (">" | "<"), text)) => (sign, WrittenPassword::Plain(text)),

@@ -42,6 +42,8 @@ impl Plan {
     /// is true if they are skipped hooks.
     #[doc(hidden)]
     pub fn describe_unknowns(&self, behaviour: &Behaviour) -> Option<(bool, String)> {
+        // `init` notes which of the deployment's scripts would answer an unknown. A run that
+        // executes that script no longer lacks the part.
         let is_answered = |unknown: &ScenarioUnknown| {
             let labels = behaviour
                 .binaries()

@@ -26,6 +26,7 @@ pub fn nodes(
         .servers()
         .filter(|server| server.is_cluster())
         .collect();
+    // If no input has `cluster-enabled yes`, all servers are taken to be members.
     if members.is_empty() {
         members.extend(deployment.servers());
     }
@@ -43,7 +44,8 @@ pub fn nodes(
         ));
     }
 
-    // `CLUSTER NODES` shows the shards. Without it, the files may describe every node.
+    // `CLUSTER NODES` shows the shards. Without it, the inputs are taken to describe every node if
+    // they are manifests, or enough files for the smallest cluster with one replica per shard.
     let is_complete = !deployment.containers.is_empty() || members.len() >= 2 * ASSUMED_SHARDS;
     let shards = if !entries.is_empty() {
         if replicas.is_some() {
@@ -136,6 +138,7 @@ fn assign_files(
     notes: &mut ImportNotes,
 ) -> Vec<Vec<ImportedNode>> {
     let apply = |node: &mut ImportedNode, file: &ImportedSettings| {
+        // The node's settings so far come from its flags in `CLUSTER NODES`, which outrank files.
         let from_flags = std::mem::replace(&mut node.settings, file.clone());
         node.settings.config.extend(from_flags.config);
     };
@@ -250,7 +253,7 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
     };
     let shards: Vec<Vec<ImportedNode>> = primaries.into_iter().map(shard).collect();
 
-    // A failed member still owns slots, so its failover has not happened.
+    // A member with `fail` still owns slots, so its failover has not happened. `fail?` is PFAIL.
     for suspect in members
         .iter()
         .filter(|member| member.has_flag("fail?") || member.has_flag("fail"))

@@ -180,7 +180,7 @@ pub fn check(
 
     let info_of = |name: &str| infos.iter().find(|info| info.server() == Some(name));
     let history_of = |name: &str| info_of(name)?.get("master_replid");
-    // A manifest has the roles from before any failover.
+    // A manifest has the roles from before any failover, so a reply may rightly contradict them.
     for node in nodes
         .iter()
         .filter(|node| is_cluster || node.settings.container.is_none())

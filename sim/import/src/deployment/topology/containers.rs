@@ -69,6 +69,7 @@ fn is_internal(deployment: &ImportedDeployment, host: &str) -> bool {
         .flat_map(|settings| &settings.container)
         .collect_vec();
 
+    // A shared network, `links` and `extra_hosts` add addresses that are not the container's own.
     if containers.iter().any(|facts| {
         facts.shared_network.is_some() || facts.extra_hosts.iter().any(|name| name == host)
     }) {
@@ -159,6 +160,7 @@ fn resolve_address(
     });
 
     let host = host_of(host);
+    // A script's unknown output is not an address that another input could supply.
     if is_unknown(host) && !host.contains(UNKNOWN_OUTPUT) {
         notes.unknown(format!(
             "{}: the address {} is not in the files. The drill assumes that it leads to the \
@@ -169,6 +171,7 @@ fn resolve_address(
         ));
     }
 
+    // If the name leads nowhere, a port on which exactly one server listens identifies that server.
     let by_port = servers.iter().positions(listens).exactly_one().ok();
     let name = if find_placeholder(host).is_none() {
         node_name(host, port)
@@ -219,6 +222,7 @@ pub fn nodes(
     wanted: Option<usize>,
     notes: &mut ImportNotes,
 ) -> Vec<ImportedNode> {
+    // Nodes of a cluster in the same manifests are left out, unless there are no other servers.
     let servers: Vec<_> = deployment
         .containers
         .iter()

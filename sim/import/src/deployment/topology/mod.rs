@@ -33,6 +33,7 @@ pub fn nodes(
     notes: &mut ImportNotes,
 ) -> Result<Vec<ImportedNode>, String> {
     let is_cluster = mode == DeploymentMode::Cluster;
+    // The number of replicas that the primary's `INFO` shows, or else a Sentinel's reply.
     let observed = if replicas.is_none() && !is_cluster {
         deployment.observed_replicas()
     } else {
@@ -50,6 +51,7 @@ pub fn nodes(
     } else if deployment.containers.is_empty() {
         replicated::nodes(deployment, replicas, notes)
     } else {
+        // Unlike `replicated::nodes`, this callee does not look up the observed number itself.
         containers::nodes(
             deployment,
             replicas.or(observed.map(|count| count.min(MAX_NODES - 1))),
@@ -66,7 +68,8 @@ pub fn nodes(
         consistency::check_priorities(&nodes, deployment, notes);
     }
 
-    // Sentinel promotes only a replica that it reaches, whatever the primary lists.
+    // Sentinel promotes only a replica that it reaches, whatever the primary lists. `service` is
+    // the Sentinels' view of the primary, with a count of replicas and a list that may be partial.
     let service = &deployment.service;
     let reached = service
         .replica_count
@@ -109,6 +112,7 @@ fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment)
     let settings = &mut node.settings;
     for (info, shown) in of_node {
         // Unlike the other settings in `INFO`, a priority says nothing about other servers.
+        // 100 is the default of `replica-priority`.
         if info.server().is_some()
             && let Some(priority) = info.get("slave_priority")
             && priority != "100"

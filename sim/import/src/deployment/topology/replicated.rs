@@ -48,7 +48,7 @@ pub fn nodes(
             .or_else(|| unmatched.next());
         let mut settings = match file {
             Some(file) => {
-                // The included file was passed under another name.
+                // A missing included file is taken to be the primary's, passed under another name.
                 let mut settings = deployment
                     .primary
                     .clone()
@@ -205,6 +205,7 @@ fn replica_names(
         ));
     }
 
+    // One spare name is invented, because one of them can be the primary's own.
     for ordinal in 0..=kept {
         add(&mut names, invent_replica_name(primary, ordinal));
     }

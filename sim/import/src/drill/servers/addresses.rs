@@ -171,6 +171,7 @@ impl DrillServers {
         options.has_scripts || !(pod.updates_peer_addresses || pod.is_uncertain)
     }
 
+    /// Returns whether the Sentinels know the node at `index` by an address that `drill` changes.
     fn moves_for_sentinels(&self, index: usize, pod: &ContainerFacts, drill: FailoverKind) -> bool {
         let sentinel = &self.sentinels[0];
         let uses_names = sentinel
@@ -182,6 +183,7 @@ impl DrillServers {
             return false;
         }
 
+        // The first Sentinel, which follows the nodes in this list, stands for all.
         let restarts = self.restarted(drill)[self.nodes.len()];
         let container = sentinel.settings.container.as_ref();
         let keeps_file = container

@@ -145,6 +145,7 @@ impl DrillServers {
 
             for (directive, mistake) in local_only_settings(settings, can_protect) {
                 let text = format!("`{}` {mistake}.", directive.name);
+                // It is a mistake only if the inputs show separate machines.
                 if shares_loopback.is_some() {
                     notes.problem_at(&directive.place, text);
                 } else {
@@ -339,6 +340,7 @@ impl DrillServers {
     fn check_host_names(&self, notes: &mut ImportNotes) {
         const SETTING: &str = "sentinel resolve-hostnames";
 
+        // A reply does not show this setting, just as it shows no credentials.
         for sentinel in self
             .sentinels
             .iter()

@@ -68,7 +68,8 @@ impl DrillServers {
             );
         }
 
-        // A mask matches no hash, but a connected replica has logged in with its password.
+        // `--cli` masks passwords, and a mask matches no hash in an ACL rule. A connected replica
+        // has logged in, however, so the servers must accept its masked password.
         let replicas = self.nodes.iter().filter(|node| node.replica_of.is_some());
         let logins = replicas
             .filter_map(|node| login(&node.settings))
@@ -108,7 +109,8 @@ impl DrillServers {
         }
     }
 
-    /// The Sentinels monitor the primary, so their user is one of those that may.
+    /// Chooses the ACL user of the Sentinels, which no reply shows. They monitor the primary, so
+    /// their user is one of those that may.
     fn choose_sentinel_user(&mut self, service: &str, notes: &mut ImportNotes) {
         let (able, unable): (Vec<_>, Vec<_>) = entries(&self.nodes[0].settings, "user")
             .into_iter()
@@ -131,6 +133,7 @@ impl DrillServers {
             "The Sentinels log in as {name}. Pass sentinel.conf to check that."
         ));
 
+        // The real password is not known, so both sides get the same placeholder.
         self.accept(name, MASK);
         for sentinel in &mut self.sentinels {
             sentinel.shows_credentials = true;

@@ -35,7 +35,8 @@ impl DrillServers {
             return;
         }
 
-        // A container that restarts at once is gone for long only if its host is.
+        // Slow lookups are tried in one drill, in which the primary's container is gone for long.
+        // If it restarts at once after a crash, that is the drill in which its host fails.
         let container = self.nodes[0].settings.container.as_ref();
         let restarts_at_once =
             container.is_some_and(|facts| facts.restart == RestartPolicy::AT_ONCE);

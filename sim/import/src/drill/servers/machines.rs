@@ -69,7 +69,9 @@ impl DrillServers {
 
     /// Returns the network namespace or the host of each node and then of each Sentinel, if it is known.
     fn machines(&self) -> Vec<Option<String>> {
-        // A Sentinel at a server's address fails with it, and can take the quorum along.
+        // A Sentinel at a server's address fails with it, and can take the quorum along. The
+        // addresses belong to no particular Sentinel, so the first Sentinels get those that a node
+        // shares.
         let mut hosts = self
             .nodes
             .iter()

@@ -74,6 +74,7 @@ impl DrillServers {
             ));
         }
 
+        // The model's default has no save points, whereas a real server's has.
         for node in servers
             .nodes
             .iter_mut()
@@ -225,6 +226,7 @@ impl DrillServers {
 
             if restarts::loses_data(&node.settings, drill, notes) {
                 entry["config"]["persistence"] = "no-volume".into();
+                // This is the first node, the primary that the drill's fault strikes.
                 if entries.is_empty() {
                     self.check_membership(drill, notes);
                 }
@@ -261,7 +263,7 @@ impl DrillServers {
             let sentinel_version = shown.or(configured).unwrap_or(version);
 
             document["sentinel"] = self.sentinels_json(drill, notes);
-            // A remedy is not part of a Sentinel's version.
+            // A behaviour has the form `VERSION+REMEDY`, and a Sentinel takes only the version.
             document["sentinel"]["version"] = json!(sentinel_version.split('+').next());
             document["sentinel"]["service"] = json!(deployment.service.name);
 

@@ -156,6 +156,7 @@ impl DrillServers {
         // Shards with the same exposure and settings are of one kind.
         let kinds = indices
             .chunk_by(|_, next| nodes[*next].replica_of.is_some())
+            // A primary without slots serves no client, so its failure would show nothing.
             .filter(|shard| nodes[shard[0]].slots != Some(Vec::new()))
             .filter(|shard| shard.len() > 1 || !needs_replica)
             .sorted_by_cached_key(exposure)

@@ -73,7 +73,7 @@ fn refuses(server: &ImportedSettings, requests: &[String]) -> bool {
             Some(required) if user_name == "default" => {
                 is_hidden(required) || is_hidden(sent) || required == quote_config_word(sent)
             }
-            // Without a server's file or reply, nothing contradicts the login.
+            // Without a server's file or reply, the line is 0, and nothing contradicts the login.
             _ => server.place.line == 0,
         }
     } else {

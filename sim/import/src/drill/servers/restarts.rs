@@ -60,6 +60,7 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         let listens = |port: &u16| {
+            // 26379 is Sentinel's default port.
             let is_sentinel_port = *port == 26_379 && !self.sentinels.is_empty();
             is_sentinel_port
                 || self
@@ -155,6 +156,7 @@ fn check_second_start(facts: &ContainerFacts, options: &ImportOptions, notes: &m
             ),
         );
     } else if facts.second_start == SecondStart::Unknown {
+        // Only replies show the result of the first start, so there is no second to compare.
         if facts.has_script_doubt {
             notes.unknown_in_script_at(
                 "start",

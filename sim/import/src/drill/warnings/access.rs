@@ -188,7 +188,8 @@ impl PeerLogin {
         let target = &to.name;
         let setting = self.password_setting;
 
-        // Between Sentinels, a Sentinel's own password is the default.
+        // A login without `commands` is one between Sentinels. There, the sender's own password is
+        // the default.
         let mut password = from.value_of(setting);
         if password.is_none() && self.commands.is_empty() {
             password = from.value_of("requirepass");
@@ -275,6 +276,8 @@ impl PeerLogin {
             let sent = renames
                 .find(|[old, _]| old.eq_ignore_ascii_case(command))
                 .map_or(command, |[_, new]| new);
+            // `SLAVEOF` and `REPLICAOF` are separate commands, so a Sentinel can be told to send
+            // the latter if the former is renamed.
             let meant = if sent.eq_ignore_ascii_case("REPLICAOF") {
                 "REPLICAOF"
             } else {

@@ -33,7 +33,7 @@ pub(super) fn is_application(
         return false;
     }
 
-    // The part of such a script that was not followed can send any command.
+    // A script with these tools can send any command in a part that was not followed.
     let has_server_tools = spec.image.resembles_official() || spec.image.is_bitnami;
     let command = spec.command();
     let names_tool = command

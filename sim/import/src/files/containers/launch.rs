@@ -102,6 +102,7 @@ impl ContainerLaunch<'_> {
                 // The container outlives the process, so its policy does not apply.
                 facts.restart = RestartPolicy::Unstated;
             }
+            // Only a container's first process gets SIGTERM, and here that is a shell.
             if server.is_below_shell && !self.is_uncertain {
                 facts.sigterm = if self.outcome.has_trap {
                     SigtermReceiver::Trap
@@ -243,7 +244,7 @@ impl ContainerLaunch<'_> {
         facts.directory.clone_from(&files.working_directory);
         facts.updates_own_address = files.updates_own_address;
         facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
-        // An argument overrides the role that the server has saved.
+        // `--replicaof` overrides the role that the server has saved in its file.
         facts.has_fresh_config = directives.iter().any(|directive| directive.is("replicaof"));
 
         let mut read = |path: &str| {
@@ -356,6 +357,8 @@ impl ContainerLaunch<'_> {
                 ),
             );
         }
+        // A Sentinel rewrites its file. The mark stands for that state, so a second start shows
+        // whether the start script keeps it.
         let mut text = files.read_or_find(path).unwrap_or_default();
         facts.has_fresh_config = !text.concat().contains(REWRITE_MARK);
         if can_replace && facts.missing_file.is_none() {
@@ -396,6 +399,7 @@ impl ContainerLaunch<'_> {
                 return false;
             }
             let (mount, _) = files.resolve(path);
+            // Files outside the mounts survive a restart under Docker, but not in a pod.
             mount.map_or(!facts.is_pod, |mount| {
                 mount.storage == DataStorage::Persistent
             })
@@ -422,6 +426,7 @@ fn parse_arguments(arguments: &[InputLine], notes: &mut ImportNotes) -> Vec<Conf
     for InputLine { place, text } in arguments {
         // The word after an option is its value, even if it starts with dashes.
         let is_value = directives.last().is_some_and(|last| {
+            // `--save` and `--sentinel` can stand alone.
             last.arguments.is_empty() && !matches!(&*last.name, "save" | "sentinel")
         });
         let option = if is_value {

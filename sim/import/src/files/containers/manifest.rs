@@ -66,6 +66,7 @@ impl Manifest {
             service["image"].text().is_some() || service.has("build")
         };
         let services = root["services"].fields();
+        // An override file may name no image, but has typical fields, or a tag such as `!reset`.
         let is_override = |(_, service): &(String, ManifestNode)| {
             const KEYS: &str =
                 "command deploy entrypoint environment extends networks ports restart volumes";

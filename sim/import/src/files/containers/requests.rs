@@ -103,6 +103,7 @@ pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) 
             "-h" => host = host_of(value),
             "-p" => port = value,
             "-s" => return is_uncertain || network.get("unixsocket").is_some(),
+            // A URL is not examined, so it may be the right one.
             "-u" => return true,
             _ if value == "--tls" => uses_tls = Some(true),
             _ if is_unknown(value) && !is_listed(option, OPTIONS_WITH_VALUE) => uses_tls = None,

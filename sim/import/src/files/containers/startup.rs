@@ -102,6 +102,7 @@ impl ServerPods {
             external,
             &mut ImportNotes::default(),
         );
+        // A start is certain if neither the container nor an init container raises a doubt.
         let is_certain = |starts: &[ContainerStart<'_>], index: usize| {
             let mut relevant = starts
                 .iter()
@@ -124,6 +125,7 @@ impl ServerPods {
             }
         }
 
+        // `--export-scripts` needs the mounted files that the containers have read.
         for (source, text) in external.mounted.take() {
             pod.volumes.insert(source, ContainerEntry::File(text));
         }
@@ -287,7 +289,7 @@ fn report_scripts(
         let message = format!("the drill skips the post-start hook of {name}. {RUN_SCRIPTS}.");
         notes.unknown_in_script_at("start", &word.place, message);
     }
-    // The export needs the files that the hooks read.
+    // Tracing a hook loads the mounted files that it reads, which `--export-scripts` needs.
     for hook in [&spec.post_start, &spec.pre_stop] {
         shell::trace(hook, spec.variables.clone(), &mut start.files.clone());
     }
@@ -307,6 +309,7 @@ fn report_container_probes(
         let is_harmless =
             |command: &Vec<InputLine>| match CliRequest::classify(command, &pod.host_name) {
                 CliRequest::LocalPing => true,
+                // A fatal probe restarts the container if it fails, which the drill does not do.
                 CliRequest::Query => !probe.is_fatal,
                 CliRequest::CreateCluster(_) | CliRequest::Change => false,
             };

@@ -265,6 +265,7 @@ impl ImportedProxy {
                 .collect(),
             templates: backend.templates.clone(),
             check: health_check(backend, frontends, place, notes),
+            // `option redis-check` sends `PING` without a login.
             lacks_login: backend.sends_ping || starts_without_login,
             requests,
             max_connections: limits.copied().filter(|limit| *limit > 0).min(),
@@ -305,6 +306,8 @@ fn health_check(
              each the same check, inter, rise, fall and on-marked-down."
         ));
     }
+    // HAProxy uses only the first healthy backup. If all servers but the first are checked backups,
+    // that is the same as preferring the first healthy server, which a scenario can express.
     let has_backup = servers().any(|server| server.is_backup);
     if has_backup
         && !servers()
@@ -363,6 +366,7 @@ fn report_timeouts(
 
     // A client that reconnects before a silent server is marked down waits for all attempts to
     // reach it. The drill has no such wait, which matters if it far outlasts the detection.
+    // HAProxy retries three times by default.
     let attempts = u64::from(backend.retries.unwrap_or(3)) + 1;
     let waits_long =
         (backend.connect_timeout).is_none_or(|timeout| timeout.0 / 2 > detection / attempts);

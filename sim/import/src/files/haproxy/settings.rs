@@ -87,6 +87,7 @@ impl ProxySettings {
                 let [first, last] =
                     [first, last].map(|number| number.parse::<u8>().or(Err(keyword)));
                 let (options, result) = self.read_options(options);
+                // DNS supplies the addresses of these servers, so they stay empty.
                 for _ in first?..=last? {
                     self.servers.push((Default::default(), options));
                 }

@@ -126,6 +126,7 @@ impl Plan {
             .collect();
         let new_index = |group| origins.iter().position(|origin| *origin == Some(group));
         plan.redirect_group_paths(|group| new_index(group).map(HostSelector::Group));
+        // An action on a group that has gone applies to the program for all clients.
         let for_all = targets.iter().position(|target| *target == ALL_CLIENTS);
         for action in plan.actions_mut() {
             if let TimelineAction::Program(group, _) = action {

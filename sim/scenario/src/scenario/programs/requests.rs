@@ -158,6 +158,7 @@ impl RequestNames {
         let primary = slot
             .and_then(|slot| cluster?.initial_owner(slot))
             .unwrap_or(plan.root_of(node));
+        // `buses` lists the nodes of a cluster, and is empty outside one.
         let other_primary = plan
             .buses()
             .find(|other| *other != primary && first_slot(*other).is_some());

@@ -102,6 +102,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
         .all_settings()
         .any(|(name, _)| is_access_setting(name));
     plan.extensions_mut().has_access_settings = has_settings;
+    // Unless the scenario gives the clients a password, they have that of the first primary.
     if has_settings && plan.password.is_none() {
         plan.password = plan
             .access_of(InstanceId::Node(first_primary(&plan.nodes)))

@@ -247,6 +247,7 @@ fn check_workload(path: &str, workload: &Workload) -> Result<()> {
     }
 
     check::between(field_path("keys"), workload.keys, 1, KEYS.into())?;
+    // An `MGET` reads consecutive keys, so the workload must have that many.
     let max_mget_keys = if workload.mix.mget > 0 {
         u64::from(workload.keys).min(255)
     } else {

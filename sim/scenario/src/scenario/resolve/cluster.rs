@@ -40,6 +40,7 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
     let keys_per_tag = written.keys_per_tag.unwrap_or(1);
     check::between("cluster.keys_per_tag", keys_per_tag, 1, MAX_PER_TAG)?;
     check_no_chains(nodes)?;
+    // A lone node starts as a cluster of its own, without peers or slots.
     let alone = resolve_lone_nodes(scenario, nodes)?;
 
     let lists_slots = scenario.nodes.iter().any(|node| node.slots.is_some());
@@ -61,6 +62,7 @@ pub fn cluster(scenario: &ScenarioFile, nodes: &[NodePlan]) -> Result<Option<Clu
     Ok(Some(ClusterPlan {
         slots,
         alone,
+        // The nodes start as after a recent `CLUSTER MEET`, rather than from `nodes.conf`.
         loaded: false,
         keys_per_tag,
     }))

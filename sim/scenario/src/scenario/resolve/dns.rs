@@ -155,6 +155,8 @@ impl DnsPlanBuilder<'_> {
         };
 
         let record = &mut self.plan.records[index];
+        // An entry of `names` that `records` lists resolves to its nodes instead of a fixed
+        // address. The records of `names` follow those of the hosts, in the same order.
         if let DnsTarget::LoadBalancer(_) = record.target {
             record.target = DnsTarget::Name(index - self.plan.hosts.len());
         }

@@ -80,6 +80,7 @@ fn latest_end_nanos(step: &Value) -> u64 {
         .flat_map(|action| action.values());
     let lengths = actions
         .flat_map(|fields| [&fields["lasts"], &fields["restart_after"]])
+        // A random fault has ranges in `lasts` and `between`, whose upper bounds count.
         .chain([&step["lasts"][1]])
         .map(nanos);
     // A fault without an end must still begin before the others heal.
@@ -172,7 +173,7 @@ fn reserve(
         .iter()
         .find(|(reserved, _)| *reserved == addr)
         .map(|(_, id)| InstanceId::Sentinel(*id));
-    // Only the run shows whether the other node has left the address by then.
+    // A node may take another node's address. Only the run shows whether that one has left by then.
     if matches!(process, InstanceId::Node(_))
         && addresses.node(addr).is_some()
         && context.real.extensions.dns.record_at(addr).is_none()
@@ -182,6 +183,7 @@ fn reserve(
 
     let is_taken = match addresses.node(addr).map(InstanceId::Node).or(sentinel) {
         Some(owner) => owner != process,
+        // The addresses below this one belong to the nodes, the names and the Sentinels.
         None => addr < context.names.first_free_address(),
     };
     if is_taken {

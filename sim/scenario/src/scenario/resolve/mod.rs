@@ -149,6 +149,7 @@ fn plan_with_phases(
         network,
         cluster,
         groups,
+        // Only a plan for external clients has a recording of them.
         visit: None,
         password: scenario.password.clone(),
         sentinel,
@@ -156,6 +157,7 @@ fn plan_with_phases(
         faults,
         limits,
         choices: scenario.choices.clone().map(Arc::new),
+        // The random choices that `choices` does not name take their defaults.
         unnamed: ReplayFallback::Calm,
         tie_break: match scenario.tie_break {
             TieBreakSpec::Fifo => TieBreak::Fifo,
@@ -167,6 +169,7 @@ fn plan_with_phases(
         zones: names.zones,
     };
 
+    // `Plan::checks` has a field for only some checks. The settings of the others are an extension.
     plan.extensions_mut().checks = scenario.checks.extended();
     plan.real.expectations = server_expectations;
 

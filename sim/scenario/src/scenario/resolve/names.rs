@@ -212,6 +212,7 @@ impl<'s> ScenarioNameTable<'s> {
             return zones::resolve_zone(&self.zones, &path, zone).map(HostSelector::OutsideZone);
         }
 
+        // A node's end of the cluster bus is a host of its own, so a fault can strike it alone.
         let (host, on_the_bus) = match name.strip_suffix(BUS) {
             Some(host) => (host, true),
             None => (name, name == "bus"),

@@ -59,6 +59,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
             forward,
             backward,
         }));
+        // The default path does not count.
         if paths.len() > MAX_PATHS + 1 {
             bail!(
                 "network.paths",

@@ -170,6 +170,7 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
                 no_such("value", "values", unknown, &known),
             ));
         }
+        // The model's `Config` has no such value. `without_volume` lists these nodes for the plan.
         if persistence == NO_VOLUME {
             *persistence = "none".into();
         }

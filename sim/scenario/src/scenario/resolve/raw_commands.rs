@@ -78,7 +78,7 @@ pub(super) fn resolve_action(
         plan.commands.push(command);
     }
 
-    // The steps of `command` share the first connection, and must not be queued.
+    // `command` steps also use connection 0, and an open transaction would queue their commands.
     if connection == 0
         && let Some(path) = open_transaction
     {

@@ -333,6 +333,7 @@ pub(super) fn resolve_trigger(
     }
 
     let process = match when.request {
+        // A request trigger holds its own node, so this one is a placeholder.
         Some(_) => InstanceId::Node(NodeId(0)),
         None => resolve_process(format!("{path}.node"), &when.node, names)?,
     };

@@ -88,6 +88,7 @@ fn timeline_item(
             FaultDurationSource::Own,
             context,
         )?,
+        // A `then` step without an action only waits.
         None if item.then => TimelineAction::Wait,
         None => bail!(path, "missing field \"do\": expected an action"),
     };
@@ -432,6 +433,8 @@ fn single_action(
             let odds = Probability::per_million(*loss_ppm);
             TimelineAction::Paths(paths, PathFault::Loss(odds), duration(lasts)?)
         }
+        // `orderly` closes with a FIN. The plan keeps that flag by step and not in the action, so a
+        // random fault has no place for it.
         ActionSpec::Reset { orderly: true, .. } if !matches!(length, FaultDurationSource::Own) => {
             bail!(
                 at("orderly"),

@@ -102,10 +102,13 @@ impl<'t> YamlReader<'t> {
             let anchor = self.anchors.get(&id);
             let node = anchor.ok_or_else(|| fail("an alias inside its own anchor"))?;
             let node = node.clone();
+            // Nested aliases can grow exponentially, so each copy counts towards a limit.
             self.count_copy(&node, offset, depth)?;
             return Ok(node);
         }
 
+        // A scenario has no tags. Verbatim mode reads the files of other tools, such as Compose,
+        // and also keeps their numbers and booleans as text.
         if !self.is_verbatim && event.tag().is_some_and(|tag| tag.is_custom()) {
             return Err(fail("a YAML tag: put a text that starts with ! in quotes"));
         }

@@ -25,6 +25,7 @@ pub fn build(
         files: ContainerFiles::new(ContainerImage::default(), external),
         environment: arguments,
     };
+    // With the build context mounted, `COPY` can read it like any other directory.
     build.files.mounts.push(ContainerMount {
         target: CONTEXT.to_owned(),
         source: format!("{HOST_PREFIX}{context}"),
@@ -91,6 +92,7 @@ impl ImageBuild<'_> {
 
         match &*keyword.to_ascii_uppercase() {
             "FROM" => {
+                // Each stage starts afresh, so the last one describes the image.
                 self.spec = ContainerSpec::default();
                 self.spec.set_image(words.first()?);
                 self.files.image = self.spec.image.clone();
@@ -99,6 +101,7 @@ impl ImageBuild<'_> {
             "ARG" => {
                 for word in &words {
                     let (name, value) = word.split_once('=').unwrap_or((word, ""));
+                    // A value from the service's `build.args` outranks this default.
                     self.environment
                         .values
                         .entry(name.to_owned())

@@ -168,6 +168,7 @@ impl<'m> ComposeProject<'m> {
             root.report_unread(notes);
         }
 
+        // Compose adds an override file by itself only to a single file with a default name.
         let [root] = self.roots[..] else {
             return;
         };

@@ -223,6 +223,7 @@ impl<'m> ComposeService<'m> {
             .flat_map(|key| self.entries(key));
         let facts = ContainerFacts {
             shared_network: self.scalar("network_mode").and_then(|mode| {
+                // `service:NAME` and `container:NAME` join the network of another container.
                 match mode.split_once(':') {
                     Some((_, service)) => Some(service.to_owned()),
                     None => (mode == "host").then_some(mode),
@@ -475,7 +476,8 @@ impl<'m> ComposeService<'m> {
 
     /// Reports what [`Self::add_instances`] has not read of the service and of its resources.
     pub fn report_unread(&self, notes: &mut ImportNotes) {
-        // A field that is not simulated no longer matters once it is discarded.
+        // `definitions` marks the fields that `!reset` or `!override` discards as read, so that
+        // they are not reported.
         for (key, _) in self.layers.iter().flat_map(|layer| layer.fields()) {
             self.definitions(key);
         }
@@ -493,7 +495,7 @@ impl<'m> ComposeService<'m> {
             }
         }
 
-        // With fewer descriptors, a server lowers the default of `maxclients`.
+        // A server needs 32 descriptors beyond the default `maxclients` of 10,000, or lowers that.
         let files = self
             .scalar("ulimits.nofile")
             .or(self.scalar("ulimits.nofile.hard"));

@@ -74,6 +74,7 @@ impl<'m> ContainerReader<'_, 'm> {
             self.add_probe(container, field, &mut spec);
         }
 
+        // The probes of a harmless container, such as an exporter, still delay the pod's readiness.
         if spec.image.is_harmless() {
             return container.mark_read();
         }
@@ -291,6 +292,7 @@ impl<'m> ContainerReader<'_, 'm> {
             if items.is_empty() {
                 items.extend(object.entries.iter().flatten().map(|(key, _)| (*key, *key)));
                 if !volume.has("projected") {
+                    // All mounts of the whole object share one source.
                     mount.source.clone_from(&object.path);
                 }
             }

@@ -17,6 +17,7 @@ pub fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestF
                         .items()
                         .any(|policy_type| policy_type.text() == Some(direction))
                 } else {
+                    // This is how Kubernetes fills in a missing `policyTypes`.
                     rules == "ingress" || spec.has(rules)
                 };
                 has_direction && workload.has_labels(spec.at("podSelector.matchLabels"), "")
@@ -45,6 +46,7 @@ pub fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestF
                     })
             };
 
+            // A rule without `ports` allows all of them.
             let allows_every_port = open_ports.iter().any(|list| list.items().next().is_none());
             let allows_server_ports = || !ports.is_empty() && ports.iter().all(is_allowed);
             if !allows_every_port && !allows_server_ports() {

@@ -215,6 +215,7 @@ impl<'m> KubernetesWorkload<'m> {
                 update: self.update_strategy().unwrap_or(UpdateStrategy::Rolling),
                 host: name,
                 is_pod: true,
+                // A pod's own DNS name resolves only if the Service in `serviceName` selects it.
                 subdomain: governing
                     .map(str::to_owned)
                     .filter(|service| aliases.contains(service)),
@@ -269,6 +270,7 @@ impl<'m> KubernetesWorkload<'m> {
             .fields()
             .chain(spec.at("nodeSelector").fields())
         {
+            // Kernel parameters and the choice of a host or zone stay unread, so they are reported.
             if !is_listed(key, "sysctls */hostname */zone") {
                 field.mark_read();
             }

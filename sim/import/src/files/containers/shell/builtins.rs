@@ -56,6 +56,7 @@ impl ScriptTracer<'_, '_> {
         for word in words {
             let is_program = command.is_empty();
             let fields = self.expand(word);
+            // If the program's name is a guess, the command could have any effect.
             if is_program && self.uses_guess {
                 self.require_certainty();
             }
@@ -214,6 +215,7 @@ impl ScriptTracer<'_, '_> {
             ("unset", names) if split_options(names, "").is_some() => {
                 for name in names {
                     self.set_variable(name, Vec::new());
+                    // If the real shell may skip this `unset`, the variable may still be exported.
                     self.shell
                         .variables
                         .values

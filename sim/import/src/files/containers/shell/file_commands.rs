@@ -158,6 +158,7 @@ impl ScriptTracer<'_, '_> {
             } else {
                 (*target).to_owned()
             };
+            // A copy onto or into its own source is not followed.
             if path_below(&self.files.absolute(&path), &self.files.absolute(source)).is_some() {
                 return None;
             }

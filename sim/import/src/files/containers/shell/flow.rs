@@ -264,6 +264,7 @@ impl ScriptTracer<'_, '_> {
                 tracer.run_loop(*continues_on, condition, body)
             }),
             ShellForm::Function(name, body) => {
+                // A definition that the real shell may skip makes every call a guess.
                 self.shell
                     .functions
                     .insert(name.clone(), (Rc::clone(body), self.may_be_skipped()));

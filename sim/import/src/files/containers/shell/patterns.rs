@@ -48,6 +48,7 @@ pub fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
                 pattern.push('\\');
                 true
             }
+            // Back-references and the other escapes of GNU, such as `\<`, are outside the subset.
             _ if is_escaped && (char.is_alphanumeric() || "<>`'".contains(char)) => return None,
             _ if is_escaped => false,
             '[' => {

@@ -59,6 +59,7 @@ impl ScriptTracer<'_, '_> {
                 return self.call(&rest[1..]);
             }
             ("timeout", ["-s", _, _, _, ..]) => return self.call(&rest[3..]),
+            // The official entry point starts a server if given an option or a `.conf` file.
             ("docker-entrypoint.sh", [first, ..])
                 if first.starts_with('-') || first.ends_with(".conf") =>
             {
@@ -201,6 +202,7 @@ impl ScriptTracer<'_, '_> {
             Some(script) if self.shell.options.contains('c') => {
                 // Bash and BusyBox replace themselves with the last command. Debian's Dash does not.
                 self.shell.parent_shells -= usize::from(!self.shell.is_dash);
+                // The script and `$0` precede the arguments.
                 (script.place.with_lines(&script.text), 2)
             }
             Some(path) => match self.files.read_or_find(&path.text) {
@@ -234,6 +236,7 @@ impl ScriptTracer<'_, '_> {
 
         let input = self.take_input();
         self.require_certainty();
+        // The copy of all files below counts towards the limit of work.
         if !self.spend(OVERHEAD * OVERHEAD * (self.files.contents.len() + 1)) {
             return None;
         }

@@ -65,7 +65,8 @@ impl ScriptTracer<'_, '_> {
         let commands = parse(&scripts.join("\n"), is_extended);
         if !is_in_place {
             let input = self.read_all(&paths);
-            // Escaping a secret for a later replacement leaves it the same secret.
+            // A script that escapes an unknown secret with `\&`, for a later replacement, leaves it
+            // the same secret. Any other edit of an unknown value from standard input is a guess.
             self.uses_guess |= paths.is_empty()
                 && input.iter().count() == 1
                 && is_unknown(&input.concat())
@@ -147,8 +148,10 @@ impl ScriptTracer<'_, '_> {
     }
 }
 
+/// Returns the commands of a `sed` script, or `None` if it is outside the subset.
 fn parse(mut script: &str, is_extended: bool) -> Option<Vec<(SedAddress, SedAction)>> {
-    // An empty pattern repeats the previous one, and POSIX prefers the longest alternative.
+    // Both are outside the subset: an empty pattern repeats the previous one, and POSIX takes the
+    // longest alternative, whereas `Regex` takes the first.
     let compile = |pattern: String| {
         if pattern.is_empty() || pattern.contains('|') {
             return None;

@@ -270,6 +270,7 @@ impl ScriptTracer<'_, '_> {
             {
                 self.guess()
             }
+            // The variable may come from a missing ConfigMap or Secret, or from a Service.
             _ if self.shell.variables.missing_source.is_some()
                 || name.contains("_SERVICE_PORT") =>
             {
@@ -334,6 +335,7 @@ impl ScriptTracer<'_, '_> {
                     word.replace('"', "")
                 };
                 let mut parts = self.expand_parts(&word, quoting);
+                // As a result, `"${name:-}"` is an empty field rather than no field.
                 parts.push(WordPart::Bare(String::new()));
                 return Some(parts);
             }
