@@ -21,6 +21,8 @@ use exit::{Exit, Failure};
 use output::{Output, print_failure, print_message};
 
 fn main() -> ExitCode {
+    // Rebound starts a live server through a copy of itself, which sets the parent-death signal on
+    // Linux and then execs the server.
     if let Some(code) = rebound_conform::live::trampoline::exec_if_requested(print_message) {
         return code.into();
     }

@@ -76,6 +76,7 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
     if path.is_dir() {
         return Ok(ReportInput::Folder);
     }
+    // A session is the file that `serve --record` writes. It describes a run, and is no result.
     if session::is_session(path) {
         return Ok(ReportInput::Scenario);
     }
@@ -118,7 +119,7 @@ fn read_and_recognise(
     let json = text.as_ref().map_or(&bytes[..], |text| text.as_bytes());
 
     if json != bytes {
-        // The tokens of UTF-16 can be counted only after decoding.
+        // `read_bytes` limits the number of JSON values, but can count them only in UTF-8.
         std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
     }
 
@@ -180,6 +181,7 @@ fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
             "has {} as \"schema\": {expected}",
             describe_type(other)
         )),
+        // A scenario need not have a "schema" field, so its typical fields identify it.
         None if ["nodes", "cluster", "clients"]
             .iter()
             .any(|key| object.contains_key(*key)) =>

@@ -190,6 +190,8 @@ impl ProgramArguments {
 
         let mut set = ProgramSet::default();
         for (group, text) in commands {
+            // A replay command has `${env:NAME}` in place of each secret. The program needs the
+            // value, and the command that is printed needs the placeholder.
             let text = variables.reveal(text);
             set.push(
                 group,
@@ -284,6 +286,7 @@ pub(super) fn resolve_command(
     let is_literal =
         |text: &str| !text.contains(['$', '`', '|', '&', ';', '<', '>', '(', '*', '?', '~', '\n']);
     let starts_with_name = words.first().is_some_and(|first| !first.contains('='));
+    // The command after `--` arrives quoted by `join`, so its special characters are literal.
     let is_word_list = shell_words::join(&words) == text || (is_literal(text) && starts_with_name);
     if !is_word_list
         || words

@@ -57,6 +57,8 @@ impl ScriptArguments {
                 )));
             }
 
+            // A replay command has `${env:NAME}` in place of each secret. The script needs the
+            // value, and the command that is printed needs the placeholder.
             let text = variables.reveal(text);
             selection.scripts.push(NodeScript::new(
                 kind,

@@ -155,7 +155,8 @@ impl RealServerArguments {
         Ok(self.probe(usize::MAX, &self.probed_together)?.pop())
     }
 
-    /// Returns one behaviour for each `group` of plain paths.
+    /// Returns one behaviour for every `group` values of `--server PATH`. A scenario's versions
+    /// choose among the binaries of a group. All groups get the `NODE=PATH` overrides.
     fn probe(
         &self,
         group: usize,

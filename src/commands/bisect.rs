@@ -70,6 +70,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
     out.report(&report, |out| text(out, &report, &options.seeds, &suggest))?;
 
+    // `same` is the signature of the finding, and is missing if no run has one.
     Ok(match (&report.same, report.under.inconclusive) {
         (Some(_), _) => Exit::Flagged,
         (None, 0) => Exit::Clean,
@@ -91,6 +92,7 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
     let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));
     text.push_str(&heading("Runs with the finding, by version"));
     text.push_str(&version_rows(&report.versions, report.seeds));
+    // A turn is a pair of adjacent versions of which only one has the finding.
     for turn in &report.turns {
         text.push_str(&heading(&format!(
             "Rules that differ between {} (affected) and {} (not affected)",

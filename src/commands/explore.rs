@@ -103,6 +103,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let report = progress::explore(&options, out)?;
     if let Some(folder) = &arguments.out {
         for explored in &report.checks {
+            // A counterexample has a `run` if a scenario was found that reproduces it with timing.
             if let Some(broken) = &explored.broken
                 && let Some(scenario) = &broken.run
                 && let Some(text) = broken.text()

@@ -62,6 +62,7 @@ pub struct Arguments {
 /// decide the exit code.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
+    // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     let has_body = !out.json_wanted() && !out.quiet();
     let (explained, chart) =
@@ -73,6 +74,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
         let requested = arguments.run.behaviour.behaviour.as_ref();
+        // A hazard is a known harmful behaviour of released servers.
         let hazard = if has_body {
             out.with_spinner(&case.title(), || recognize_hazard(&case, report))?
         } else {
@@ -224,7 +226,8 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     let excuse = owners::excuse(context.fail_on, report.verdict, deciding);
     layout.required(format!("{}: {verdict}{excuse}\n", run_title(report)));
 
-    // The figures of such a run describe another deployment.
+    // Such a run lacks a setting, a known mistake or a hook of the deployment, so its figures
+    // describe another one.
     let lacks_setting = report.findings.iter().any(|finding| {
         [
             Cause::UnsimulatedSetting,
@@ -285,6 +288,7 @@ fn add_body(
             .collect::<String>(),
     );
     if report.stopped.is_none() && report.steps.iter().any(StepReport::failed) {
+        // The number is the part's rank. Parts with a low rank get room first.
         layout.optional(
             1,
             paragraph(
@@ -304,6 +308,8 @@ fn add_body(
     {
         add_causes(layout, out, report, report.by_cause(), context);
     } else {
+        // Findings that the scenario's own faults make unavoidable are folded, that is, only named.
+        // Lost writes are the exception.
         let (shown, folded) = owners::split_causes(report);
         add_causes(layout, out, report, shown, context);
         layout.required(owners::folded_text(folded));
@@ -318,7 +324,8 @@ fn add_body(
         layout.required(format!("\n{}", paragraph(&message, "")));
     }
     for (name, execution) in executions::named(&context.extensions.programs) {
-        // A test suite runs many commands that are meant to fail.
+        // A program without a scenario starts its own servers. A test suite of that kind runs many
+        // commands that are meant to fail.
         if out.verbose() || report.scenario != NO_SCENARIO {
             layout.optional(
                 0,
@@ -390,6 +397,7 @@ fn add_table(
         );
     }
 
+    // A flagged run is repeated even without `--verify`.
     let reproduced = if context.verified || report.verdict == Verdict::Flagged {
         " (reproduced)"
     } else {
@@ -430,6 +438,7 @@ fn add_causes(
     let explain = |finding| explain_in_run(out, finding, report, context);
     let finding = main.worst_first()[0];
     layout.required(final_state(report, context, finding).unwrap_or_default());
+    // A finding follows the outage if it matters less, or if the outage's phases explain it better.
     let follows_outage = finding.check.description().follows_outage;
     if follows_outage {
         add_outages(layout, out, context);

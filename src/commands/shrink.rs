@@ -86,6 +86,7 @@ fn text(arguments: &Arguments, case: &RunSpec, report: &ShrinkReport, quiet: boo
     match &arguments.out {
         Some(path) => {
             let path = case.plan.arguments_of_variant(path);
+            // The minimised scenario does not depend on a seed, so any seed would do.
             text.push_str(&format!(
                 "rebound replay {path} --seed 1{}\n",
                 server_options(case.behaviour)

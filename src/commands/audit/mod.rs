@@ -134,6 +134,7 @@ fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
     let resume = arguments.resume.as_deref();
     let seeds = arguments.seeds.as_ref();
     let seeds = seeds.map(|seeds| seeds.resolve(arguments.shard, resume));
+    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
     let (seeds, part_of) = seeds.transpose()?.unzip();
 
     let scenarios = arguments
@@ -151,6 +152,7 @@ fn audit_options(arguments: &Arguments) -> Result<AuditOptions, Failure> {
         check_runnable(plan, options.server)?;
     }
 
+    // The audit searches the built-in scenarios in addition to the setups that it generates.
     if scenarios.is_empty() {
         let library = BuiltInScenario::all().filter_map(|scenario| scenario.load().ok());
         options.library = library.map(Arc::new).collect();

@@ -182,7 +182,8 @@ fn gate_rows(behaviours: &[&Behaviour]) -> Vec<Gate> {
 /// Renders the tables of standalone, cluster and Redis rules, and then describes each behaviour.
 fn render_table(out: &Output, behaviours: &[&Behaviour]) -> String {
     let mut standalone = new_table(behaviours);
-    // A gate's cell is its position in that behaviour's order, counted from 1.
+    // A gate is a test in `processCommand` that can redirect, postpone or reject a command. Its
+    // cell is its position in that behaviour's order, counted from 1.
     for gate in gate_rows(behaviours) {
         let positions = behaviours.iter().map(|behaviour| {
             let index = behaviour.gates.iter().position(|other| *other == gate);

@@ -78,6 +78,7 @@ pub fn add_skipped(ci_report: &mut CiReport, files: &[SkippedFile]) {
 
 fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
     let found = &judged.item;
+    // A drifted seed has the recorded verdict and findings, but another trace hash.
     let differs = matches!(found.outcome, CheckOutcome::Drifted | CheckOutcome::Failed);
     let reproducer = match judged.seed {
         Some(seed) if differs => Some(Reproducer {
@@ -94,6 +95,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
             CheckOutcome::Passed => CiCaseStatus::Passed,
             CheckOutcome::Drifted => CiCaseStatus::Drifted,
             CheckOutcome::Failed => CiCaseStatus::Failed,
+            // A regression seed is untested if its run proves nothing, as when no fault fired.
             CheckOutcome::NotJudged if super::text::is_untested(found) => {
                 CiCaseStatus::Inconclusive
             }

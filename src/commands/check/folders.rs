@@ -19,6 +19,7 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
         Vec::new()
     };
 
+    // `--bless` records current results as the expected ones, and `--seed` names the runs to keep.
     let keeps_seeds = !arguments.seeds_to_keep.is_empty();
     for path in &arguments.paths {
         let source = ScenarioSource::resolve_scenario(path)?;

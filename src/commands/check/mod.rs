@@ -225,6 +225,8 @@ fn check_and_print(
         return Ok(nothing.exit);
     }
 
+    // An untested seed's run proves nothing, as when its fault never fired. A drifted seed has the
+    // recorded verdict and findings, but another trace hash.
     Ok(if report.totals.failed > 0 {
         Exit::Flagged
     } else if report.items.iter().any(text::is_untested) {

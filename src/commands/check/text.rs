@@ -69,6 +69,8 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
         }
     }
 
+    // An item that is not judged is either an untested seed, whose run proves nothing, or an
+    // expectation that needs more seeds.
     let untested = report.items.iter().filter(|item| is_untested(item)).count();
     if report.totals.not_judged > untested as u64 && !out.quiet() {
         let seeds = RegressionCheckOptions::SEEDS_PER_SCENARIO;

@@ -90,6 +90,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
     let (result, ended) = progress::benchmark(&options, out)?;
 
+    // A notable row has a difference or a doubt. Its explanation has commands that need the file.
     let rows = result
         .comparisons
         .iter()

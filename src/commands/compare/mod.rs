@@ -183,6 +183,7 @@ fn compare_behaviours(
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     let seed_arguments = arguments.seeds.as_ref();
+    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
     let (seeds, part_of) =
         seed_arguments.map_or(Ok((variants::DEFAULT_SEEDS, None)), SeedArguments::resolve)?;
     let behaviours = behaviours(names)?;

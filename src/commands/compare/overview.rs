@@ -22,6 +22,7 @@ pub fn text(
     scenario: &ScenarioComparison,
     warnings: &[String],
 ) -> String {
+    // The number of an optional part is its rank. Parts with a low rank get room first.
     let mut layout = OneScreenReport::default();
     layout.required(format!("{}\n", out.paint(Style::Bold, title)));
     layout.required(paragraph(&conclusion(scenario), ""));
@@ -29,6 +30,7 @@ pub fn text(
 
     for (behaviour, words) in sentences(scenario) {
         let hanging = paragraph(&format!("{behaviour}: {words}"), "    ");
+        // Cutting two spaces from the first line gives a hanging indent.
         layout.optional(2, &hanging[2..]);
     }
     for column in &scenario.behaviours {

@@ -33,6 +33,7 @@ pub fn terminal(
     }
     text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
 
+    // The first row is the baseline, with which the notes compare each other row.
     for (index, row) in rows.iter().enumerate().skip(1) {
         text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
         for note in notes(variants, index, out.verbose()) {

@@ -89,6 +89,7 @@ fn scenario_variants(
 
     let Some(vary) = &arguments.vary else {
         let files = arguments.scenarios.iter().map(|path| {
+            // With `--suggest`, the scenario is the baseline for the rows of suggested changes.
             let label = if arguments.suggest {
                 "unchanged".to_owned()
             } else {

@@ -75,6 +75,7 @@ pub fn run(
     let mut items = Vec::new();
     for binary in binaries {
         for plan in &plans {
+            // The seed's random faults become fixed steps, except those that cannot run live.
             let (driven, left_out) = plan_for_seed(plan, arguments.seed.unwrap_or(0));
             items.extend((1..=arguments.repeat).map(|n| LiveRunJob {
                 binary,
@@ -204,7 +205,8 @@ impl LiveRunJob<'_> {
         let LagFreeLiveRun { run, thrown_away } = trial.drive(self.n)?;
         repeats.add(self.binary, &self.driven, run.measured(&self.driven));
 
-        // The model's runs are shared by all jobs with this scenario and behaviour.
+        // The envelope is the set of model runs with which a live run is compared. All jobs with
+        // this scenario and behaviour share it.
         let behaviour = self.binary.behaviour;
         let key = (self.plan.path.clone(), behaviour.name);
         let envelope = lock(envelopes)

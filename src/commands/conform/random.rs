@@ -172,8 +172,10 @@ impl LiveRandomScenarioJob<'_> {
             seed: 0,
             timeout: self.timeout,
         };
+        // The envelope is the set of model runs with which each live run is compared.
         let mut envelope = trial.envelope();
         let mut last = run_attempt(&trial, 1, &mut envelope)?;
+        // An attempt is thrown away and repeated if the machine was too busy to keep time.
         let mut thrown_away = last.thrown_away;
         let mut observed = differing_observations(&last.agreement);
         let mut persistent = wanted.map_or_else(|| observed.clone(), |wanted| wanted & &observed);

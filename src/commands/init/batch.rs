@@ -107,6 +107,7 @@ pub fn run(
         .iter()
         .map(|(drill, _)| rehearsal.positions(*drill, &[]))
         .collect_vec();
+    // The server in `PATH`, if a drill has needed real servers.
     let installed = rehearsal.installed.get().copied().flatten();
 
     // What a checkpoint must have in common with this command in order to be resumed.
@@ -133,6 +134,7 @@ pub fn run(
     let batch = TrialBatch {
         outline: DrillOutline,
         inputs: inputs.map(|(name, value)| (name.to_owned(), value)).into(),
+        // These ranges are the indices of all drills and of this shard's, and not seeds.
         all: Seeds(0..drills.len() as u64),
         own: Seeds(0..drills.len() as u64),
         trials: Vec::new(),
@@ -141,6 +143,7 @@ pub fn run(
     let skip = |drill, result, why: &str| DrillRow {
         outcome: DrillOutcome::not_run(drill, result, why),
     };
+    // Without `--to`, an upgrade drill that lacks a binary is skipped instead of inconclusive.
     let is_upgrade_optional = arguments.to.is_none();
     let work = |index: usize| {
         let (drill, ref prepared) = drills[index];
@@ -170,6 +173,7 @@ pub fn run(
         batch.run(threads, resume, |_| true, work, listener)
     })??;
 
+    // A checkpoint stores no plan or binary, so each run is rebuilt from its scenario.
     for (DrillRow { outcome: row }, positions) in trials.iter_mut().zip(&positions) {
         let Some((_, trial)) = positions.first() else {
             continue;

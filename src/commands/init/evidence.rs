@@ -125,6 +125,7 @@ impl DrillEvidence {
                     .max_by_key(|outage| outage.length_ns())
                     .cloned(),
                 seed: run.report.seed.clone(),
+                // The runs after the first repeat the drill with a longer fault.
                 is_prolonged: index > 0,
                 scenario: Value::clone(&run.plan.written),
                 run: None,

@@ -35,13 +35,14 @@ pub fn discount(
         return Ok(row);
     };
 
-    // No library meets a limit on the outage while even the probes get no service.
+    // Probes are clients that the drill adds, and that retry promptly. No library meets a limit on
+    // the outage while even they get no service.
     let servers_stay_down = guessed_harm.measured.probe_needs_repair;
     if servers_stay_down && limits.outage.is_some() {
         return Ok(row);
     }
 
-    // A guess may not meet the user's limits for them either.
+    // The guess may meet limits that the user's library would miss, so another one checks a pass.
     let mut failing_other = None;
     if limits.is_given() && !has_failed(&row) {
         let others = rehearsal.positions(row.failover, &[Variation::Library(OTHER_LIBRARY)]);
@@ -55,6 +56,7 @@ pub fn discount(
         return Ok(row);
     }
 
+    // Clients that retry promptly show the servers' own outage.
     let prompt = positions
         .iter()
         .filter_map(|(position, trial)| Some((*position, with_prompt_clients(trial)?)));

@@ -138,6 +138,8 @@ pub fn announce_missing(deployment: &ImportedDeployment, notes: &ImportNotes, pl
     /// The report has the others.
     const MAX_ANNOUNCED: usize = 5;
 
+    // An unknown is a part of the deployment that is neither simulated nor known to be harmless.
+    // The leading ones can reverse every result.
     let unknowns = notes.unknowns.iter().map(|unknown| &unknown.text);
     for text in notes
         .leading
@@ -149,6 +151,7 @@ pub fn announce_missing(deployment: &ImportedDeployment, notes: &ImportNotes, pl
         print_message(text);
     }
 
+    // One typical setting shows whether the servers' settings were read, and one the Sentinels'.
     let mut missing = Vec::new();
     missing.extend(deployment.missing_source("save"));
     if plan.sentinel.is_some() {

@@ -121,6 +121,7 @@ fn build(
         notes: &notes.clone(),
         servers,
         installed: OnceLock::new(),
+        // The drill to which `--position` applies.
         pinned: FailoverKind::all_of(Init).find(|drill| {
             arguments.position.is_some() && selection == Some(DrillSelection::One(*drill))
         }),
@@ -153,6 +154,7 @@ fn build(
     };
 
     // The first drill supplies the report's scenario, so it must fit the deployment.
+    // `PlannedReadonly` is the maintenance of a managed service, so it needs `--platform`.
     let offered = FailoverKind::all_of(Init)
         .filter(|drill| *drill != FailoverKind::PlannedReadonly || deployment.platform.is_some());
     let (first, selected) = match selection {
@@ -174,6 +176,7 @@ fn build(
 
     let refuse = |error: DrillError| Failure::usage(error.to_string());
     let plan = first.map_err(refuse)?.0.plan;
+    // `--to` asks for the upgrade, so a deployment that does not fit that drill is an error.
     if arguments.to.is_some() {
         prepare(FailoverKind::RollingUpgrade).map_err(refuse)?;
     }

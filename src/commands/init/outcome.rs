@@ -125,6 +125,7 @@ pub struct DrillFigures {
 
 impl DrillFigures {
     fn new(measured: &MeasuredTrial, judgement: &TrialJudgement) -> DrillFigures {
+        // The first run is the drill itself. Any others repeat it with a longer fault.
         let run = &measured.runs[0];
         let figures = measured.figures;
 
@@ -298,6 +299,7 @@ impl DrillOutcome {
         let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
         let report = &measured.runs[0].report;
         let caveat = SummaryOpening::of_run(report).caveats.into_iter().next();
+        // A drill begins at `START` seconds, once clients, replicas and Sentinels have connected.
         if report.stopped.is_some() && report.virtual_ns < START * SECOND {
             let row = inconclusive(&format!(
                 "The drill never began. {}",

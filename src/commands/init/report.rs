@@ -483,6 +483,7 @@ impl InitReport {
             .as_array()
             .map_or(&[][..], Vec::as_slice);
 
+        // Probes are not the user's clients: a drill adds them to measure outages.
         let clients = groups
             .iter()
             .filter(|group| !is_probe(&text(&group["name"])))

@@ -58,7 +58,7 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
             explanation.remedies.push(advice.describe());
         }
 
-        // A prolonged run only shows more of the first run's outage.
+        // A prolonged run has a longer fault, and only shows more of the first run's outage.
         let is_prolonged = index.is_some_and(|index| drill.evidence[index].is_prolonged);
         if is_prolonged
             && let Some(first) = explanations.first_mut()

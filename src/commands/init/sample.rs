@@ -67,6 +67,7 @@ impl DrillSample {
                 break;
             }
 
+            // A position is one way to meet the deployment, such as which pod is the primary.
             for &(position, ref trial) in positions {
                 if interrupted() {
                     return Err(Error::Stopped);

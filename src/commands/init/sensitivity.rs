@@ -149,6 +149,7 @@ fn vary(
             let Some((assumed, varied)) = runner.compare(extreme)? else {
                 continue;
             };
+            // The drill counts as tried once any extreme could be compared.
             entry.tried_drills.append(&mut entry.untried_drills);
             if varied.differs_from(assumed) {
                 entry.changes.push(ChangedAnswer {

@@ -44,6 +44,8 @@ fn describe_unmutated_failure(
 
 /// Lists the defects by what the scenario made of them.
 fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str) -> String {
+    // A mutant is the model with one injected defect. It survives (`Unseen`) if its traces differ
+    // and nothing notices, and is not reached if its traces are unchanged.
     let number = |outcome| scenario.with(outcome).count();
     let mut text = format!(
         "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",

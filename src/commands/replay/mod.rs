@@ -100,6 +100,7 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
 /// parallel.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
+    // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     if arguments.chart {
         return print_chart(&case, out);
@@ -123,6 +124,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     // A first run selects the client and the nodes to show.
     let mut first = ReplayFocusSelector {
         troubled: DiagramClientPicker::default(),
+        // A large cluster has a focus: the nodes that are shown individually.
         focus: ClusterFocus::new(&case.plan),
     };
     let report = out.with_spinner(&case.title(), || case.run(&mut first))?;
@@ -216,6 +218,7 @@ fn print_story(
     out: &mut Output,
     verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
+    // A mark is an extra story line at an instant where chance decided the finding.
     let marks = if arguments.cause {
         cause::of(case, out)?.marks()
     } else {

@@ -50,6 +50,7 @@ pub fn show(
         let names: Vec<_> = nodes.iter().map(|node| case.names().node(*node)).collect();
         state.nodes.retain(|node| names.contains(&&*node.node));
     }
+    // A program without a scenario has one node, which is a placeholder.
     if !case.names().has_servers() {
         state.nodes.clear();
     }

@@ -151,6 +151,7 @@ fn serve(
         port: arguments.port,
         pace: arguments.pace,
         max_connections: arguments.max_connections.into(),
+        // A program may outlast the scenario's load, so serving then continues after it.
         stays: !arguments.program.is_empty(),
     };
     let setting = setting.map_err(Failure::usage)?;

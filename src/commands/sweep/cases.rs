@@ -129,6 +129,7 @@ impl FinishedSweep<'_> {
                 .and_then(|seed| self.reproducer(seed, vec![check]));
         }
 
+        // A finding's `course` is its status relative to the `--since` reports, such as new.
         let followed = self
             .followed
             .iter()

@@ -85,6 +85,7 @@ fn sweep_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
+    // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
     let (seeds, part_of) = arguments.seeds.resolve()?;
     let (plan, behaviour) = load(arguments, ci_report)?;
     let earlier = arguments.baseline.load(&plan.name)?;

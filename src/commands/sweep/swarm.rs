@@ -229,6 +229,8 @@ fn text(
         .iter()
         .map(|find| (owner_of(find), find))
         .sorted_by_key(|(owner, find)| (*owner, find.same.check.description().harm));
+    // Findings that the scenario's own faults make unavoidable are folded, that is, only named.
+    // Lost writes are the exception.
     let (folded, shown): (Vec<_>, Vec<_>) = ranked
         .partition(|(owner, find)| !out.verbose() && is_folded(find.same.check.name(), *owner));
     text.push_str(&render_findings(&shown));
@@ -308,6 +310,7 @@ fn render_commands(
     match &arguments.swarm.keep {
         Some(folder) => {
             text.push_str("To reproduce each finding:\n");
+            // A way is a set of faults that triggers the finding. The first is the smallest.
             for (find, way) in finds
                 .iter()
                 .filter_map(|(_, find)| Some((find, find.ways.first()?)))

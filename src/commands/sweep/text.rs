@@ -313,6 +313,8 @@ fn findings_table(out: &Output, report: &SweepReport, extensions: &SweepExtensio
         .findings
         .iter()
         .sorted_by_key(|(check, _)| owner_of(check));
+    // A check other than lost writes is folded if the scenario's faults make its findings
+    // unavoidable.
     let (folded, shown): (Vec<_>, Vec<_>) =
         ranked.partition(|(check, _)| !out.verbose() && is_folded(check, owner_of(check)));
     for &(check, findings) in &shown {

@@ -159,6 +159,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         let login = "primaryauth=yes".parse().map_err(Failure::usage)?;
         let changes = [vec![login], overrides.parse()?].concat();
         plan = Arc::new(plan.with_overrides(&changes).map_err(Failure::usage)?);
+        // These two values turn `requirepass` on without naming a password.
         if !["yes", "true"].contains(&password) {
             programs.set_password(password);
         }
@@ -169,7 +170,8 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         .behaviour
         .find_or_installed()?
         .unwrap_or(plan.behaviour);
-    // Several binaries are for the drill's own upgrade.
+    // Several binaries are accepted only for a plan that changes versions, so the check of real
+    // servers needs the drill's own steps.
     let checked_plan = if behaviour.binaries().is_some() {
         &plan
     } else {

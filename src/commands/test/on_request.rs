@@ -32,6 +32,8 @@ pub fn run(
 ) -> Result<Exit, Failure> {
     let mut report = test_on_request(options, arguments.require_data)?;
 
+    // With `--transparent`, standard output belongs to the command. In an ordinary run it asked for
+    // no failover, and its own exit code tells the whole result.
     let mut own_exit = None;
     if command.is_transparent() {
         out.use_standard_error();

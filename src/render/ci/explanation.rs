@@ -244,6 +244,7 @@ impl StoryLineOutput for ExplanationStepPicker<'_> {
 
         // Faults of one kind that hit several network paths at one instant become a single step.
         let path = match event {
+            // For a fault of a node, `from` equals `to`.
             Some(&Event::Fault { kind, from, to, .. }) if from != to => Some(kind),
             _ => None,
         };

@@ -31,7 +31,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
         .collect();
 
     // Among several candidates, only the scheduled time can decide. It is when a fault starts, so
-    // it says nothing about the event that ends one.
+    // it says nothing about the event that ends one. There `kind` differs from `of`, the fault.
     let is_end = matches!(record.event, Event::Fault { kind, of, .. } if kind != of);
     let due_now: Vec<&String> = candidates
         .iter()

@@ -132,6 +132,7 @@ pub fn log(ci_report: &CiReport) -> SarifLog {
                     rules: CiRule::all().map(sarif_rule).collect(),
                 },
             },
+            // GitHub takes the part of the ID before the last slash as the results' category.
             automation_details: json!({ "id": format!("{}/", escape(&ci_report.series)) }),
             invocations: json!([invocation]),
             column_kind: "unicodeCodePoints",
@@ -206,6 +207,7 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
             "rebound/v1": fingerprint,
         }),
         baseline_state: case.course.map(|course| match course {
+            // A regressed finding is missing from the previous report, so to SARIF it is new.
             FindingBaselineStatus::New | FindingBaselineStatus::Regressed => "new",
             FindingBaselineStatus::Ongoing | FindingBaselineStatus::Resolved => "unchanged",
         }),

@@ -193,6 +193,7 @@ impl SvgDiagramLayout {
 
         let mut y = self.bottom + 20.0;
         let mut add_footnote = |text: &str, svg: &mut SvgWriter| {
+            // Footnotes have a 12 px font, and `CHAR_WIDTH` is for 14 px.
             for line in wrap_label(
                 text,
                 ((self.width - 16.0) / (CHAR_WIDTH * 12.0 / 14.0)) as usize,

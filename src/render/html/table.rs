@@ -145,6 +145,7 @@ impl Table {
         html.push(markup!("</tr></thead>\n<tbody>\n"));
 
         for row in &self.rows {
+            // The class `told` removes the border between a row and its note.
             let row_class = row.note.as_ref().map(|_| class_attribute("told"));
             html.push(markup!("<tr{}>", row_class));
             for (index, cell) in row.cells.iter().enumerate() {

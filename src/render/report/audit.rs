@@ -113,6 +113,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     }
 
     body.push(html::facts(&facts));
+    // A finding in the server's test suite has no scenario.
     if evidence.suite_command.is_none() {
         let lines: Vec<_> = evidence
             .text()

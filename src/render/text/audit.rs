@@ -229,6 +229,7 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
         let names = list(&coverage.skipped_scenarios);
         rows.push(("skipped", format!("a build cannot run {names}")));
     }
+    // A symptom is masked if the baseline had already failed in another way.
     for (symptom, reason) in &report.masked {
         rows.push((
             "masked",
@@ -247,6 +248,8 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
             ),
         ));
     }
+    // These inputs were drawn more often, because the patch mentions them or the baseline lacks
+    // them.
     if !coverage.preferred_inputs.is_empty() {
         rows.push(("preferred", list(&coverage.preferred_inputs)));
     }

@@ -125,6 +125,7 @@ impl TraceBreakpoint {
         let is_node = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (TraceBreakpoint::Client(client), _) => recording.concerns(record, client),
+            // A gate is a test in `processCommand` that can redirect, postpone or reject a command.
             (TraceBreakpoint::Gate(wanted), Event::Node(_, ServerEvent::Gate { verdict, .. })) => {
                 match verdict {
                     GateVerdict::Passed => false,

@@ -53,6 +53,7 @@ pub fn arrange(area: Rect, wanted: PaneHeights) -> PaneAreas {
     let body = area.height - footer;
     let wide = area.width >= MIN_SPLIT_WIDTH;
     let side = side(area);
+    // On a wide terminal, the record pane (`story`) stands beside the other three.
     let titles = if wide { 3 * title } else { 4 * title };
     let room = body - titles.min(body);
 

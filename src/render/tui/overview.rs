@@ -212,6 +212,7 @@ pub fn line(
         with_marks: vec![false; room],
     };
 
+    // Findings are placed first, because they do not move aside as the other marks do.
     for at in findings {
         cells.place_mark(
             at,

@@ -481,6 +481,7 @@ impl Sink for TraceRecordStore {
         if let Some(focus) = &mut self.focus {
             focus.record(record);
         }
+        // Routine gossip of a large cluster changes no state, and grows quadratically with nodes.
         if record.at >= self.window.until || is_routine_bus_event(self.now.plan(), &record.event) {
             return;
         }

@@ -43,6 +43,7 @@ pub(super) fn detect_defects(
     detections: &mut Vec<InjectedDefectResult>,
 ) -> Result<(), Failure> {
     for defect in InjectedDefect::ALL {
+        // There is no broken model if the defect would not change this version.
         let Some(broken) = sound.behaviour.broken_by(defect) else {
             continue;
         };
@@ -64,6 +65,7 @@ pub(super) fn detect_defects(
                 return Ok(None);
             }
             let compared = test.run(&mut trial.real, &mut model)?;
+            // A metric that may also differ without the defect does not detect it.
             let row = compared
                 .differences()
                 .find(|row| agrees_in_baseline(baseline, row));

@@ -90,6 +90,7 @@ impl VirtualTimeCompareOptions<'_> {
             let outcome = self.real_server_trial(server, &plan).and_then(|mut trial| {
                 for behaviour in self.behaviours_to_compare(server) {
                     let mut model = trial.model(behaviour);
+                    // Screening ends after one real run, unless that is unusual in the model.
                     let stage =
                         GroupSequentialTest::screening().run(&mut trial.real, &mut model)?;
                     compared.push((behaviour, trial.result(behaviour, stage.clone()), stage));
@@ -123,6 +124,7 @@ impl VirtualTimeCompareOptions<'_> {
         let seed = case.seed;
         let label = run.agreement.label.clone();
         let Some(difference) = compared.differences().next() else {
+            // An outlier is listed as intermittent, and does not count as a difference.
             let outliers = compared.rows.iter().filter(|row| row.has_outlier);
             run.random = Some(RandomScenarioResult {
                 seed,

@@ -84,12 +84,14 @@ impl<'a> AdviceRuns<'a> {
         })
     }
 
-    /// Measures a changed drill as the table does. It has no answer unless each run is firm.
+    /// Measures a changed drill with all its clients and seeds, as the table does. It has no answer
+    /// unless each run is firm, that is, complete and without unknowns.
     pub fn measure(
         &self,
         drill: FailoverKind,
         changes: &[DrillChange],
     ) -> Result<Option<DrillHarm>, Error> {
+        // A position is one way for the drill to meet the deployment, such as which pod is primary.
         let mut positions = Vec::new();
         for (position, trial) in self
             .rehearsal

@@ -112,6 +112,7 @@ impl SafetyCheck {
                 seed_offset,
                 extreme,
             };
+            // A position is one way to meet the deployment, such as which pod is the primary.
             as_assumed.extend((0..built.positions).map(|position| case(position, 0, None)));
 
             // Most extremes change little, so a seed for each also samples the drill's races.
@@ -124,6 +125,7 @@ impl SafetyCheck {
             }
         }
 
+        // `extremes_for` takes the first cases of each extreme, so the revealing drills come first.
         at_extremes.sort_by_key(|case| {
             let rank = REVEALING_DRILLS
                 .iter()
@@ -205,6 +207,7 @@ fn check(
     case: &ScreeningCase,
     changes: &[DrillChange],
 ) -> Result<CaseSafety, Error> {
+    // A light trial is the drill on the model, with one slow client in each group.
     let trials = runs
         .light_trial(case, &[])
         .zip(runs.light_trial(case, changes));
@@ -216,6 +219,7 @@ fn check(
     }
 
     let is_too_slow = case.extreme.is_some() && changed.plan.nodes.len() > MAX_NODES;
+    // Unknowns are parts of the deployment that are neither simulated nor known to be harmless.
     let has_unknowns = unchanged
         .plan
         .describe_unknowns(unchanged.behaviour)
@@ -224,6 +228,7 @@ fn check(
         return Ok(CaseSafety::Untried);
     }
 
+    // A run that does not finish is blamed on the changes if the unchanged run does finish.
     let Some(after) = runs.screen(&changed, case.seed_offset)? else {
         return Ok(match runs.screen(&unchanged, case.seed_offset)? {
             Some(_) => CaseSafety::Unfinished,
@@ -231,7 +236,8 @@ fn check(
         });
     };
 
-    // A harmless result needs no unchanged run.
+    // `before` starts harmless, so a harmless result needs no unchanged run. It then takes the
+    // worst figures of one unchanged run after another, until they are as bad as `after`.
     let mut before = FailoverFigures {
         recovered: true,
         lost_writes: Some(0),

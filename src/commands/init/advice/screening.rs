@@ -42,6 +42,7 @@ impl<'a> HarmScreening<'a> {
             seed_offset: bad.seed - RunArguments::DEFAULT_SEED,
             extreme: None,
         };
+        // A light trial is the drill on the model, with one slow client in each group.
         let Some(unchanged) = runs.light_trial(&case, &[]) else {
             return Ok(None);
         };

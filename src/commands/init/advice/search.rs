@@ -57,6 +57,8 @@ impl<'a> RemedySearch<'a> {
             missing_inputs: Vec::new(),
             general_remedy: None,
         };
+        // Advice needs a drill that ran to its end without unknowns, and whose harm is not due to a
+        // guessed client library.
         if target.row.whole_harm().is_none() {
             advice.obstacle = Some(NO_FIRM_ANSWER.to_owned());
             if target.row.library_dependence.is_some() {
@@ -96,6 +98,8 @@ impl<'a> RemedySearch<'a> {
             }
         }
 
+        // If no input shows `save`, the servers' settings are guesses. A search that rests on
+        // guesses must not conclude that no change helps.
         let lacks_settings = self
             .runs
             .rehearsal
@@ -196,6 +200,8 @@ impl<'a> RemedySearch<'a> {
         }
 
         let safety = &self.safety;
+        // A disaster is a loss of old data, or an outage that lasts until a repair. Its cure may
+        // lengthen an outage that ends.
         let mut findings = SafetyFindings::new(target.kind.is_disaster(target.harm.measured));
         safety.run(&self.runs, &safety.as_assumed, changes, &mut findings)?;
         let extremes = safety.extremes_for(&self.runs, changes);

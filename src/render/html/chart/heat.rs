@@ -67,6 +67,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
         }
     }
     svg.text("axis-name", (0.0, 12.0), TextAnchor::Start, heat.row_name);
+    // Rows can be lower than a line of text, so a name that would overlap the last one is skipped.
     let mut free_from = f64::NEG_INFINITY;
     for ((name, _), place) in heat.rows.iter().zip(heat.slots) {
         let middle = TOP + row_height * (*place as f64 + 0.5);

@@ -54,6 +54,7 @@ pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseCh
 fn draw(width: ChartWidth, builds: [&str; 2], phases: &[PhaseChange]) -> Svg {
     let totals: [i64; 2] =
         [0, 1].map(|build| phases.iter().map(|part| part.mean.means_ns[build]).sum());
+    // The axis spans at least one millisecond.
     let end = totals.into_iter().fold(1_000_000, i64::max) as f64;
     let right = width.units() - EDGE;
     let mut svg = Svg::new(width.units(), 2.0 * ROW + 26.0);

@@ -48,6 +48,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
         }
     }
 
+    // The argument is the number of bins that are merged into one value.
     let all_series = chart.series(1);
     for bin in 0..chart.bins.len() {
         let mut values = all_series.iter().filter_map(|series| {

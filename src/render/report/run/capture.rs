@@ -163,6 +163,7 @@ fn with_main_finding(
         return Ok(timeline);
     };
 
+    // Times are delta-encoded, so their sum is the time of the last event.
     let last_event = |timeline: &Timeline| timeline.events.since_last.iter().sum::<u64>();
     let last = last_event(&timeline);
     let is_whole_run = from == 0 && until.is_none();

@@ -13,6 +13,8 @@ pub fn section(cause: &RootCauseReport) -> Markup {
         "<section>\n<h2 id=\"cause\">Cause of {}</h2>\n",
         cause.same.to_string()
     );
+    // The curve counts the random continuations (`futures`) that reproduce the finding from each
+    // instant. Its first point is for other seeds.
     let others = cause.curve.first().map_or(0, |point| point.alike);
     if cause.futures > 0 {
         html.push(markup!(

@@ -65,6 +65,8 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
         return None;
     }
 
+    // Real clients have `traffic`. The wire does not show what their library told its caller, so
+    // the figure is the program's own count of failed calls, if it reports one.
     let failed = if run.extensions.traffic.is_empty() {
         ("commands failed", Some(grouped(report.commands.failed)))
     } else {
@@ -91,6 +93,7 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
     }
     if let Some(outage) = outages::notable(&run.explanation).first() {
         let bound = if outage.ended { "" } else { "≥ " };
+        // If the client did not try again, the run does not show when it would have recovered.
         let length =
             (!outage.not_retried).then(|| format!("{bound}{}", short_span(outage.length_ns())));
         figures.push(("longest outage", length));

@@ -116,6 +116,7 @@ pub fn facts(report: &SweepReport) -> Markup {
     if let Some(real) = &report.real_servers {
         facts.push(("not judged", text(not_judged(real))));
     }
+    // These are the model's rules that were not validated against a real server.
     if let Some(what) = &report.not_compared {
         facts.push(("from source", text(unvalidated(what))));
     }

@@ -80,6 +80,8 @@ fn result_cell(row: &BenchmarkRow) -> String {
         CaseVerdict::Mixed => "MIXED".to_owned(),
         CaseVerdict::Inconclusive => "inconclusive".to_owned(),
         CaseVerdict::NeitherRecovers => "neither recovers".to_owned(),
+        // The resolution is the size beyond which a change of the mean outage would have shown. An
+        // open case has too few seeds for such a bound, or to confirm a likely change.
         CaseVerdict::Unchanged | CaseVerdict::Open => match result.resolution_ns() {
             Some(nanos) if row.verdict == CaseVerdict::Unchanged => {
                 format!("within {}", mean_span(nanos as i64))
@@ -94,9 +96,11 @@ fn result_cell(row: &BenchmarkRow) -> String {
         .iter()
         .map(sentences::change)
         .collect_vec();
+    // A likely change is significant only without the correction for the other rows.
     if let Some(likely) = &result.likely_change {
         changes.push(format!("perhaps {}", sentences::change(likely)));
     }
+    // The tail is the 95th percentile of the outage.
     if let Some(tail) = result.tail {
         let direction = if tail.change_ns() > 0 {
             "longer"
@@ -170,6 +174,7 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
         .collect_vec();
     reasons.extend(sentences::of_likely_change(row));
     reasons.extend(sentences::of_tail(row));
+    // A suspicion is harm that is new in the second build, in too few seeds to be significant.
     reasons.extend(sentences::of_suspicion(row));
 
     let mut evidence = Vec::new();
@@ -201,6 +206,7 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
 
     // A replay lists events, and only `run` says which writes were lost and why.
     if let Some(loss) = worst_difference(row).filter(|worst| worst.measure == LostWrites) {
+        // A difference is worse if the second build, at index 1, has more of it.
         let loser = &row.first_runs[usize::from(loss.is_worse())];
         replay.push(format!(
             "rebound run {} --seed {seed} {}",

@@ -258,7 +258,8 @@ pub fn headline(comparison: &BuildComparison) -> String {
         sentences.extend(of_hidden_phase(rows));
     }
 
-    // The mean leaves out the runs that never recovered, so a gain must not come before new harm.
+    // A suspicion is new harm in too few seeds to be significant. The mean leaves out the runs that
+    // never recovered, so a gain must not come before that harm.
     if let Some(suspicion) = rows.iter().find_map(of_suspicion) {
         let mut differences = rows.iter().flat_map(|row| &row.result.differences);
         let has_loss = differences.any(BuildDifference::is_worse);
@@ -273,6 +274,7 @@ pub fn headline(comparison: &BuildComparison) -> String {
         sentences.extend(of_likely_change(row));
     }
 
+    // Name the tail (95th percentile) that grew the most, or else the one that shrank the most.
     let tails = rows
         .iter()
         .filter_map(|row| Some((row, row.result.tail?.change_ns())));

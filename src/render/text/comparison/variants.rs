@@ -174,6 +174,7 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
         (!items.is_empty()).then(|| format!("{heading}: {}.", items.join(", ")))
     };
 
+    // A row has a `change` if `--suggest` made it, and a higher figure is then that change's cost.
     let change = row.change.as_ref();
     let higher = change.map_or("Higher", |_| "Measured cost");
     let uncertain = if verbose { &metrics[..] } else { &COLUMNS };

@@ -22,8 +22,8 @@ pub struct RowCause {
 }
 
 impl RowCause {
-    /// Returns the cause of the first of a run's `reasons`, unless the run's typed facts could stand
-    /// for different causes.
+    /// Returns the cause of the first of a run's `reasons`, or `None` if it is too vague to show
+    /// that another row has the same cause.
     pub fn new(
         result: TrialResult,
         reasons: impl IntoIterator<Item = RowReasonKind>,
@@ -52,6 +52,7 @@ impl RowCause {
         let is_specific = match main_phase {
             None => !reason.cause.is_empty(),
             Some(phase) if names_its_obstacle(phase) => true,
+            // Such a phase fits many causes, so an error code or a subject must tell them apart.
             Some(_) => {
                 let surfaced = reasons.find(|other| {
                     other.check == CheckId::ErrorSurfaced.name() && !other.cause.is_empty()

@@ -130,6 +130,7 @@ impl<'a> SharedExplanation<'a> {
             .collect_vec();
         for (name, explanation) in &self.0[1..] {
             for (index, RowReason { kind, why }) in explanation.reasons.iter().enumerate() {
+                // A row's first reason is the shared cause. A reason without a kind is unique.
                 let is_explained = kind.is_some() && (index == 0 || shown.contains(&kind));
                 if !is_explained {
                     facts.push(RowFact::prose("also", &format!("In {name}: {why}")));

@@ -348,6 +348,7 @@ impl ClientImpactMetrics<'_> {
     fn describe_impact(&self) -> String {
         let commands = self.figures.commands;
         let writes = self.figures.writes;
+        // A program without a scenario starts its own servers, and its exit code is the verdict.
         if !self.has_scenario {
             return "Only the program's exit code was judged.".to_owned();
         }
@@ -393,6 +394,7 @@ impl ClientImpactMetrics<'_> {
                 "removed an element that its client never got",
             ),
             counted(
+                // Lost pops are findings of this check too, and have their own sentence.
                 found(CheckId::LostMessage) - self.lost_pops,
                 "subscription",
                 "missed messages",
@@ -422,6 +424,7 @@ impl ClientImpactMetrics<'_> {
         {
             sentences.push("Lost writes cannot be judged.".to_owned());
         } else if self.has_unknowns {
+            // Unknowns are parts of the deployment that are not simulated, and may do harm.
             sentences.push(
                 "The deployment itself may behave differently, and may lose writes.".to_owned(),
             );

@@ -204,12 +204,14 @@ fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
         (false, false) => "Reads",
     };
     let length_of = |outage: &ExplainedOutage| {
+        // Idle time is the time in which the client asked for nothing.
         let idle = if outage.ended { outage.idle_ns() } else { 0 };
         short_span(outage.length_ns().saturating_sub(idle))
     };
     let shard = outage.shard.as_deref().map(QuotedName);
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
-    // An outage with a spread is that of its slowest client, and not of the whole group.
+    // An outage has a spread if most of the group had a clearly shorter one. It is then that of the
+    // slowest client, and not of the whole group.
     let names = outages.iter().map(|outage| match outage.spread {
         Some(_) => outage.client.clone(),
         None => outage.group.clone(),

@@ -245,6 +245,7 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
 
     let mut warnings = Vec::new();
     for name in requested.chain(of_scenario).chain(of_nodes) {
+        // Strip any remedies, as in `8.0.1+target-holds`, and any injected defect after ` but `.
         let version = name.split('+').next().unwrap_or(name);
         let version = version.split(" but ").next().unwrap_or(version);
         let canonical = rebound_sim::valkey::canonical_version(version);
