@@ -52,6 +52,7 @@ pub fn compare_recording(
     } else if cluster::has_topology(recording) {
         cluster::compare_any_recording(recording, behaviour)?
     } else if cluster::is_cluster(recording) {
+        // Without `node` lines, only `CLUSTER FAILOVER` in one fixed topology can be compared.
         cluster::compare_manual_recording(recording, behaviour)?
     } else {
         compare::replay_and_compare(recording, behaviour)?

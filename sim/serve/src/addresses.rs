@@ -161,6 +161,7 @@ pub(crate) fn host_name_variables(config: &SessionConfig) -> [(String, String); 
         ("REBOUND_PORT", port(config.start()).to_string()),
         (
             "REBOUND_NODES",
+            // The nodes have the first addresses, before the names and the Sentinels.
             join(&|address| usize::from(address.0) < plan.nodes.len()),
         ),
         (

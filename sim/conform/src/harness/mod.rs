@@ -302,6 +302,7 @@ impl Harness {
             Effect::Note(event) => self.events.push((node, event)),
             Effect::Panic => self.kill(node),
             Effect::Exit => {
+                // Unlike a crash, a clean exit first sends the replicas their pending output.
                 for peer in (0..self.nodes.len() as u16).map(NodeId) {
                     self.flush(peer, node);
                 }

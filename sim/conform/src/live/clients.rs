@@ -93,6 +93,8 @@ impl LiveClients {
 
         chooser.reset(seed);
         if let Some(choices) = &plan.choices {
+            // The seed decides the choices that the plan leaves open, as in the model's run, but
+            // the scenario's own choices take their defaults.
             chooser.follow(choices, LIVE_FALLBACK);
         }
 
@@ -360,6 +362,7 @@ impl LiveClients {
             return self.report_unknown(id, format!("received {} without a request", reply.json()));
         };
 
+        // A real reply does not carry the node's replication status, so use the last polled one.
         let status = to.map_or_else(ReplicationStatus::default, |to| {
             self.context.node(to).status.get()
         });
@@ -443,6 +446,7 @@ async fn connect(
     // Disable Nagle's algorithm, so that each write is sent at once.
     let _ = stream.set_nodelay(true);
 
+    // Register the connection, so that a fault can reset it.
     let held = context.paths.open(from, to);
     let conn = conn_id(number);
     let event = Event::Net(TcpEvent::Connected { conn, from, to });
@@ -484,6 +488,7 @@ async fn connect(
     drop(held);
 
     if reason == CloseReason::Reset {
+        // With a linger time of zero, closing the socket sends RST instead of FIN.
         let _ = stream.set_zero_linger();
         // The reset reaches each end after that direction's latency.
         let server = async {

@@ -108,6 +108,7 @@ impl InFlightCommandTable {
                 let first = open.path.first().map(|hop| hop.from);
                 let start = sent.as_ref().map(|sent| sent.to).or(first);
                 let line = RecordedEvent::Op {
+                    // The client's setup: `capa` is `CLIENT CAPA redirect`, and `ro` is `READONLY`.
                     kind: match (policy.capa, policy.readonly) {
                         (true, true) => "capa+ro",
                         (true, false) => "capa",

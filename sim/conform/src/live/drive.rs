@@ -159,9 +159,10 @@ async fn attempt(
         variant: plan.name.clone(),
         n,
     };
+    // In a recording, `lab` is the recorder itself.
     context.record_line("lab", event);
 
-    // Start the nodes at staggered times, and then their proxies.
+    // Stagger the starts, so that the nodes' crons are out of phase as in the model.
     let stagger = StartupDelays::of(plan, &binary.label, u64::from(n) ^ seed.rotate_left(32));
     for (after, node) in stagger.starts {
         tokio::time::sleep_until((origin + after).into()).await;
@@ -181,6 +182,7 @@ async fn attempt(
         tokio::time::sleep(stagger.wait_after_sync).await;
     }
     startup::record_topology(&context);
+    // `Paired` marks the end of the setup.
     context.record_line("lab", RecordedEvent::Paired);
 
     // Start the operators, the timeline, the pollers and the clients.
@@ -220,6 +222,7 @@ fn prepare_nodes(
         let id = NodeId(index as u16);
         let initial_role = match &plan.cluster {
             Some(cluster) => {
+                // 7.0 would parse a shard ID in `nodes.conf` as a host name.
                 let with_shards = binary.is_at_least(7, 2);
                 InitialServerRole::InCluster(nodes_conf(plan, cluster, ports, id, with_shards))
             }
@@ -277,6 +280,7 @@ fn allocate_listeners(
             None
         };
         let (own, own_bus) = match &bus {
+            // Before 7.0, the bus port is fixed at the client port plus 10000.
             Some(_) if !binary.is_at_least(7, 0) => free_ports_apart()?,
             Some(_) => (free_port()?, free_port()?),
             None => (free_port()?, 0),
@@ -343,6 +347,7 @@ async fn phases(
         until(limits.load_until).await;
         clients.drain();
         while clients.open_commands() > 0 && context.now() < limits.deadline {
+            // A `BLPOP` without a timeout could wait forever. The model releases it too.
             unblock_pops(context).await;
             tokio::time::sleep(Duration::from_millis(10)).await;
         }

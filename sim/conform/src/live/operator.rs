@@ -132,6 +132,7 @@ impl LiveOperatorClient {
                 context.fail(format!("{name} cannot be sent to a real server"));
                 return;
             };
+            // `CLUSTER MEET` would assume the client port plus 10000, not the bus proxy's port.
             if let Command::ClusterPeer(MembershipSubcommand::Meet, peer) = command
                 && let Some(bus) = context.node(*peer).ports.bus
             {
@@ -160,6 +161,7 @@ impl LiveOperatorClient {
                 context.node(self.node).handing_over.set(true);
             }
             if matches!(command, Command::Shutdown(_)) {
+                // Otherwise the server's exit would count as unexpected, and fail the run.
                 context.node(self.node).shutting_down.set(true);
             }
             self.open_commands.push_back(PendingOperatorCommand {

@@ -103,6 +103,7 @@ pub async fn poll(timeline: Rc<LiveTimelineExecutor>, node: NodeId) {
                 last = Some(status);
                 last_recorded = between.1;
             }
+            // Fire the triggers that wait for this failover state or role.
             timeline.failover(node, status.failover, polled_at);
             timeline.role(node, status.role, polled_at);
         }

@@ -61,6 +61,7 @@ fn fix_faults(
             occasion: StepTiming::At(drawn.begins),
             after: Duration::ZERO,
             action: with_duration(&spec.action, drawn.lasts),
+            // A random fault that has no effect must not make the run inconclusive.
             may_fail: true,
         });
     }

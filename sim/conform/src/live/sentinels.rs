@@ -198,7 +198,8 @@ async fn follow_log(timeline: Rc<LiveTimelineExecutor>, id: SentinelId) {
     }
 }
 
-/// Traces the event in a line of a Sentinel's log, and fires its trigger.
+/// Traces the event in a line that a Sentinel logged `ago`, and fires its trigger. Events before
+/// the start of the timeline are ignored.
 fn trace_event(
     timeline: &LiveTimelineExecutor,
     id: SentinelId,
@@ -219,6 +220,7 @@ fn trace_event(
 
     let about = about.map_or(InstanceId::Sentinel(id), |name| instance_named(&name));
     if what == SentinelEvent::ElectedLeader {
+        // A later step may target `sentinel/leader`.
         context.leader.set(Some(id));
     }
 

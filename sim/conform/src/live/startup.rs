@@ -71,6 +71,7 @@ pub(super) async fn wait_until_synced(
         }
 
         if unready.is_empty() {
+            // Startup overrode the sync delay and a short node timeout, so restore the scenario's.
             apply_settings(context, connections, limit).await?;
             tokio::time::sleep(cluster_config::settling_time(&context.plan) + rest).await;
             return Ok(());

@@ -88,6 +88,7 @@ pub(crate) fn postpone(plan: &Plan, by: Duration) -> Plan {
         group.arrive = (group.arrive.0 + by, group.arrive.1 + by);
     }
 
+    // Saved choices hold the clients' arrivals as absolute times, so those move too.
     if let Some(choices) = &mut later.choices {
         let choices = Arc::make_mut(choices).choices.iter_mut();
         for (_, answer) in choices.filter(|(name, _)| name.what == "arrival") {

@@ -353,6 +353,7 @@ impl Sink for ObservedRun {
                 // The first hosts are the nodes. Only messages between them can be handshakes.
                 let nodes = self.plan.nodes.len() as u32;
                 if from.0 < nodes && to.0 < nodes {
+                    // Connections reuse indices, so it takes the generation to tell them apart.
                     let link = u64::from(conn.index) | (u64::from(conn.generation) << 32);
                     let ends = (NodeId(from.0 as u16), NodeId(to.0 as u16));
                     self.record_message(at, ends, link, message);

@@ -96,10 +96,12 @@ fn parse_handshake(requests: &str, replies: &str, servers: &NodeTable) -> Handsh
     for words in scan_commands(requests) {
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let answer = answers.next().filter(|answer| !answer.is_empty());
+        // The model sends this as part of `REPLCONF listening-port`, so skip it and its reply.
         if matches!(words[..], ["REPLCONF", "ip-address", _]) {
             continue;
         }
 
+        // Ports, versions, replication IDs and offsets cannot be compared literally.
         let text = match words[..] {
             ["REPLCONF", "listening-port", port] => {
                 let node = port.parse().ok().and_then(|port| servers.at_port(port));

@@ -208,6 +208,7 @@ impl RecordedClientTraffic {
 
         for (index, line) in recording.iter().enumerate() {
             let who = line.who.as_str();
+            // The recorder (`lab`), the operator (`admin`) and the servers are not clients.
             if who == "lab" || who == "admin" || servers.node(who).is_some() {
                 continue;
             }

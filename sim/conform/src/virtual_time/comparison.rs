@@ -99,6 +99,8 @@ impl DistributionComparison {
                 }
             });
             let bounds: Vec<_> = bounds.collect();
+            // `is_typical`, `uncorrected` and `lacks_common_event` do not decide whether a row
+            // differs. They tell the sequential test whether to take more runs.
             comparison.is_typical &= bounds.iter().all(|value| is_typical(value, &model));
 
             let result = exceedance::exceedance_test(&bounds, &model);

@@ -98,6 +98,7 @@ impl GroupSequentialTest {
         if self.screens {
             let mut sizes = SCREEN_MODEL_RUNS.into_iter().peekable();
             while let Some(model_runs) = sizes.next() {
+                // At level zero the screen reports no difference, so it uses up none of `LEVEL`.
                 let screened = stage(1, model_runs, 0.0)?;
                 let is_last = sizes.peek().is_none();
                 if screened.is_typical || (is_last && screened.uncorrected > SUSPICIOUS) {

@@ -35,6 +35,7 @@ pub(super) fn write_evidence(
         return Some(WriteEvidence::Certain);
     }
 
+    // For some kinds, such as scripts, the reply is only a hint of whether data changed.
     if !WriteEvidence::is_in_reply(kind) {
         return Some(if has_result {
             WriteEvidence::Likely
@@ -46,6 +47,7 @@ pub(super) fn write_evidence(
     // A `SET` has its options after the command's name, the key and the value.
     let has_option = |name| args.iter().skip(3).any(|arg| arg.is_keyword(name));
     let wrote = match &*args[0].to_keyword() {
+        // These have written even if they reply with 0 or nil.
         "incr" | "incrby" | "decr" | "decrby" | "getset" => true,
         // The reply is the old value, on which a condition depends.
         "set" if has_option("get") && has_option("nx") => !has_result,

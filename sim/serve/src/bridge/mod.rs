@@ -264,6 +264,8 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
         self.observer
             .on_dial((address, server_kind), port, program, process);
 
+        // A direct connection leads to a server's own address instead of a loopback port. A real
+        // server gets its bytes unchanged, and applies its own length limits.
         let is_direct = origin.is_some_and(|origin| origin.is_direct);
         let mut reader = RequestReader::new(self.config.behaviour);
         if self.is_real && is_direct {

@@ -38,6 +38,7 @@ impl SubscriberMode {
         // A request gets one confirmation for each channel. Only the first counts as its reply.
         let is_reply = self.remaining_confirmations == 0 && answers(&name);
         if is_reply || may_be_pushed {
+            // A RESP2 confirmation is an array that ends with the number of subscriptions left.
             self.is_subscribed[usize::from(is_sharded)] =
                 header.kind == b'*' && last.to_integer() > Some(0);
             let expected = if is_reply {

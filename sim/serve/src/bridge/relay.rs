@@ -128,6 +128,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             };
 
             if let Some((_, call)) = answered {
+                // An intervention is a command, such as `CLIENT PAUSE`, that bears on the owner of
+                // a finding and that the trace does not describe.
                 let evidence = execution_evidence(&frame[0]);
                 let interventions = relay.reader.read(args.iter().map(|arg| &**arg), evidence);
                 relay.interventions.extend(interventions);
@@ -142,6 +144,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 None
             };
 
+            // A direct connection leads to a server's own address, so it needs no rewriting.
             // Values that merely look like an address belong to the application.
             let bytes = if !is_direct && (names_servers || is_error) {
                 loopback::rewrite_reply(self.config, &mut frame);
@@ -160,6 +163,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             relay.incoming.push_back(OutputPiece { bytes, frame });
 
+            // `Reply::Module` stands for a reply whose content is kept outside the model.
             replies.push(match answered {
                 Some((request, call)) => (Some(request), error.unwrap_or(Reply::Module(call))),
                 None => (None, Reply::Ok),

@@ -59,6 +59,7 @@ pub(super) fn attribute(
         }
     }
 
+    // A request that is no unit's candidate has replicated nothing. An ambiguous one is left out.
     let known = requests.iter().enumerate().filter_map(|(index, request)| {
         let unit = matched.remove(&index).unwrap_or(Some(Vec::new()))?;
         Some((request.call, unit))

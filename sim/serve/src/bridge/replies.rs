@@ -43,6 +43,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return;
         }
         if let Reply::Error(error) = reply {
+            // The model's text begins with `-`, which the encoder adds itself.
             return self.send(conn, &RespFrame::Error(error.text()[1..].to_owned()));
         }
 
@@ -89,6 +90,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             if frame.size() > MAX_REPLY_BYTES {
                 return self.hang_up(conn, CloseReason::Reset, effects);
             }
+            // Valkey closes the connection without a reply if a request looks like HTTP.
             if is_http(&self.requests[&call].args) {
                 return self.hang_up(conn, CloseReason::Fin, effects);
             }
@@ -143,6 +145,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
         match (prepared.frame, reply) {
             (Some(frame), _) => frame,
+            // The reply to `EXEC`, which holds the results of the queued requests.
             (None, Reply::Array(_)) => {
                 let result = |call| {
                     self.requests.remove(&call);
@@ -159,6 +162,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 RespFrame::Error(error.text()[1..].replace("this command", &format!("'{name}'")))
             }
             (None, Reply::Redirect(redirect)) => {
+                // A redirect has an epoch under the remedy `epoch-redirect`.
                 let epoch = redirect
                     .epoch
                     .map_or(String::new(), |epoch| format!(" {epoch}"));

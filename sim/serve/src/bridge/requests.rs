@@ -81,6 +81,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         }
 
         let connection = &mut self.connections[conn as usize];
+        // A direct connection leads to a server's own address, so no address needs rewriting.
         let is_unchanged = self.is_real && connection.is_direct;
         let mut reader = connection.reader.take();
         let mut rest = bytes;
@@ -172,6 +173,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             expects_reply,
         };
         let call = self.observer.on_request(&sent);
+        // Empty arguments mean a protocol error. It ends the connection, as `QUIT` and HTTP do.
         connection.is_quitting = args.is_empty() || kind == CommandKind::Quit || is_http(&args);
 
         if self.is_real {
@@ -204,6 +206,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
         // The tag lets the trace name the request until its command is known.
         let tag = RequestTag::command(call.0);
+        // `Command::Module` stands for a request whose arguments are kept outside the model.
         let command = Command::Module(kind, call);
         self.forward(conn, Message::Request(Request { tag, command }));
         if let Some(error) = error {

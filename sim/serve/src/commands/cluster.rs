@@ -44,7 +44,7 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
         unreachable!("a node of a cluster has slots to tell");
     };
 
-    // Several nodes may announce one name.
+    // Several nodes may announce one name, so prefer the one with the wanted role.
     let describe_node = |endpoint: &Addr, is_replica: bool| {
         let candidates = members.iter().filter(|member| member.endpoint == *endpoint);
         let member = candidates.min_by_key(|member| member.replica_of.is_some() != is_replica)?;
@@ -55,6 +55,7 @@ pub(super) fn slots(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
             RespFrame::text(cluster_id(member.node)),
         ];
         if call.server.behaviour.redis.cluster_hostnames {
+            // The networking metadata, which Valkey sends even if there are none.
             fields.push(RespFrame::Map(Vec::new()));
         }
         Some(RespFrame::Array(fields))
@@ -82,6 +83,7 @@ pub(super) fn shards(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     let describe_node = |member: &ReportedClusterNode| {
         let health = match (member.failed, member.replica_of, member.offset) {
             (true, ..) => "fail",
+            // As in Valkey, a replica at offset 0 counts as loading.
             (false, Some(_), 0) => "loading",
             (false, ..) => "online",
         };

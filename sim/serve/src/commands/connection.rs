@@ -152,6 +152,7 @@ pub(super) fn hello(call: &mut CommandCall) -> HandlerResult {
         ("id", id(call)?),
         ("mode", RespFrame::text(call.server_mode())),
     ];
+    // A Sentinel has no role.
     if let Some(role) = call.server.role {
         let role = match role {
             Role::Primary => "master",

@@ -44,6 +44,7 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
 /// `addReplyCommandInfo`, with the flags that the gates use, and without categories and tips.
 fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
     let spec = call.commands().find(|spec| spec.name == name);
+    // A container command, such as `CLUSTER`, has entries only for its subcommands.
     let (arity, flags, keys) = spec.map_or((-2, Flags::NONE, KeySpec::None), |spec| {
         (spec.arity, spec.kind.flags(), spec.keys)
     });
@@ -64,6 +65,7 @@ fn describe(call: &CommandCall, name: &'static str) -> RespFrame {
 
     let mut fields = vec![RespFrame::text(name), RespFrame::Integer(arity), flag_names];
     fields.extend(keys.range().map(RespFrame::Integer));
+    // The ACL categories.
     fields.push(RespFrame::Set(Vec::new()));
 
     // 7.0 adds the tips, the key specifications and the subcommands.

@@ -95,6 +95,7 @@ pub(super) fn expire(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     }
 
     let format = ExpiryFormat::of(&call.args[0].to_keyword());
+    // Unlike `SET`, these commands accept a time of zero or less.
     let expiry = format.instant(call, node, &call.args[2], i64::MIN)?;
     let entry = call.get(node, key).filter(|entry| match entry.expires {
         // For `GT` and `LT`, a key without an expiry lives forever.

@@ -171,6 +171,7 @@ impl LuaScriptContext<'_> {
             } => {
                 let args = values(args)?;
                 Some(match self.call(call, node, args) {
+                    // A command cannot block in a script, so it returns null instead.
                     Ok(RespFrame::NullArray) | Err(CommandError::Deferred(_)) => RespFrame::Null,
                     Ok(reply) => reply,
                     Err(CommandError::Usage(text) | CommandError::Refused(_, text))
@@ -263,6 +264,7 @@ impl LuaScriptContext<'_> {
         };
         let result = inner.on_node(spec, node);
 
+        // The observer uses a script's writes to judge what a resend of it has changed.
         if call.store.next_write() != next_write {
             call.store.script_writes.push(args.clone());
         }

@@ -64,6 +64,7 @@ pub(crate) fn event(
     let service = announced.config.plan.sentinel_service();
 
     let text = match (what, about == primary) {
+        // In a switch, `about` is the old primary.
         (SentinelEvent::SwitchPrimary, _) => format!("{service} {endpoint} {primary_endpoint}"),
         (SentinelEvent::NewEpoch, _) => number.to_string(),
         (SentinelEvent::VoteForLeader, _) => format!("{name} {number}"),
@@ -76,6 +77,7 @@ pub(crate) fn event(
         (_, false) => format!("{kind} {name} {endpoint} @ {service} {primary_endpoint}"),
     };
 
+    // A refusal is an error reply to a command, which Sentinel does not publish.
     if what.is_refusal() {
         return None;
     }

@@ -191,11 +191,13 @@ impl FailoverController {
             .map_err(|why| self.misfit(kind.name(), why, replica))?;
         let intent = script.intent;
         let undo = site.undo(kind, intent, primary);
+        // An operator, as at a managed service, points the clients' DNS name at the new primary.
         let is_repointed = site.has_operator && intent.moves_primary;
 
         let mut steps = self.run_script(&script, &names, run.now)?;
         if intent.arbitrary_length.is_some() {
-            // The later steps may wait for the end of the fault, which the clients must not need.
+            // This fault does not end by itself, and the clients must recover while it lasts. The
+            // later steps may wait for its end, so recovery awaits only the first.
             steps.end = steps.start + 1;
         }
 

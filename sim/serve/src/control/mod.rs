@@ -175,6 +175,7 @@ impl FailoverController {
                 } else {
                     FailoverTarget::Default
                 };
+                // Without a key, aim at the slot that the programs used last.
                 let slot = slot.or(self.last_slot);
                 if !self.can_overlap(*kind, slot) {
                     ready!(self.repair(run, RepairGoal::NextFailover))?;

@@ -34,6 +34,7 @@ impl FailoverController {
             .active
             .iter()
             .any(|active| active.kind == FailoverKind::SlotMigration);
+        // Without binaries the servers are modelled, and the model cannot complete a migration.
         if has_migration && goal == RepairGoal::NextFailover && self.behaviour.binaries().is_none()
         {
             return Poll::Ready(Err(ControlError::OpenMigration));
@@ -82,6 +83,7 @@ impl FailoverController {
                 is_primary.then(|| run.service.linked_replicas(node).count())
             });
             self.run_script(&flush, &RequestNames::default(), run.now)?;
+            // The bridge applies this input to all programs, so the index 0 has no meaning.
             self.effects
                 .push(ControlEffect::Input(0, ProgramInput::ScriptsFlushed));
             self.log.flushes.push(run.now);

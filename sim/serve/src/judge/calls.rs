@@ -80,8 +80,8 @@ impl<'a> CallJudge<'a> {
         Some(judge)
     }
 
-    /// Gives each attempt of the program to the calls that may have sent it. Returns whether any
-    /// request had the key that an open call names.
+    /// Gives each attempt (one sending of a command) to the calls that may have sent it. Returns
+    /// whether any request had the key that an open call names.
     fn match_attempts(&mut self, program: usize) -> bool {
         let all = self.all;
         let facts = &all.facts;
@@ -228,6 +228,7 @@ impl<'a> CallJudge<'a> {
             request,
             outcome: failed.and_then(|attempt| attempt.outcome.for_command()),
             message: call.error.clone(),
+            // If no attempt went unserved, the example command only identifies the client.
             is_stand_in: !matched.has_unserved,
         }
     }
@@ -298,6 +299,7 @@ impl<'a> CallJudge<'a> {
                 let until = if was_idle {
                     period.until
                 } else if matched.is_wait() {
+                    // A healthy server may hold a wait, so the outage ends when it was sent.
                     example.begun
                 } else {
                     end
@@ -324,7 +326,8 @@ impl<'a> CallJudge<'a> {
         outages
     }
 
-    /// Builds the outage that began with the call `first`, and its stall if it counts as one.
+    /// Builds the outage that began with the call `first`, and its stall if it counts as one. A
+    /// stall is an outage that the check `stuck-client` judges.
     fn describe(
         &self,
         first: &MatchedCall<'_>,

@@ -67,6 +67,7 @@ pub(crate) struct ClientCommands {
 impl ClientCommands {
     /// Infers the clients from the traffic, and joins each attempt with its resends into a command.
     pub(super) fn of(config: &SessionConfig, mut facts: TrafficObserver) -> ClientCommands {
+        // Decide the outcomes first, because the recognition of resends depends on them.
         unanswered::settle(&mut facts);
         scripts::fail_unloaded(&mut facts);
 
@@ -224,6 +225,7 @@ impl ClientCommands {
 
             let connection = self.connection_of(last);
             let first = self.facts.attempt(command.first);
+            // Until `held_until`, a healthy server may hold the pop, so its reply is not overdue.
             let is_blocked = last.kind.is_blocking_pop()
                 && !last.has_failed()
                 && last.ended <= connection.held_until;

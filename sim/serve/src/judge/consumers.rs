@@ -180,6 +180,7 @@ impl ConsumerTraffic<'_> {
         let served = self
             .own_attempts(self.last.ended)
             .find(|attempt| attempt.is_served() && shard_of(plan, attempt) == shard)?;
+        // Until `MAX_RESEND_DELAY` has passed, the library may just be backing off.
         if until.since(served.ended) <= MAX_RESEND_DELAY {
             return None;
         }
@@ -249,6 +250,7 @@ impl ConsumerTraffic<'_> {
             (self.unsubscribed_at?, "lost its subscription".to_owned())
         } else if self.waits.len() > 1 && last.is_served() {
             // A loop can also break between two waits, as when it acknowledges a job.
+            // `MAX_RESEND_DELAY` is the longest expected backoff of a library.
             let is_soon = |at: &Time| at.since(last.ended) <= MAX_RESEND_DELAY;
             let lost_at = self.all.connection_of(last).lost_at().filter(is_soon);
             let next = self.split_attempts(last.ended).1.iter();

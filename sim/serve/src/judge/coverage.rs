@@ -47,6 +47,7 @@ pub(super) fn count_traffic(
 
     for resend in all.resends.values() {
         let earlier = facts.attempt(resend.earlier);
+        // A healthy server declines an aborted transaction, or a script that is not loaded.
         let was_turned_away = matches!(
             earlier.outcome,
             AttemptOutcome::Redirected(_) | AttemptOutcome::Declined

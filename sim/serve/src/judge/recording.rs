@@ -87,6 +87,7 @@ impl JudgedRecording {
         all.unacknowledged = service.unacknowledged;
         all.programs_with_calls = service.programs_with_calls;
         // A history renumbers keys and writes, which would collide with those of modelled clients.
+        // Those take the first client IDs, so there are none if the real ones start at zero.
         if all.client_id(0) == ClientId(0) {
             all.history = SessionOperationHistory::of(&all, &model.store);
         }

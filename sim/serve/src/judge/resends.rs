@@ -92,6 +92,7 @@ pub(super) fn find<'a>(
     let mut candidates: BTreeMap<CandidateSet, Vec<AttemptId>> = BTreeMap::new();
     let mut resends = BTreeMap::new();
     for (id, attempt) in (0..).zip(&facts.attempts) {
+        // `RESET` at the control address begins a new test, which resends nothing of the last one.
         if facts.test_starts.contains(&id) {
             candidates.clear();
         }
@@ -302,12 +303,14 @@ impl<'a> ResendFinder<'a> {
         if !(is_same_sender || is_same_process) || !self.is_in_doubt(earlier, later.begun) {
             return None;
         }
+        // A new wait for one of the same keys resumes the consumer, even with other arguments.
         if earlier.is_wait() {
             let keys = self.facts.consumed_keys(later);
             let mut awaited = self.facts.consumed_keys(earlier).iter();
             return awaited.any(|key| keys.contains(key)).then_some(true);
         }
         let thread = self.thread_of(earlier);
+        // A thread that has begun a new command since then may have given up on `earlier`.
         let went_on = self
             .last_issues
             .get(&thread)
@@ -319,6 +322,7 @@ impl<'a> ResendFinder<'a> {
             let is_write = ReadOrWrite::of(later.kind) == ReadOrWrite::Write;
             return (is_prompt || is_write || !went_on).then_some(true);
         }
+        // From here on, the request may also be ordinary work, so a resend needs more evidence.
         if !is_same_sender || later.begun < earlier.ended {
             return None;
         }
@@ -327,6 +331,7 @@ impl<'a> ResendFinder<'a> {
         }
         let usual = self.ordinary.intervals.get(&later.fingerprint);
         let interval = later.begun.since(earlier.begun);
+        // A request that keeps the period of a slow loop is that loop's next turn.
         if !is_prompt
             && usual.is_some_and(|usual| usual.is_period(pause) || usual.is_period(interval))
         {

@@ -42,7 +42,8 @@ impl ServiceFindings {
             };
 
             let is_covered = |client, kind, [since, until]: [Time; 2], has_ended| {
-                // A program that has stopped making calls is stuck all the same.
+                // A program that has stopped making calls is stuck all the same, so an outage
+                // without an end is covered only by a call in its second half.
                 let since = if has_ended {
                     since
                 } else {

@@ -70,6 +70,7 @@ fn outcome_of(
     let late_from = if attempt.kind.is_blocking_pop() {
         unserved_since(facts, attempt)
     } else {
+        // Until this time, a healthy server may hold the request.
         connection.held_until
     };
 

@@ -26,6 +26,7 @@ struct AffectedParts {
 impl AffectedParts {
     /// Returns `None` if the scenario may affect any request.
     fn of(plan: &Plan) -> Option<AffectedParts> {
+        // Outside a cluster there is one shard, and an operator program's actions are not planned.
         if plan.cluster.is_none() || plan.has_operator_program() {
             return None;
         }

@@ -158,6 +158,7 @@ impl TrafficObserver {
         }
     }
 
+    /// Records the close of a connection, and ends the attempts that still awaited a reply on it.
     pub(crate) fn on_close(&mut self, number: u32, cause: ConnectionCloseCause) {
         self.end_wait(number, cause == ConnectionCloseCause::Client);
 
@@ -166,6 +167,7 @@ impl TrafficObserver {
             return;
         }
         let is_connected = connection.connected_at.is_some();
+        // A dial that is still overdue at its close counts as timed out.
         if !is_connected
             && connection.failure.is_none()
             && self.is_late(number, connection.opened_at)
@@ -178,6 +180,7 @@ impl TrafficObserver {
         if let Some(first) = state.awaited.front() {
             let held_until = state.held_until(first);
             self.connections[number as usize].held_until = held_until;
+            // A request outside any attempt is housekeeping, which matters only as a setback.
             if first.attempt.is_none() && (is_lost || self.is_late(number, held_until)) {
                 self.add_setback(number, held_until.min(self.now));
             }
@@ -192,6 +195,7 @@ impl TrafficObserver {
                 continue;
             }
             attempt.ended = self.now;
+            // After any other close, `unanswered::settle` decides the outcome.
             if is_lost {
                 attempt.outcome = AttemptOutcome::Failed(if is_connected {
                     CommandOutcome::Disconnected

@@ -137,6 +137,7 @@ impl PubSubFacts {
         let target_of = |verb| Some((kind_of(&name.text, verb)?, Arg::new(&channel.text)));
         if let Some(target) = target_of("message") {
             if let Some(index) = subscriber.active.get(&target) {
+                // Both `message` and `pmessage` end with the channel and the payload.
                 let content = content_hash(&frame[frame.len() - 2].text, &last.text);
                 self.subscriptions[*index].received.push((now, content));
             }

@@ -136,11 +136,14 @@ impl TrafficObserver {
             attempt.outcome == AttemptOutcome::Unanswered || matches!(reply, Reply::Array(1..));
         if is_open && (awaited.ends_attempt || failure.is_some()) {
             let is_aborted = attempt.kind == CommandKind::Exec && (code.is_some() || text == "nil");
+            // A healthy server also aborts transactions and lacks scripts. `fail_unloaded` decides
+            // later whether a `NOSCRIPT` was a failure.
             let healthy = if is_aborted || code == Some("NOSCRIPT") {
                 AttemptOutcome::Declined
             } else if attempt.kind == CommandKind::OtherWrite
                 && text.starts_with("-ERR unknown command")
             {
+                // A request that the server does not know counts as no command.
                 AttemptOutcome::Withdrawn
             } else {
                 AttemptOutcome::Served

@@ -218,6 +218,7 @@ impl TrafficObserver {
         self.attempts.len() as u32 - 1
     }
 
+    /// Adds a request to its attempt. `is_last` is true if no further request belongs to it.
     fn extend_attempt(&mut self, id: AttemptId, request: &SentRequest<'_>, is_last: bool) {
         let script = script_hash(request.args);
         self.add_part(id, request, script.is_some());
@@ -232,6 +233,8 @@ impl TrafficObserver {
         attempt.is_complete = is_last && request.kind != CommandKind::Discard;
         let effect = RepeatEffect::of(request.kind, request.args);
         attempt.repeat_effect = attempt.repeat_effect.max(effect);
+        // The family identifies the script, or the first command of the transaction. Zero means
+        // that there is none, so a hash must be at least one.
         if attempt.kind != CommandKind::Exec {
             attempt.family = script.map_or(0, |hash| (hash as u32).max(1));
         } else if attempt.family == 0 && request.kind != CommandKind::Multi {
@@ -240,6 +243,7 @@ impl TrafficObserver {
         if attempt.slot.is_none() && request.slot.is_some() {
             (attempt.slot, attempt.request) = (request.slot, self.texts.next_id());
         }
+        // The client has turned replies off, so the attempt ends as it is sent.
         if is_last && !request.expects_reply {
             (attempt.outcome, attempt.ended) = (AttemptOutcome::Cancelled, self.now);
         }

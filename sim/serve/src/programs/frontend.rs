@@ -248,6 +248,7 @@ impl RealClientIo for ProgramClientIo<'_> {
         match (input, &mut self.instances[program]) {
             (ProgramInput::Start { seed, wall_clock }, _) => {
                 if !self.is_targeted(program) {
+                    // The scenario will not restart this program, so the run need not wait for it.
                     self.may_start_until[program] = now;
                 }
                 let listed = (program, &self.programs[program]);

@@ -77,6 +77,7 @@ impl<'a> ProgramInstance<'a> {
         // The environment tells the program where the servers and Rebound's own services are.
         let mut options = ProgramMachineOptions::new(seed, program_ip(index));
         options.host_name = config.plan.program_name(index).to_owned();
+        // Without a scenario, the program starts its own servers.
         options.is_self_contained = config.plan.name == NO_SCENARIO;
         if !options.is_self_contained {
             options.variables =
@@ -354,6 +355,7 @@ impl<'a> ProgramInstance<'a> {
         };
         self.log(format!("exits {how}"), table);
 
+        // Without a scenario, the program is a test, and its exit code is the verdict.
         let is_test = self.config.plan.name == NO_SCENARIO;
         if is_test && self.kill_at.is_some() {
             // A test that had to be stopped has not passed, whatever its exit code.

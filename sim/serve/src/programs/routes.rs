@@ -47,6 +47,8 @@ impl ProgramRoutes {
         for (sentinel, port) in plan.sentinels().zip(FIRST_SENTINEL_PORT..) {
             add(HOST, port, plan.sentinel_address(sentinel), true);
         }
+        // A name with `on_localhost` takes over the first node's loopback port. The addresses of
+        // names follow those of the nodes.
         if let Some(index) = plan.extensions().localhost_name {
             add(
                 HOST,

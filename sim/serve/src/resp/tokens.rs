@@ -129,6 +129,8 @@ impl AddressRewrite {
                 && text.contains(old_host)
             {
                 let mut replaced = text.to_owned();
+                // `:` is in redirects and `CLUSTER NODES`, a space in Sentinel's events, and the
+                // other two are in `INFO`.
                 for separator in [":", " ", ",port=", "\r\nmaster_port:"] {
                     replaced = replaced.replace(
                         &format!("{old_host}{separator}{old_port}"),

@@ -127,7 +127,8 @@ fn open_connection(
     let hands_over = is_asked_primary || known.failover == FailoverState::InProgress;
     let mut triggered = Vec::new();
     if hands_over {
-        // The reply to `FAILOVER` may not have been read yet.
+        // The reply to `FAILOVER` may not have been read yet. In that case, fire the triggers of
+        // `waiting-for-sync` too.
         let passed = [FailoverState::WaitForSync, FailoverState::InProgress];
         let first = usize::from(known.failover != FailoverState::NoFailover);
         for state in &passed[first..] {
@@ -224,6 +225,7 @@ async fn forward_lane(
         }
 
         let was_running = context.is_running(source);
+        // Hold the message, so that the operator commands that it triggers take effect first.
         await_replies(observe_before_forwarding(timeline, link, &items)).await;
         if was_running && !context.is_running(source) {
             // A step that this message triggered has killed its sender, so it is never sent.

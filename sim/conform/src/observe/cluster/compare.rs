@@ -205,7 +205,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
 }
 
 /// Returns the time of the cause of the milestone at `index`, if it has one, and the margin by
-/// which a recording may misstate the time in between.
+/// which a recording may misstate the time in between. A cause at 0.0 is the history's start.
 fn cause_and_slack(run: &IndexedClusterHistory<'_>, index: usize) -> (Option<Millis>, Millis) {
     let (_, later) = &run.described_milestones[index];
     let earlier = || {
@@ -256,6 +256,7 @@ fn cause_and_slack(run: &IndexedClusterHistory<'_>, index: usize) -> (Option<Mil
                 is_same_node(event)
                     && matches!(event.what, ClusterMilestoneKind::Asks(of) if of == *epoch)
             }),
+            // The vote request and the vote are one bus packet each.
             2.0 * DELAYED_ACK,
         ),
         ClusterMilestoneKind::Pauses(replica) => (

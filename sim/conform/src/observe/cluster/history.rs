@@ -217,6 +217,7 @@ impl ClusterHistory {
                     }
                     was_suspected
                 }
+                // Keep only a change of the shard's owner, which at first is its initial primary.
                 ClusterMilestoneKind::Learns(owner) => {
                     let shard = initial_primary_of(nodes, owner).to_owned();
                     let before = owners.insert((node, shard.clone()), owner.clone());

@@ -142,6 +142,7 @@ impl ClusterHistory {
                 RecordedEvent::Nodes { d } => {
                     for (peer, ClusterNodesEntry(flags, _, _, _, peer_slots)) in d {
                         let peer = name_of(peer);
+                        // `normalize` drops these where they repeat the peer's earlier state.
                         if at > 0.0 {
                             record(if flags.contains("fail") {
                                 ClusterMilestoneKind::Suspects(peer.clone())

@@ -77,6 +77,7 @@ impl RecordedClusterScenario {
             delays: Vec::new(),
             clients: Vec::new(),
             config: Value::Null,
+            // Valkey's default `cluster-node-timeout`, unless a `config` line states another.
             timeout: 15_000.0,
             duration: lasts,
         };
@@ -129,6 +130,8 @@ impl RecordedClusterScenario {
                     self.skip(line, what, cmd.starts_with("CLUSTER"));
                 }
             }
+            // A bus proxy is named `bus` plus its node, or `bus*` for all. Its delay becomes a
+            // latency for the whole run, so it must have begun by the first action.
             RecordedEvent::PxDelay { ms, .. } => match line.who.strip_prefix("bus") {
                 Some("*") if at <= 0.0 => self.delays.push(("bus".to_owned(), *ms)),
                 Some(node) if at <= 0.0 && !node.is_empty() => {
@@ -421,6 +424,7 @@ fn client_stats(
                 redirected: 0,
                 commands: 0,
                 think_times: Vec::new(),
+                // The first command has no think time. `client_group` drops the resulting NaN.
                 last: Millis::NAN,
             });
         client.starts.insert(start);
@@ -451,6 +455,7 @@ fn client_group(name: &str, mut client: RecordedClientStats<'_>) -> Value {
             "name": name,
             "count": client.commands.clamp(1, MAX_ARRIVALS),
             "start": first,
+            // Arrivals are spread from 100 ms before the first action to the end of the run.
             "arrive": {"from": -100.0},
             "readonly": client.readonly,
             "policy": one_shot_policy(),

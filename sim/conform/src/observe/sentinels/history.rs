@@ -198,6 +198,7 @@ impl SentinelHistory {
         let subject_of = |entry: &SentinelLogEntry| match entry.about.as_str() {
             about if about == self.primary => "the old primary",
             about if about == entry.by => "itself",
+            // Sentinels are named `s1`, `s2` and so on.
             about if about.starts_with('s') => "another",
             about if Some(about) == promoted => "the selected replica",
             _ => "the other replica",

@@ -113,6 +113,7 @@ impl RecordedSentinelScenario {
             } => {
                 let version = self.sentinel["version"].clone();
                 self.sentinel = json!({
+                    // With `new`, the Sentinels must first discover the replicas and each other.
                     "new": true, "version": version, "count": sentinels, "quorum": quorum,
                     "down_after": format!("{down_after}ms"),
                     "failover_timeout": format!("{failover_timeout}ms"),
@@ -122,7 +123,7 @@ impl RecordedSentinelScenario {
                 });
             }
             RecordedEvent::Start { node, port, .. } if !running => {
-                // A Sentinel announces its proxy's port.
+                // A Sentinel announces its proxy's port, which is its own plus ten.
                 let is_sentinel = node.starts_with('s');
                 let port = if is_sentinel { port + 10 } else { *port };
                 self.names.ports.insert(port, node.to_lowercase());
@@ -133,6 +134,7 @@ impl RecordedSentinelScenario {
             RecordedEvent::Log { line: text } => {
                 if let Some(id) = text.strip_prefix("Sentinel ID is ") {
                     self.names.ids.insert(id.to_owned(), line.who.clone());
+                    // A Sentinel logs its ID as it starts, and `at` counts from the first action.
                     self.uptime = self.uptime.max(-at);
                 }
             }

@@ -104,6 +104,8 @@ impl PooledSample {
         probabilities[0] = 1.0;
         for (assigned, ends_tie) in (0..).zip(&self.ends_tie) {
             let unassigned = (k + n - assigned) as f64;
+            // The next value joins either sample in proportion to the places that it has left.
+            // Descending order lets the table be updated in place.
             for real in (0..=k.min(assigned)).rev() {
                 let mass = probabilities[real as usize];
                 if real < k {

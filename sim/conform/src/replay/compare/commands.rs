@@ -135,6 +135,8 @@ fn waits_agree(
     let recorded = op.waited();
     let model = answered.since(sent);
     let lag = cx.lag();
+    // A long wait means that the server held the command. A wait between the two thresholds is
+    // neither long nor short, so jitter around one threshold is not a difference by itself.
     let is_long = |wait: Duration| wait >= WAITED + lag;
     let is_short = |wait: Duration| wait < Duration(WAITED.0 / 2);
     if (is_long(recorded) && is_short(model)) || (is_short(recorded) && is_long(model)) {

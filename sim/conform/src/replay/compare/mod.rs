@@ -182,6 +182,7 @@ fn read_plan(
     script.delay(&calibration.delays);
     script.reject(&calibration.rejections);
     script.ask_for_acknowledgements(&calibration.asked, &mut reader);
+    // Compaction may have dropped the writes that the failover waited for, so one stands in.
     if recording.iter().any(has_dropped_commands)
         && waited_for_sync(recording, &servers, role_change)
     {

@@ -121,6 +121,7 @@ fn calibrated_harness(plan: &ReplayPlan) -> Harness {
             for forward in [true, false] {
                 harness.delay(from, to, forward, path.latency);
             }
+            // In the recording, Nagle's algorithm did not delay the handshake's writes.
             if path.early {
                 harness.acknowledge_early(from, to);
             }

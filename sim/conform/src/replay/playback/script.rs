@@ -118,6 +118,7 @@ impl<'a> ScriptReplayer<'a> {
                 // The recorder saw these on the wire, not by polling, and the next step must follow
                 // at once.
                 ScriptWaitCondition::PsyncFailover | ScriptWaitCondition::Handshake { .. } => true,
+                // Keep the recorded time if the model is early by no more than a poll's delay.
                 ScriptWaitCondition::Failover(..)
                 | ScriptWaitCondition::Role(..)
                 | ScriptWaitCondition::Linked(_)
@@ -139,6 +140,7 @@ impl<'a> ScriptReplayer<'a> {
         }
 
         if wait == ScriptWaitCondition::Paired {
+            // The final replication IDs are compared with this one, from the end of the setup.
             self.first_replid = harness.server(NodeId(0)).replids().0;
         }
         self.since = (self.current_step().at, harness.now);
@@ -207,6 +209,7 @@ impl<'a> ScriptReplayer<'a> {
                 harness.kill(*node);
                 harness.settle();
             }
+            // These commands are missing from the recording, but its traffic implies them.
             ScriptAction::Inject(node, commands) => {
                 if let Some(client) = harness.try_connect(*node) {
                     for command in commands {
@@ -255,6 +258,7 @@ impl<'a> ScriptReplayer<'a> {
         harness: &mut Harness,
     ) {
         let Some(command) = command else { return };
+        // Keep the offset, to compare it with a recorded reply to `ROLE`.
         self.offsets[self.next_step] = Some(harness.server(node).offset());
 
         // Close the previous connection, unless a reply on it is still awaited.

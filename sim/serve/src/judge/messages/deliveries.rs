@@ -121,6 +121,7 @@ impl<'a> DeliveryLog<'a> {
                 undelivered.entry(message.content).or_default().push(index);
             }
             let alike = undelivered.get_mut(content);
+            // A message without an observed `PUBLISH` has another source, such as a script.
             has_other_publisher |= alike.is_none();
             if let Some(index) = alike.and_then(Vec::pop) {
                 messages[index].delivered_at = Some(*arrival);

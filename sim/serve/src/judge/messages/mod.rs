@@ -63,6 +63,7 @@ pub(super) fn find_missed(
             let log =
                 DeliveryLog::new(&subscriber.parts, &channel, plan.checks.lost_message.within);
             let connection = subscriber.first_attempt().connection;
+            // What an unseen publisher, such as a script, sent during an interruption is unknown.
             if log.has_other_publisher && subscriber.parts.len() > 1 {
                 missed.unjudged.push(connection);
             }

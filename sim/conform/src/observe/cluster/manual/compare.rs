@@ -37,6 +37,8 @@ pub fn fact_sets(
 /// Returns the facts that do not depend on timing: reply texts, offsets and epochs.
 pub fn facts(run: &ManualFailoverHistory) -> Vec<(String, String)> {
     let fact = |what: &str, value: String| (what.to_owned(), value);
+    // A mark is a node's letter and an event. `b` takes over from `a`, and `c` and `d` are the
+    // other primaries.
     let epochs: BTreeSet<u64> = ["b election", "b epoch", "a voted", "c voted", "d voted"]
         .iter()
         .flat_map(|what| run.numbers(what))

@@ -131,6 +131,7 @@ fn expected_log_marks(node: NodeId, what: ClusterEvent) -> Vec<(&'static str, Op
 /// Converts a trace to the form in which recordings are read.
 #[expect(clippy::wildcard_enum_match_arm, reason = "few variants matter")]
 fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFailoverHistory {
+    // A trace has exact times, so it needs smaller margins than the timestamps of logs.
     let mut run = ManualFailoverHistory {
         blur: 0.25,
         clock: 0.0,
@@ -198,6 +199,7 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                     ..
                 },
             ) => {
+                // The last bucket counts the commands with three or more redirects.
                 run.redirects[hops.min(3) as usize] += 1;
                 if let Some(mut op) = open.remove(&(client, command)) {
                     let answer = match (outcome, op.command) {

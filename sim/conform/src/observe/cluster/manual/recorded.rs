@@ -139,6 +139,7 @@ fn parse_milestone(at: Millis, who: &str, text: &str) -> Option<ManualFailoverMi
 fn cluster_mark(event: ClusterLogEvent<'_>) -> Option<(&'static str, Option<u64>)> {
     use ClusterLogEvent as Logged;
     Some(match event {
+        // `TAKEOVER` holds no election, so accepting it counts as the win.
         Logged::ManualFailoverAccepted {
             how: ClusterFailover::Takeover,
             ..
@@ -243,6 +244,7 @@ fn add_command(
             return Err(format!("the redirect {text:?}"));
         };
         let redirect = redirect.trim_start_matches('-');
+        // Leave out the slot number, which depends on the key.
         run.redirect = redirect.replace(&format!("MOVED {}", slot.0), "MOVED SLOT");
         steps.push(CommandHopReply {
             node: node_letter(by),
@@ -258,6 +260,7 @@ fn add_command(
         at: sent + lat,
     });
 
+    // The last bucket counts the commands with three or more redirects.
     run.redirects[(*red).min(3) as usize] += 1;
     run.ops.push(CommandWithReplies {
         command,

@@ -108,6 +108,7 @@ impl ManualFailoverHistory {
     /// Returns each reply, keyed by failover phase, command and node. Requests that span a phase
     /// change are skipped.
     pub fn answers(&self) -> Vec<(String, String)> {
+        // `a` is the old primary, and `b` is the replica that takes over.
         let (Some(won), Some(demoted)) = (self.at("b won"), self.at("a demoted")) else {
             return Vec::new();
         };
