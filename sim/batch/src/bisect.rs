@@ -121,6 +121,7 @@ impl BisectReport {
 }
 
 /// Looks for the finding under each version, each rule between neighbours, and each remedy.
+/// A rule is one point in which modelled versions differ. A remedy is a proposed change to one.
 ///
 /// # Errors
 /// If the model panics.

@@ -103,6 +103,7 @@ fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> 
 }
 
 /// Converts a positional schedule to named choices, and lists the choices that are left over.
+/// Release d236899 stored each named stream of choices as a list, in the order of their use.
 fn convert(
     path: &Path,
     positional: LegacyScheduleFile,

@@ -92,6 +92,7 @@ fn random_item(
     };
 
     let mut lasts = draw.between(1, 500);
+    // Both `RealServers` and `Hosted` are real servers, in real and in virtual time respectively.
     let is_real_cluster =
         servers.backend == ScenarioBackend::RealServers && servers.kind == Topology::Cluster;
     if is_real_cluster || servers.backend == ScenarioBackend::Hosted {
@@ -127,6 +128,7 @@ fn random_item(
         set_duration(&mut action, json!(format!("{lasts}ms")));
     }
     item["do"] = action;
+    // Otherwise a step that does not take effect would make the run inconclusive.
     item["may_fail"] = json!(true);
     item
 }

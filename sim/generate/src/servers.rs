@@ -28,6 +28,7 @@ pub(crate) struct GeneratedDeployment {
 
 impl GeneratedDeployment {
     /// Draws a topology that `backend` can run, its nodes, and the settings that they share.
+    /// `RealServers` run in real time. `Hosted` servers are real too, but run in virtual time.
     pub(crate) fn draw(backend: ScenarioBackend, draw: &mut Draw) -> GeneratedDeployment {
         let kind = match (backend, draw.between(0, 9)) {
             (ScenarioBackend::RealServers, 0..8)
@@ -242,6 +243,7 @@ fn random_config(kind: Topology, draw: &mut Draw) -> Option<Value> {
         config.insert(name.to_owned(), value);
     }
 
+    // A scenario gives both passwords as booleans, because all nodes share one password.
     if config.contains_key("requirepass") {
         config.insert("primaryauth".to_owned(), json!(!draw.once_in(4)));
     }

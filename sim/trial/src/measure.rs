@@ -113,6 +113,7 @@ impl Trial {
         let followed_for = follow_program(&mut runs[0], &execute)?;
         let mut figures = runs[0].tally().figures();
 
+        // A fault of at least `least` ends only because the trial says so, and may be prolonged.
         let ends = match self.intent.arbitrary_length {
             Some(least) if runs[0].is_complete() => fault_ends(&runs[0], least),
             _ => Vec::new(),

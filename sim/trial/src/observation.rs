@@ -250,6 +250,7 @@ impl Sink for TrialObserver {
         match record.event {
             Event::Node(id, _) if self.promoted_at.is_none() => {
                 let is_promoted = self.state.node(id).promoted_at == record.at;
+                // A promotion before the first step is not a result of the trial's failover.
                 if is_promoted && !self.step_times.is_empty() {
                     self.promoted_at = Some(record.at);
                 }

@@ -148,6 +148,8 @@ impl HarmTally {
         let client_ns = longest(|outage| outage.client_ns);
         let unexplained_ns = longest(|outage| outage.unexplained_ns);
 
+        // Probes are clients that a drill adds to measure outages, so their writes are not the
+        // user's.
         let lost_by_users = ObservedCount {
             seen: self.lost_writes.seen.saturating_sub(self.lost_by_probes),
             ..self.lost_writes
@@ -161,6 +163,7 @@ impl HarmTally {
         let no_outage = Some(OutageLength::observed(0, self.is_complete));
         let mut figures = FailoverFigures {
             outage_ns: 0,
+            // The client's part is unknown if a longer part has no known owner.
             client_outage_ns: (client_ns >= unexplained_ns).then_some(client_ns),
             recovered: true,
             failed_calls: self.failed_calls,

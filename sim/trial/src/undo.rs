@@ -39,6 +39,7 @@ impl FailoverSite<'_> {
             Vec::new()
         };
 
+        // That failover has raised the detection timeouts to delay the promotion, so restore them.
         if kind == FailoverKind::LongOutage && intent.moves_primary {
             steps.extend(self.set_detection_time(None));
         }

@@ -103,6 +103,8 @@ impl AuditCorpus {
         };
         let names: BTreeSet<String> = paths.iter().map(name_of).collect();
 
+        // The checkpoint stores `inputs`, so a resumed audit ignores the files added since it
+        // began.
         let inputs = inputs.get_or_insert_with(|| names.clone());
         if let Some(missing) = inputs.difference(&names).next() {
             warn(&format!(
@@ -116,6 +118,7 @@ impl AuditCorpus {
         for path in &paths {
             let is_input = inputs.contains(&name_of(path));
             match read(path) {
+                // A run that is no input still tells which features are not new.
                 Ok(CorpusFile::Run(run)) if !is_input => corpus.features.extend(run.features),
                 Ok(CorpusFile::Tests { .. }) if !is_input => {}
                 Ok(CorpusFile::Run(run)) => {

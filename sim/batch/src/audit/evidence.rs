@@ -364,7 +364,7 @@ impl BuildPair<'_> {
                 if stop.is_set() {
                     return Ok(ControlFlow::Break(()));
                 }
-                // A step may have moved out of its phase.
+                // A moved step may lie outside its phase, which makes the variant invalid.
                 let variant = load(variant, "variant.json");
                 compare(variant.as_ref().unwrap_or(&plan), seed).map(ControlFlow::Continue)
             })?;

@@ -75,6 +75,7 @@ impl Sink for RunHistory {
         {
             self.sentinel_promotions.push(record.at);
         } else if let Event::Node(node, ServerEvent::Role { link, .. }) = record.event {
+            // `promoted_at` is zero for a node that has not been promoted.
             if state.node(node).promoted_at > Time::ZERO {
                 self.promoted.insert(node);
             }

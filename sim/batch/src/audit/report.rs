@@ -245,6 +245,7 @@ impl AuditCheckpointState {
             improvements: self
                 .findings_in_direction(better, |symptom| symptom.is_confirmed(better)),
             unconfirmed: self.findings_in_direction(worse, |symptom| {
+                // One-sided means that no seed had the symptom on the baseline alone.
                 let is_one_sided = symptom.comparison(worse, 0).disagree == 0;
                 (symptom.is_severe() || symptom.repeatedly_fails_to_recover())
                     && is_one_sided

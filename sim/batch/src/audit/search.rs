@@ -105,6 +105,7 @@ impl AuditContext<'_> {
 
         search.run(&self.live, stop)?;
         let is_search_cut = stop.is_set();
+        // The search has an earlier time limit, so that its differences can still be examined.
         let stop = &self.stop_examining;
         let mut tally = search.tally;
 
@@ -124,6 +125,7 @@ impl AuditContext<'_> {
             }
             tally.count_difference(*direction, symptom);
             let key = |confirmed| (*direction, symptom.checkpoint_key(), confirmed);
+            // The report keeps the evidence of the lowest seed, so a higher one can skip the work.
             if self.is_known(&key(true), seed) {
                 continue;
             }

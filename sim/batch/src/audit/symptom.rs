@@ -98,6 +98,8 @@ impl Symptom {
         let check = finding.check;
         let period = finding.data.as_ref().and_then(|data| data.period);
         let cause = finding.data.as_ref().map(|data| data.cause);
+        // A guarantee is a rule that a correct server keeps under any fault. `is_consequence` sorts
+        // a finding after those that may explain it.
         let guarantee = |is_consequence| Symptom::BrokenGuarantee {
             is_consequence,
             hazard: KnownHazard::of(finding, plan, report, history).map(|hazard| hazard.id),

@@ -108,6 +108,7 @@ impl SuiteComparison {
                         .entry(field.name.clone())
                         .or_insert(((ours.name.clone(), *key), field));
                 }
+                // As a whole, `INFO` differs between any two runs, so only its fields are changes.
                 add(*key, None);
                 continue;
             }
@@ -220,6 +221,7 @@ pub(super) struct SuiteAudit<'a> {
 
 impl SuiteAudit<'_> {
     /// Runs the suite on each of `builds`, with the seed that is `offset` after the first.
+    /// `salt` changes the servers' random values, process IDs and addresses, but not the schedule.
     fn record(
         &mut self,
         builds: &[&'static Behaviour],
@@ -304,6 +306,7 @@ impl SuiteAudit<'_> {
             failure,
         } = first.swap_remove(0);
         result.coverage = SuiteCoverage {
+            // The last entry is no test: it holds the activity after the last result.
             tests: tests.len() as u64 - 1,
             servers: servers as u64,
             replies: tests.iter().map(|test| test.replies.len() as u64).sum(),

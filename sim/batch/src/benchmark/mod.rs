@@ -196,6 +196,8 @@ impl BenchmarkOptions {
     fn next_round(&self, finished: &mut [CaseRuns]) -> Vec<(usize, usize)> {
         let mut blocks = Vec::new();
         for (index, (case, runs)) in self.cases.iter().zip(finished).enumerate() {
+            // A share is a case's relative claim to further seeds. Zero means that more seeds would
+            // not change its result.
             let share = runs.share.unwrap_or_else(|| self.share(case, runs));
             runs.share = Some(share);
 
@@ -215,6 +217,7 @@ impl BenchmarkOptions {
         let size = 4 * self.threads.max(1);
         let mut jobs = Vec::new();
         for (case, seeds, share) in blocks {
+            // Every case gets its first seeds. Later ones go to the cases in proportion to share.
             let priority = |seed: usize| (seed.min(FIRST_SEEDS), (seed as f64 / share) as u64);
             jobs.extend(seeds.take(size).map(|seed| (priority(seed), case, seed)));
         }
@@ -287,6 +290,7 @@ pub fn benchmark(
     let began = Instant::now();
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
 
+    // The first seed of each case runs even after the time limit.
     let may_start = |(_, seed): &(usize, usize)| {
         *seed == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };

@@ -20,6 +20,7 @@ pub(super) fn find_responsible(
         return None;
     }
 
+    // `pace` is the client's retry interval, so the client cannot measure a smaller difference.
     let runs = (row.first_seed..).zip(&row.result.runs);
     let outages: Vec<(u64, u64, u64)> = runs
         .filter_map(|(seed, [old, new])| {

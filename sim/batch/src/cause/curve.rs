@@ -53,6 +53,8 @@ impl ReproductionCurve {
         times.push(found_at);
         times.dedup();
 
+        // `futures` is the number of continuations from each sampled instant. An expensive run gets
+        // fewer of them.
         let events = events + variations.case.plan.programs().map_or(0, |_| PROGRAM_COST);
         let affordable = EVENT_BUDGET / (events.max(1) * MAX_POINTS as u64);
         let mut curve = ReproductionCurve {

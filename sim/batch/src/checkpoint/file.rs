@@ -225,6 +225,7 @@ impl CheckpointFile {
         let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
         // Only the current version's checksum covers the origin.
         let covered = is_current.then_some(&origin);
+        // The type may have gained a field since the file was written, so the text is tried too.
         if checksum::of_value(covered, &content) != header.checksum
             && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
         {

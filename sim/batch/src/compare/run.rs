@@ -184,8 +184,8 @@ fn run_scenarios<O: ProgressListener<CompareProgress>>(
             return Ok(());
         }
 
-        // A thread keeps one world for each behaviour if memory allows. The worlds that fit in
-        // memory then limit the threads.
+        // A world is the simulator's state for a run. A thread keeps one for each behaviour if
+        // memory allows. The worlds that fit in memory then limit the threads.
         let worlds = memory_limit::max_worlds(plan);
         let behaviours = options.behaviours.len();
         let work = ComparisonJobs {

@@ -80,7 +80,8 @@ impl BehaviourTally {
             *errors.entry(code).or_default() += count;
         }
 
-        // On a tie, the lower seed wins.
+        // `worst` is the longest redirect chain of a flagged run, and its seed. On a tie, the lower
+        // seed wins.
         *worst = match (*worst, later.worst) {
             (Some(ours), Some(theirs)) if theirs.0 > ours.0 => Some(theirs),
             (ours, theirs) => ours.or(theirs),
@@ -281,6 +282,7 @@ impl ComparisonTallies {
             });
             let figures = self.figures.iter().zip(&column.values);
             let mut errors = ClientGroupTally::errors_of(&column.groups);
+            // Only a checkpoint of format version 1 has errors outside its groups.
             errors.extend(column.errors.clone());
             BehaviourResults {
                 behaviour: behaviour.name.to_owned(),

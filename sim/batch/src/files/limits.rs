@@ -111,7 +111,8 @@ impl JsonTokenCounts {
                         self.field.push(*byte);
                     }
                 }
-                // The limits apply to each element of a log, not to the whole.
+                // The limits apply to each element of the top-level array `log_field`, not to the
+                // whole.
                 b',' if self.depth == 2 && self.is_in_log() => {
                     self.values = 0;
                     self.objects = 0;

@@ -43,6 +43,7 @@ impl<'a> UnmutatedRuns<'a> {
         let mut written = plan.expect.iter();
         let written = written.find(|expectation| expectation.behaviours.contains(&behaviour));
         let expectation = written.cloned().unwrap_or_else(any_verdict);
+        // A few seeds can miss an expected share of flagged runs, or a long chain, by chance.
         let mut expectation = relax_for_sample_size(expectation, seeds.count());
 
         let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
@@ -109,6 +110,7 @@ impl<'a> UnmutatedRuns<'a> {
             traces.update(run.trace_hash.as_bytes());
             tally.add(seed, &run);
             if tally.is_refuted_early() {
+                // The rerun builds a runner of its own, so free this one's memory first.
                 drop(runner);
                 // Repeating one seed is cheaper than keeping every report.
                 let unmodified = RunSpec::new(Arc::clone(&self.plan), self.behaviour, seed);

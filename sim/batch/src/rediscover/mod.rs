@@ -86,6 +86,7 @@ impl FaultSearchBenchmark {
         first: u64,
         mut open: Vec<(&BenchmarkTargetBug, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
+        // The budget is the number of injections in each run.
         let budget = FaultSearchOptions::BUDGET;
         let seeds = first..first + self.most;
         let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);
@@ -97,6 +98,8 @@ impl FaultSearchBenchmark {
                 let executed = fuzzer.run(&trial)?;
                 fuzzer.add_run(&executed);
 
+                // A hazard counts only if it recurs without the injections that are not among its
+                // causes.
                 let mut reruns = FaultSubsetRerunCache::new(&executed, &self.plan, self.behaviour);
                 for (known, seeds) in std::mem::take(&mut open) {
                     let is_found = match known {

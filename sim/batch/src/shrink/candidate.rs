@@ -142,6 +142,7 @@ impl ShrinkCandidate {
         let slots = plan.cluster.as_ref().map_or(0, |_| plan.nodes.len() as u64);
         let world = WORLD_COST * (1 + slots);
 
+        // Choices that the schedule omits take their defaults, so the seed 0 only labels the run.
         let run = catch_panic(|| {
             ScenarioRunner::new(Arc::new(plan), behaviour).follow(0, &self.choices, &mut NoTrace)
         });

@@ -68,7 +68,8 @@ fn affected_client(search: &Shrinker<'_>) -> Option<(ClientNamedInFinding, Arc<P
     Some((ClientNamedInFinding::of(finding, &plan)?, plan))
 }
 
-/// Keeps only the affected client in each of `scenarios`. The largest reductions come first.
+/// Keeps only the client that the finding names, in each of `scenarios`. The largest reductions
+/// come first.
 pub(super) fn only_client(search: &Shrinker<'_>, scenarios: &[&Value]) -> Vec<ShrinkEdit> {
     let best = &search.best;
     let Some((mut affected, plan)) = affected_client(search) else {

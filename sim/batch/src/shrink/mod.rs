@@ -110,6 +110,7 @@ pub fn shrink(
     let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
     let wanted = FindingIdentity::of(finding);
+    // Unless the caller has chosen a check, a program that failed must fail in the result too.
     let failure = (report.findings.iter())
         .find(|finding| finding.check == CheckId::ProgramFailed && options.check.is_none())
         .map(FindingIdentity::of);
@@ -135,6 +136,8 @@ pub fn shrink(
         failure,
         original: Arc::clone(&case.plan),
     };
+    // If the finding needs a step or fault, a candidate that has it without any has another cause,
+    // and `by_steps` rejects it.
     wanted.by_steps = first
         .without_steps()
         .run_once(&wanted, whole)

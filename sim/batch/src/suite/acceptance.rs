@@ -139,6 +139,7 @@ impl FailoverResult {
 
     /// Labels each failure and doubt as new, ongoing or regressed, and adds the resolved failures.
     /// `earlier` has this row of each earlier report that ran it, oldest first.
+    /// A doubt is an inconclusive finding.
     fn changes_since(&self, earlier: &[&FailoverResult]) -> Vec<FailureChange> {
         let change = |finding: &TestFinding, status| FailureChange {
             check: finding.check.clone(),
@@ -160,6 +161,7 @@ impl FailoverResult {
         }
 
         // Fewer combinations, or none that was judged, do not show that a failure is gone.
+        // `placements` is the number of possible combinations, and `runs` the number tried.
         let is_decided = !matches!(
             self.result(),
             TrialResult::NotTested | TrialResult::Inconclusive

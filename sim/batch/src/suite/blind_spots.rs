@@ -76,6 +76,7 @@ impl BlindSpotKind {
 
 /// Returns the blind spots that the requests of a recorded run give rise to.
 pub(super) fn find(plan: &Plan) -> Vec<BlindSpot> {
+    // `visit` is the recording of the programs' requests.
     let (Some(clients), Some(observed)) = (&plan.visit, ObservedRun::of(plan)) else {
         return Vec::new();
     };

@@ -167,8 +167,9 @@ fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> 
     by_pattern
 }
 
-/// Returns the kinds of a control that ended at `end`, the riskiest first. Also returns the patterns
-/// of the shutdown, which would follow any failover that is placed at them.
+/// Returns the kinds of request in a control run (one without faults) that ended at `end`, the
+/// riskiest first. Also returns the patterns of the shutdown, which would follow any failover that
+/// is placed at them.
 pub(super) fn kinds(
     requests: &[ProgramRequest],
     load_until: Time,
@@ -235,6 +236,7 @@ impl<'a> Combination<'a> {
         let mut all = Vec::new();
         for &stage in failover.stages() {
             for kind in &control.kinds {
+                // Nothing depends on the reply of a request that failed or found its queue empty.
                 let is_possible =
                     stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty;
                 if is_possible {
@@ -257,6 +259,7 @@ impl<'a> Combination<'a> {
             all.truncate(1);
         }
 
+        // `test` runs round 0 of every failover before any round 1, and so on.
         for (round, combination) in all.iter_mut().enumerate() {
             combination.round = round;
         }
@@ -285,6 +288,8 @@ impl<'a> Combination<'a> {
         let observation = self.observation_time();
 
         if self.failover == FailoverKind::Drill {
+            // The program starts so that the drill's fault meets it at this request, or after its
+            // start-up if it sends the request only then.
             let mut meeting_point = kind.example.sent_at;
             if kind.is_setup {
                 meeting_point += WARM_UP;
@@ -303,6 +308,7 @@ impl<'a> Combination<'a> {
                 ..TriggerSpec::default()
             }),
             not_before: kind.not_before,
+            // The delay lets a subscription become established before the fault.
             after: self.follows_subscription().then_some(WARM_UP),
             ..StepSpec::default()
         };

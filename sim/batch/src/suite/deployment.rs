@@ -80,6 +80,8 @@ impl DiscoveryMode {
         scenario.set_latency_between_nodes(Duration::micros(50));
 
         match self {
+            // A crashed primary returns in this mode instead of being replaced, so it needs its
+            // data. `everything` is `appendonly` with `appendfsync always`.
             Self::Standalone => scenario.set_setting("persistence", "everything"),
             Self::Dns => {
                 scenario.set_endpoint(ENDPOINT, "old");
@@ -92,7 +94,8 @@ impl DiscoveryMode {
             Self::Cluster => {
                 scenario.enable_cluster();
                 scenario.set_setting("cluster-node-timeout", DETECTION_TIME);
-                // As on loopback, a vote then waits for a delayed ACK, and clients see CLUSTERDOWN.
+                // With jumbo frames, as on loopback, a vote waits for a delayed ACK, and clients
+                // see CLUSTERDOWN.
                 scenario.set_mtu(9001);
             }
         }

@@ -73,6 +73,7 @@ impl KeptTest {
         let trigger = saved.request_triggers().next().map(|(_, trigger)| trigger);
 
         // A request that the program now sends only while it starts is no longer the saved one.
+        // `not_before` is set for a request that the program also sends after its start-up.
         let was_regular = steps::read(saved)
             .iter()
             .any(|step| step.not_before.is_some());

@@ -137,6 +137,7 @@ impl TestOptions {
         }
         let first_execution = program.executions.drain(..).next().unwrap_or_default();
         let used = first_execution.dependencies;
+        // A client of one fixed address cannot follow a Sentinel failover.
         if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
             return Err(TestError::FixedAddress(name));
         }
@@ -319,6 +320,7 @@ pub fn test(
     combinations.compact_sort_by_key(|combination| combination.round);
 
     let state = options.empty_state(programs, Seeds(0..combinations.len() as u64))?;
+    // Each failover is tried once even after the time limit.
     let may_start = |index: &usize| {
         combinations[*index].round == 0
             || options.max_time.is_none_or(|limit| began.elapsed() < limit)
@@ -335,6 +337,7 @@ pub fn test(
     let mut report = state.report();
     for (index, program) in report.programs.iter_mut().enumerate() {
         for row in &mut program.failovers {
+            // A row without figures had no run that was judged or showed harm.
             if row.worst.is_none() {
                 continue;
             }

@@ -154,6 +154,7 @@ pub fn test_on_request(
 ) -> Result<OnRequestReport, Error> {
     let mut scenario = options.deployment.control();
     scenario.enable_on_request();
+    // The program's duration is unknown, so the run may last as long as a scenario allows.
     scenario.set_phase(RunPhase::FaultsUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::LoadUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::SettleWithin, Duration::secs(1));
@@ -175,7 +176,8 @@ pub fn test_on_request(
     // The remaining passes replay the recording, and start no process.
     let mut observer = TrialObserver::new(plan);
     let results = case.run_extended(&mut observer)?;
-    // The ends of the uncut outages must not lengthen the cut ones.
+    // Replace the run's outages with their parts within each test. The first call clears the ends
+    // that the observer has seen, which would lengthen those parts again.
     observer.outages(&mut std::iter::empty());
     observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
     let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;

@@ -237,6 +237,7 @@ impl Combination<'_> {
         let control = RequestLog::of(&self.long_control(options, plan)?.plan);
         let mut silences = Vec::new();
         for suspect in suspects {
+            // Work that went on under a new key, as after a change of leader, was not neglected.
             if !log.has_replaced(&suspect, &control)
                 && let Some(silence) = suspect.silence(&control.rhythm(&suspect.pattern), outage)
             {
@@ -357,7 +358,8 @@ impl Combination<'_> {
         };
 
         let first = &measured.runs[0];
-        // Another combination must not make up for a run that the program has ended with its traffic.
+        // The program's traffic can exhaust the run's budget. That is a doubt (an inconclusive
+        // finding), so that another combination cannot make up for it.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
             result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
@@ -393,7 +395,8 @@ impl Combination<'_> {
         }
 
         for remark in judgement.explained() {
-            // A miss is no finding, because another combination may meet the program.
+            // A miss is a run that proved nothing. It is no finding, because another combination
+            // may meet the program.
             if let TrialReason::Missed(miss) = &remark.reason {
                 if !measured.has_fault_stopped_program(&facts) {
                     result.not_judged.get_or_insert_with(|| miss.to_string());

@@ -171,7 +171,8 @@ impl FindingFaultSets {
     }
 
     /// Returns `trial` with every known trigger set broken up, or `None` if this seed is not
-    /// sampled.
+    /// sampled. Minimising costs several runs, so the sample thins out after every `common` runs
+    /// that have the finding.
     fn without_known_sets(
         &self,
         seed: u64,

@@ -47,6 +47,7 @@ pub(super) fn random_deployment(draw: &mut Draw) -> SetupDeployment {
 
     SetupDeployment {
         fields: json!({
+            // Otherwise a node that restarts at a new address may go on announcing its old one.
             "cluster": {"announce_ip": true},
             "config": config,
             "nodes": [

@@ -180,6 +180,7 @@ impl SwarmFaultKind {
         };
 
         let is_supported = real_servers || !self.needs_real_servers();
+        // `end` is the deadline for starting, so zero leaves no time for an injection.
         fits && is_supported && self.end(plan, real_servers) > 0
     }
 }

@@ -128,7 +128,8 @@ impl FaultInjectionGenerator {
     /// Returns a full budget of injections, placed without feedback.
     pub fn blind(&self, aim: FaultTimingStrategy, draw: &mut Draw) -> Vec<FaultInjection> {
         let mut features = self.features.clone();
-        // An aimed run uses a random half of the kinds of fault.
+        // A run that enables only about half of the kinds of fault gets more of each (swarm
+        // testing).
         if aim != FaultTimingStrategy::Anywhere {
             features.retain(|_| draw.once_in(2));
         }

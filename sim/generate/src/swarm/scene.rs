@@ -63,6 +63,7 @@ impl StableRoleInterval {
     }
 
     /// Returns the target node and its counterpart. They are equal only if there is a single node.
+    /// They are usually the nodes in `about`: in a failover, the old primary and the new one.
     pub(super) fn pick_target_and_peer(
         &self,
         side: FaultTargetSelector,

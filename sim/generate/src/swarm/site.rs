@@ -55,6 +55,7 @@ impl FaultTargetContext<'_> {
             SwarmFaultKind::Failover => vec![self.failover_action(false, draw)],
             SwarmFaultKind::Force => vec![self.failover_action(true, draw)],
             SwarmFaultKind::Abort => {
+                // In a failover, `about[0]` is the old primary.
                 let old =
                     self.scene.about[0].unwrap_or_else(|| self.pick_primary_and_replica(draw).0);
                 vec![self.run(old, "FAILOVER ABORT")]

@@ -245,6 +245,7 @@ impl BenchmarkCase {
             ..FailoverIntent::default()
         };
 
+        // `Drill` stands for the deployment's own timeline, which needs no further steps.
         if self.failover != Drill {
             let script = self.script(deployment, builds);
             timeline.extend(script.timeline(&StepSpec {

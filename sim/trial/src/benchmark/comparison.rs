@@ -93,6 +93,8 @@ impl CaseComparison {
             Outage => mean_outage.is_some_and(|mean| mean.is_significant()),
             NoRecovery | LongDelay => difference.evidence() >= required,
             LostWrites | Bounces => {
+                // A periodic timer that merely runs later in one build can look like a steady
+                // change, until a rare seed makes up for it.
                 difference.evidence() >= required
                     && !may_be_timer_shift(&difference.measure.figures(&pairs))
             }
@@ -105,7 +107,8 @@ impl CaseComparison {
             all.iter().copied().partition(is_confirmed);
         differences.sort_by_key(|difference| Reverse(difference.size()));
 
-        // A shift of all outages is a long delay too.
+        // A shift of all outages also counts as a long delay. Without a change of the tail (the
+        // 95th percentile), it is listed only as a change of the mean.
         if tail.is_none()
             && let Some(mean) = mean_outage.filter(MeanChange::is_significant)
         {
@@ -114,6 +117,7 @@ impl CaseComparison {
             });
         }
 
+        // `WEAK_EVIDENCE` is the threshold of a single test, without the correction for other rows.
         let is_likely = MeanChange::of_outage(&pairs, &phases, criteria.pace, WEAK_EVIDENCE)
             .is_some_and(|mean| mean.is_significant());
         let open_outage = unconfirmed

@@ -90,6 +90,8 @@ impl BenchmarkRun {
         let mut observer = TrialObserver::with_final_state(plan);
         let mut recorder = OutageRecorder::of_all_clients(plan);
 
+        // With many clients, a second run that records only the longest outage needs far less
+        // memory.
         let is_recorded = plan.clients() <= MAX_RECORDED_CLIENTS;
         let report = if is_recorded {
             let mut both = RecordingObserver {

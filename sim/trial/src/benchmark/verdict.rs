@@ -47,8 +47,10 @@ pub enum RegressionCheck {
 
 impl CaseComparison {
     pub fn verdict(&self) -> CaseVerdict {
+        // A loss is any confirmed difference for the worse, not only lost writes.
         let has_loss = self.differences.iter().any(BuildDifference::is_worse);
-        // New harm fails a limit with less evidence than a difference needs.
+        // New harm, of a kind that the first build does not do, fails a limit with less evidence
+        // than a difference needs.
         if !has_loss && self.check() == RegressionCheck::Failed {
             return if self.differences.is_empty() {
                 CaseVerdict::Worse
@@ -95,6 +97,7 @@ impl CaseComparison {
         }
     }
 
+    /// Judges the second build against `--max-regression`.
     pub fn check(&self) -> RegressionCheck {
         let Some(limit) = self.criteria.max_regression else {
             return self.check_without_limit();

@@ -197,6 +197,8 @@ impl FailoverSite<'_> {
 
         let lost = &voters[..voters.len() / 2 + 1];
         let mut steps = vec![first(kill(self.primary, None))];
+        // The first voter stays down. In a cluster it is the primary itself, and otherwise a
+        // Sentinel.
         if lost[0] != self.primary {
             steps.push(first(kill(&lost[0], None)));
         }

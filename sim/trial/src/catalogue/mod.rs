@@ -265,6 +265,8 @@ fn in_seconds(time: Duration) -> String {
 impl FailoverSite<'_> {
     /// Returns the script of a failover, unless it does not fit.
     pub fn script(&self, kind: FailoverKind) -> ScriptOrMisfit {
+        // A managed service (`--platform`) rules out some failovers, and has its own form of
+        // others.
         if let Some(script) = self.managed_script(kind) {
             return script;
         }
@@ -323,6 +325,7 @@ impl FailoverSite<'_> {
             SplitBrain if plan.nodes.len() == 1 && plan.sentinel.is_none() => {
                 return Err("needs a second node");
             }
+            // `REQUEST_PRIMARY` marks a failover that is placed at a program's request.
             SplitBrain if !is_automatic && primary == REQUEST_PRIMARY => {
                 return Err("needs Sentinel or a cluster");
             }
@@ -549,6 +552,7 @@ impl FailoverSite<'_> {
 
     /// Moves the request's slot from `source` to `target`.
     pub(crate) fn slot_migration(&self, source: &str, target: &str) -> FailoverScript {
+        // A step resolves `request/slot` to the slot of the program's request.
         let set_slot = |node, state, peer| {
             command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
         };

@@ -78,6 +78,7 @@ impl TrialPolicy {
     }
 
     /// Returns the result of a trial that has no worse reason than this one.
+    /// The results in the policy's fields are those in which the commands differ.
     pub fn severity(&self, reason: &TrialReason) -> TrialResult {
         use TrialReason::*;
 

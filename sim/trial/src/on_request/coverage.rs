@@ -70,13 +70,16 @@ impl FailoverPeriod<'_> {
             return Some(TrialMiss::UnrelatedErrors);
         }
 
-        // Until the downtime, a replica answers as it would without a failover.
+        // Until the downtime, a replica answers as it would without a failover. A test's body is
+        // the part before its clean-up, on which no assertion depends.
         let uses_only_replicas =
             !valid.is_empty() && valid.iter().all(|request| self.is_at_replica(request));
         if uses_only_replicas && self.body_end() < self.downtime().start {
             return Some(TrialMiss::TestEndedFirst);
         }
 
+        // A request is rerouted if the old primary refused it, or if another node served it other
+        // than as a replica routinely would. That, or a dropped reply, shows the failover was met.
         let is_rerouted = valid.iter().any(|request| self.is_rerouted(request));
         let has_dropped_reply = FailoverKind::all_of(TrialCommand::Test)
             .any(|kind| kind.name() == failover.name && kind.drops_reply());

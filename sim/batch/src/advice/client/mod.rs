@@ -151,6 +151,8 @@ impl ClientAdviser<'_> {
             reason.kind(),
             ReasonKind::Check(CheckId::StuckClient | CheckId::ErrorSurfaced)
         );
+        // If the failover was placed at a pop and the program was served again, an error exit may
+        // be its complaint about a job that the pop lost.
         let may_lack_job = self.placed_at == Some(RequestRisk::Consumes)
             && self.outages.iter().all(|outage| outage.ended);
 

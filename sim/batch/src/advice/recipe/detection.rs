@@ -38,6 +38,7 @@ impl ClientRecipe {
             if library == "lettuce" && has_spring {
                 found.insert("spring-boot".to_owned(), None);
             } else if library == "valkey" {
+                // valkey-go declares itself as `valkey`.
                 found.insert("valkey-go".to_owned(), version.clone());
             } else if ClientRecipe::named(library).is_some() {
                 found.insert(library.to_owned(), version.clone());

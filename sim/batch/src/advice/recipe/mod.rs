@@ -125,6 +125,8 @@ impl ClientRecipe {
             ),
         }
 
+        // `quote` omits the options tagged `New` for a release that is not known to be current, so
+        // ask as if it were. The "price" is the cost that the recipe's first comment states.
         let upgraded = RecipeUse {
             has_current_release: true,
             ..usage.clone()

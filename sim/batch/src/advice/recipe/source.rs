@@ -212,6 +212,7 @@ impl RecipeFile {
                 .map(|line| line.trim())
                 .collect();
             let mut code = lines.join(" ");
+            // A quote lacks the recipe's constant for the longest command, so it gets the value.
             if let Some(constant) = constant_in(&code) {
                 code = code.replace(constant, &usage.command_seconds().to_string());
             }

@@ -94,6 +94,7 @@ impl ServerChange {
     /// Returns whether it acts on a cause of the `symptoms`. Any other gain would be luck.
     pub fn addresses(self, symptoms: &HarmSymptoms) -> bool {
         use {SettingChange::*, TopologyChange::*};
+        // A setting governs if it accounts for at least a fifth of an outage.
         let governs = |setting: &str| symptoms.governing.contains(setting);
         let lacks_replicas = governs("min-replicas-to-write");
 
@@ -184,6 +185,8 @@ fn shorter_detection(timeout: Duration) -> Option<u64> {
 
 fn replication_settings(plan: &Plan) -> Vec<SettingChange> {
     let mut changes = Vec::new();
+    // `Everything` is `appendonly` with `appendfsync always`. A node without a volume would lose
+    // its AOF in a restart, so `appendonly` alone does not help it.
     let logs_writes =
         |config: &Config| config.appendonly || config.persistence == Persistence::Everything;
     if !configs(plan).all(logs_writes) && !lacks_volume(plan) {

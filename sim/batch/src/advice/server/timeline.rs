@@ -182,6 +182,7 @@ impl TimelineJson<'_> {
             } in actions
             {
                 steps.push(json!({"at": Duration(time).to_string(), "do": action}));
+                // An action gets at most half of the time left, so the next one has room too.
                 time += duration.as_nanos().min((at.as_nanos() - time) / 2);
             }
 
@@ -189,6 +190,7 @@ impl TimelineJson<'_> {
             return TimelineStepEdit { index, steps };
         }
 
+        // `next` has the timing of the step that is added next, and gets its action later.
         let mut next = original.clone();
         for preceding in actions {
             next["do"] = preceding.action;

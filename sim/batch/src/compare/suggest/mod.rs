@@ -178,6 +178,7 @@ fn run_baseline(
     seeds: Option<Seeds>,
     pool: &Pool,
 ) -> Result<(Seeds, RunsBySeed), Error> {
+    // The `verified` seed runs twice, to check determinism.
     let run = |range: std::ops::Range<u64>, verified: Option<u64>| {
         pool.map(range, |seed| {
             Ok((seed, baseline.run(seed, verified == Some(seed))?))
@@ -389,6 +390,7 @@ impl ScenarioChangeSearch {
             && let Some(cure) = outage.describe_cure(&trial.runs)
         {
             change.description += &format!(" {cure}");
+            // A rare outage moves no mean significantly, so its cure counts if no harm has changed.
             helps |= reductions == HarmReductions::default();
         }
 

@@ -58,6 +58,7 @@ impl Corpus {
     }
 
     /// Adds the states of a run. `is_new` says whether the run found something new.
+    /// `route` pairs each state with its scene: the interval that the run spent in it.
     pub(super) fn add(
         &mut self,
         trial: &FaultSearchTrial,
@@ -90,7 +91,8 @@ impl Corpus {
             let path = Arc::clone(&path);
             match self.entries.get_mut(*index) {
                 Some(entry) if entry.depth < depth => {}
-                // Its later scenes would depend on injections that are not repeated.
+                // On a tie, a run with further injections loses: its later scenes depend on
+                // injections that a follow-up trial does not repeat.
                 Some(entry) if entry.depth == depth && depth < path.trial.injections.len() => {}
                 Some(entry) => {
                     entry.path = path;

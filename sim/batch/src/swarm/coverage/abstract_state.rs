@@ -155,6 +155,7 @@ impl<'p> AbstractStateTracker<'p> {
                 // A first report at time zero is the node's initial role, not a change.
                 let has_new_role = before.map_or(at > Time::ZERO, |before| before.role != role);
                 if has_new_role {
+                    // `about` is the old primary and then the new one, at which faults are aimed.
                     (trigger, self.scene.about) = match role {
                         Role::Primary => (Some(Trigger::Promoted(id)), [former, Some(id)]),
                         Role::Replica => (Some(Trigger::Demoted(id)), [Some(id), primary]),
@@ -253,7 +254,8 @@ impl<'p> AbstractStateTracker<'p> {
         self.start_scene_if_changed(at, decides.then_some(Trigger::Says(None, what)));
     }
 
-    /// Starts a scene if the abstract state has changed. A timeline can wait for it with `trigger`.
+    /// Starts a scene, which is an interval with one abstract state, if that state has changed.
+    /// A timeline can wait for it with `trigger`.
     pub(super) fn start_scene_if_changed(&mut self, at: Time, trigger: Option<Trigger>) {
         self.phase = self.phase_now();
         // A firing counts even if it starts no scene, because a later scene must skip it.

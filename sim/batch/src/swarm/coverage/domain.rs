@@ -111,6 +111,8 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns whether `gate` can have this outcome for such a command on a node in this role.
+    /// A gate is a test in Valkey's `processCommand` that can redirect, postpone or reject a
+    /// command.
     fn gate_can_decide(
         &self,
         gate: Gate,

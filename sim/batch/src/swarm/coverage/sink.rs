@@ -80,6 +80,7 @@ impl<'p> CoverageSink<'p> {
                 // it.
                 self.visit(CoverageEventKind::Arrived(receiver, classify(message)));
 
+                // `in_flight` holds only messages that are critical to a failover, such as votes.
                 let mut in_transit = self.in_flight.iter();
                 let is_delivered = |(carrier, what): &(_, _)| {
                     carrier == conn && Some(*what) == critical_class(message)

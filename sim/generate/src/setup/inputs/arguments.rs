@@ -149,6 +149,7 @@ impl ArgumentWriter<'_> {
     fn value(&mut self, kind: &str, name: &str) -> Option<String> {
         let is_stream = self.command.group == "stream";
         let choices: &[&str] = match (kind, name) {
+            // In a step, `<ip:NODE>` and `<id:NODE>` stand for that node's address and cluster ID.
             (_, "host" | "ip") => return Some(format!("<ip:{}>", self.peer)),
             (_, "node-id" | "node" | "importing" | "migrating") => {
                 return Some(format!("<id:{}>", self.peer));

@@ -169,6 +169,7 @@ fn write_call(
 
 /// Adds steps at random `processes`: several ordinary commands in a step, and each
 /// administrative or preferred command in a step of its own.
+/// A command is preferred if the patch mentions it, or if it is new.
 fn add_steps_at(
     script: &mut SetupScript<'_>,
     processes: &[String],

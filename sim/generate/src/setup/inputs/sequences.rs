@@ -63,6 +63,7 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, inputs: &BuildInputs) {
     let mut replayer = SequenceReplayer {
         with_admin_commands: script.draw.once_in(3),
         inputs,
+        // The steps of `waiters` use the connections up to this number.
         last_connection: waiters::CONNECTIONS,
     };
     for _ in 0..REPLAYS {
@@ -72,6 +73,7 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, inputs: &BuildInputs) {
             let group = script.draw.entry(&groups);
             *script.draw.entry(group)
         };
+        // The preceding tests are replayed too, because they may create the chosen one's data.
         let first = last.saturating_sub(script.draw.between(0, MAX_PREDECESSORS) as usize);
         replayer.replay(script, &sequences[first..=last]);
     }

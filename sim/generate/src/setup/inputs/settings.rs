@@ -74,6 +74,7 @@ pub(super) fn maybe_add(
     let change = |value: &str| json!(["CONFIG", "SET", name, value]);
     let configured = script.setting(name);
     if setting.is_new {
+        // The baseline lacks this value and would not start with it, so it is sent at run time.
         script.builds_may_differ = true;
         script.rewind();
         // The rewrite makes the value survive restarts.

@@ -53,6 +53,7 @@ pub(super) fn add_steps(script: &mut SetupScript<'_>, has_command: impl Fn(&str)
             } else {
                 releasing
             });
+            // In a cluster, the slot of the hash tag `{f}` initially belongs to the node `a`.
             let words: Vec<String> = template
                 .split(' ')
                 .map(|word| match word {
