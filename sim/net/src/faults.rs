@@ -131,7 +131,7 @@ impl<M: Copy> Network<M> {
         }
 
         self.each_connection(path, |network, index| {
-            // No keepalive timer runs on a healthy path, so they start now, from the last traffic.
+            // Probes that would be answered need no timer. Start the timers from the last traffic.
             let sides = Direction::BOTH.map(Direction::sender);
             let connection = &mut network.connections[index];
             for side in sides {

@@ -207,7 +207,7 @@ impl Client {
         let entry = self.batches.batch_mut(batch);
         let failed_addr = entry.addr;
         let is_subscriber = entry.class == ConnectionPurpose::Subscriber;
-        // A connection failure refreshes the slot map only at the end of a round of dials.
+        // After a connection failure, `retry_at` asks for a refresh only at the end of a round.
         let needs_refresh = match entry.cause {
             CommandOutcome::Error(kind) => kind != ErrorKind::TryAgain,
             CommandOutcome::Served

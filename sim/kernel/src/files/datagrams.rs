@@ -128,7 +128,7 @@ impl OpenFileTable {
                 bytes: bytes.to_vec(),
             });
         } else if is_local && socket.peer.is_some() {
-            // Linux reports ICMP's "port unreachable" only to a connected socket.
+            // By default, Linux reports ICMP's "port unreachable" only to a connected socket.
             socket.error = Some(Errno::CONNREFUSED);
             self.notify(id);
         }

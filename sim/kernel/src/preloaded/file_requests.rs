@@ -46,7 +46,7 @@ impl EmulatedKernel {
             request::FILE_OPENED => {
                 if let Some(path) = self.private_path(second) {
                     self.disk.on_opened(now, descriptor, path, third);
-                    // The library may now record writes to it in the journal, without a request.
+                    // In the server, the library may now journal writes to it without a request.
                     self.permit_journaling(descriptor, true);
                 }
             }

@@ -122,7 +122,7 @@ impl BounceCheck {
         let reason = redirects.diagnose();
         let cause = reason.cause();
         findings.mark_affected(cause, client);
-        // The owner is the party responsible: the scenario, the client or the servers.
+        // The owner is the party responsible, if known: the scenario, the client or the servers.
         let demand = state.demand_of((client, chain.command, chain.kind), None);
         let is_mishandled = is_mishandled(&self.plan, client, chain);
         let owner =

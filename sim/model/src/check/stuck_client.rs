@@ -33,7 +33,7 @@ impl StuckClientCheck {
         findings: &mut Findings,
     ) {
         let issued_at = Time(now.0 - took.0);
-        // A real client's wait ends earlier if it is served on another connection meanwhile.
+        // A real client's wait ends earlier if a later request of its own has overtaken this one.
         let until = waited_until(&self.plan, command.0, command.1, now);
         let waited = until.since(issued_at.max(self.healed_at));
         if waited <= self.within {

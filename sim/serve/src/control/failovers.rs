@@ -196,7 +196,7 @@ impl FailoverController {
 
         let mut steps = self.run_script(&script, &names, run.now)?;
         if intent.arbitrary_length.is_some() {
-            // This fault does not end by itself, and the clients must recover while it lasts. The
+            // This fault's length is arbitrary, so the clients must recover while it lasts. The
             // later steps may wait for its end, so recovery awaits only the first.
             steps.end = steps.start + 1;
         }

@@ -325,7 +325,7 @@ impl Sentinel {
             .filter(|instance| is_syncing(instance.reconf));
         let mut in_progress = syncing.count() as u32;
 
-        // `order` stands for the order of Valkey's hash table, which decides who goes first.
+        // `order` is that of Valkey's hash table, which decides which replica goes first.
         for position in 0..self.order.len() {
             if in_progress >= self.config.parallel_syncs {
                 break;

@@ -421,7 +421,7 @@ impl Sink for TimelineBuilder {
             }
         }
 
-        // Nothing is kept after the window, or once the timeline has `MOST_EVENTS` rows.
+        // No row is added after the window, or once the timeline has `MOST_EVENTS` rows.
         let kept = self.keeps_states(record.at);
         let is_in_window = self.window.contains(record.at);
         let placement = self

@@ -205,7 +205,7 @@ fn phases_of(run: &IndexedClusterHistory<'_>) -> Vec<TimeToMilestone> {
 }
 
 /// Returns the time of the cause of the milestone at `index`, if it has one, and the margin by
-/// which a recording may misstate the time in between. A cause at 0.0 is the history's start.
+/// which a recording may misstate the time in between. A cause at 0.0 is the first action.
 fn cause_and_slack(run: &IndexedClusterHistory<'_>, index: usize) -> (Option<Millis>, Millis) {
     let (_, later) = &run.described_milestones[index];
     let earlier = || {

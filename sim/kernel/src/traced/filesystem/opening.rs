@@ -112,7 +112,7 @@ impl TracedKernel {
         };
         let file = self.resolve(path, last)?;
         if !has(libc::O_TRUNC) && flags & libc::O_ACCMODE != libc::O_WRONLY {
-            // The file is noted as one of the user's that the program reads.
+            // If this is one of the user's files, it is noted as read by the program.
             self.filesystem.on_opened(&file);
         }
         let changes = flags & (libc::O_ACCMODE | libc::O_TRUNC) != 0;

@@ -33,7 +33,7 @@ impl Server {
             self.replication_cron(turn);
         }
 
-        // The modelled `clientsCron` only closes idle clients and redirects blocked ones.
+        // `clients_cron` only closes idle clients and, in a cluster, redirects blocked ones.
         if self.cluster.is_some() || turn.config.timeout.0 > 0 {
             self.clients_cron(turn);
         }

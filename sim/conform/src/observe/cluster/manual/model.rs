@@ -199,7 +199,6 @@ fn read_trace(name: String, how: ClusterFailover, trace: &[Record]) -> ManualFai
                     ..
                 },
             ) => {
-                // The last bucket counts the commands with three or more redirects.
                 run.redirects[hops.min(3) as usize] += 1;
                 if let Some(mut op) = open.remove(&(client, command)) {
                     let answer = match (outcome, op.command) {

@@ -260,7 +260,6 @@ fn add_command(
         at: sent + lat,
     });
 
-    // The last bucket counts the commands with three or more redirects.
     run.redirects[(*red).min(3) as usize] += 1;
     run.ops.push(CommandWithReplies {
         command,

@@ -154,7 +154,8 @@ impl Cluster {
             self.rank(turn)
         };
         let jitter = terms.jitter(self.me, self.nodes.len(), turn.chance);
-        // Since 9.1 a replica of rank zero does not wait if all siblings report the failure too.
+        // Since 9.1 a replica of rank zero that has data does not wait if all its siblings report
+        // the failure too.
         let delay = if manual || self.is_best_ranked(rank, rules) {
             Duration::ZERO
         } else {

@@ -176,7 +176,7 @@ impl Cluster {
                 self.del_node_slots(sender);
             }
             Some(primary) => {
-                // Some versions drop a delayed packet that would demote a primary of a later epoch.
+                // Some versions ignore a demotion that has an older epoch than the one they know.
                 if self.is_stale(
                     sender,
                     primary,
