@@ -134,7 +134,7 @@ pub fn run(
     let batch = TrialBatch {
         outline: DrillOutline,
         inputs: inputs.map(|(name, value)| (name.to_owned(), value)).into(),
-        // These ranges are the indices of all drills and of this shard's, and not seeds.
+        // These ranges hold the indices of the drills, and not seeds.
         all: Seeds(0..drills.len() as u64),
         own: Seeds(0..drills.len() as u64),
         trials: Vec::new(),

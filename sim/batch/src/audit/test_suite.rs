@@ -108,7 +108,7 @@ impl SuiteComparison {
                         .entry(field.name.clone())
                         .or_insert(((ours.name.clone(), *key), field));
                 }
-                // As a whole, `INFO` differs between any two runs, so only its fields are changes.
+                // The differing fields of `INFO` are recorded above, so the reply is no change.
                 add(*key, None);
                 continue;
             }

@@ -290,7 +290,6 @@ pub fn benchmark(
     let began = Instant::now();
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
 
-    // The first seed of each case runs even after the time limit.
     let may_start = |(_, seed): &(usize, usize)| {
         *seed == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };

@@ -196,8 +196,8 @@ pub fn check_subject(
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<(RegressionCheckResults, CheckOmissions), RegressionCheckError> {
     let file = regression_file(&options.folder);
-    // Each regression entry has its own overrides. A check with other overrides therefore leaves
-    // the entries out, unless it names runs to keep.
+    // Each regression entry has its own overrides. A check with any overrides therefore leaves the
+    // entries out, unless it names runs to keep.
     let has_regressions = subject.overrides.is_empty() || subject.names_runs();
     let blesses = options.bless && has_regressions;
     let stored = if has_regressions {

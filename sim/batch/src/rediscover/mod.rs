@@ -86,7 +86,7 @@ impl FaultSearchBenchmark {
         first: u64,
         mut open: Vec<(&BenchmarkTargetBug, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
-        // The budget is the number of injections in each run.
+        // The budget limits the number of injections in a run.
         let budget = FaultSearchOptions::BUDGET;
         let seeds = first..first + self.most;
         let mut fuzzer = Fuzzer::new(&self.plan, self.behaviour, guide, budget, seeds);

@@ -139,7 +139,7 @@ impl FailoverResult {
 
     /// Labels each failure and doubt as new, ongoing or regressed, and adds the resolved failures.
     /// `earlier` has this row of each earlier report that ran it, oldest first.
-    /// A doubt is an inconclusive finding.
+    /// A doubt is a finding that may or may not be the program's fault.
     fn changes_since(&self, earlier: &[&FailoverResult]) -> Vec<FailureChange> {
         let change = |finding: &TestFinding, status| FailureChange {
             check: finding.check.clone(),

@@ -358,8 +358,8 @@ impl Combination<'_> {
         };
 
         let first = &measured.runs[0];
-        // The program's traffic can exhaust the run's budget. That is a doubt (an inconclusive
-        // finding), so that another combination cannot make up for it.
+        // The program's traffic can exhaust the run's budget. That is a doubt, which makes the
+        // result inconclusive, so that another combination cannot make up for it.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
             result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);

@@ -150,7 +150,7 @@ pub fn sweep_with_owners(
     let checkpointer = collector.checkpointer;
     result?;
 
-    // Check determinism by repeating the first and the worst flagged seeds.
+    // Check determinism by repeating the lowest flagged seeds and those with the longest chains.
     reproduce(&work, &checkpointer.state.tally, threads)?;
     let extensions = checkpointer.state.tally.extensions();
     let result = SweepResult {

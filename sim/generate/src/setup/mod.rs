@@ -114,7 +114,6 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
 
     settings::reconcile_persistence(&mut scenario);
     if workload.is_some() {
-        // The reload at the end of the run then tests a rewrite of the workload's data.
         rewrite_aof(&mut scenario, deployment.faults_until);
     }
     GeneratedSetup {

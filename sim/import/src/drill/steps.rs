@@ -101,7 +101,7 @@ pub fn timeline(
     // An endpoint is the DNS name through which a managed service leads clients to the primary.
     let endpoint_time = endpoint_failover_time(plan);
     let has_endpoint = endpoint_time.is_some();
-    // The seconds until the primary is replaced, or 0 if nothing replaces it.
+    // The seconds within which the primary is replaced, or 0 if nothing replaces it.
     let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
 
     // Processes in the background of the primary's container end with it.

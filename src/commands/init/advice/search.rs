@@ -98,8 +98,8 @@ impl<'a> RemedySearch<'a> {
             }
         }
 
-        // If no input shows `save`, the servers' settings are guesses. A search that rests on
-        // guesses must not conclude that no change helps.
+        // Without a server's file or a reply that shows `save`, the servers' settings are guesses.
+        // A search that rests on guesses must not conclude that no change helps.
         let lacks_settings = self
             .runs
             .rehearsal

@@ -390,7 +390,7 @@ impl ScenarioChangeSearch {
             && let Some(cure) = outage.describe_cure(&trial.runs)
         {
             change.description += &format!(" {cure}");
-            // A rare outage moves no mean significantly, so its cure counts if no harm has changed.
+            // A rare outage may move no mean significantly, so its cure counts if no harm changed.
             helps |= reductions == HarmReductions::default();
         }
 

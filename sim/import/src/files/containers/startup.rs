@@ -102,7 +102,6 @@ impl ServerPods {
             external,
             &mut ImportNotes::default(),
         );
-        // A start is certain if neither the container nor an init container raises a doubt.
         let is_certain = |starts: &[ContainerStart<'_>], index: usize| {
             let mut relevant = starts
                 .iter()

@@ -88,7 +88,6 @@ fn timeline_item(
             FaultDurationSource::Own,
             context,
         )?,
-        // A `then` step without an action only waits.
         None if item.then => TimelineAction::Wait,
         None => bail!(path, "missing field \"do\": expected an action"),
     };
