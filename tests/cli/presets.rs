@@ -105,6 +105,18 @@ fn redisson_follows_a_dns_record_but_not_a_service() {
     assert!((3.5..6.5).contains(&predicted), "{predicted}");
 }
 
+/// In the scorecard, Redisson 4.8.0 keeps its connections, so it waits for a late retransmission.
+#[test]
+fn redisson_waits_for_tcp_after_a_partition() {
+    let mut scenario = silent_host();
+    scenario["timeline"] = json!([{"at": "2s", "do": {"cut": {
+        "from": "clients", "to": "a", "both_ways": true, "lasts": "15s"
+    }}}]);
+
+    let predicted = outage(scenario, json!("redisson-sentinel"));
+    assert!(predicted > 24.0, "{predicted}");
+}
+
 #[test]
 fn jedis_dials_a_cached_address_and_keeps_a_demoted_primary() {
     let mut scenario = moved_name();

@@ -11,7 +11,7 @@ use crate::policy::{
     Backoff, ClusterClientPolicy, ConnectBackoffScope, ErrorAction, InitialTargetNode,
     InternalQueryConnMode, KeepalivePolicy, PipelineResendScope, Policy, ReadFrom, RedirectAction,
     RedirectConnectionMode, RedirectScope, RefreshPolicy, RefreshTrigger, RetryTarget,
-    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy, TimeoutAction,
+    SelfRedirectAction, SlotMapRefreshTarget, SubscribeReplyPolicy,
 };
 use rebound_engine::Duration;
 
@@ -354,7 +354,6 @@ pub(super) fn redisson() -> Policy {
     let again = standalone_policy.on_readonly;
     Policy {
         readonly: true,
-        on_timeout: TimeoutAction::Keep,
         ..in_cluster(standalone_policy, |cluster| {
             cluster.moved_corrects = false;
             cluster.on_moved = RefreshPolicy::Never;

@@ -7,7 +7,7 @@ use super::neutral::{
 use crate::policy::{
     Backoff, ConnectAttemptPolicy, ConnectBackoffScope, ErrorAction, KeepalivePolicy,
     PipelineResendScope, Policy, RedirectAction, RedirectConnectionMode, RedirectScope,
-    RetryableCommands, SurfacedRedirectHandling,
+    RetryableCommands, SurfacedRedirectHandling, TimeoutAction,
 };
 use rebound_engine::Duration;
 
@@ -190,7 +190,7 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
         "ConnectionWatchdog.java:171-198: resubscribe",
         "RedisExecutor.java:668: same_node_only",
         "ConnectionWatchdog.java:67: notices_close",
-        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
         "CommandDecoder.java:384-443: on_transient",
         "RedisExecutor.java:330-375: unsent_timeout",
         "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
@@ -222,7 +222,7 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
         "ConnectionWatchdog.java:171-198: resubscribe",
         "MasterSlaveConnectionManager.java:613-624: same_node_only",
         "ConnectionWatchdog.java:67: notices_close",
-        "RedisExecutor.java:467-483, which keeps the connection but resends: on_timeout",
+        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
         "CommandDecoder.java:384-443: on_transient",
         "RedisExecutor.java:330-375: unsent_timeout",
         "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
@@ -391,6 +391,8 @@ pub(super) fn redisson() -> Policy {
         dial_backoff: backoff,
         dial_attempts: Some(5),
         command_timeout: Some(Duration::secs(3)),
+        // The library also resends an idempotent command then, which this action cannot express.
+        on_timeout: TimeoutAction::Keep,
         timeout_resends: Some(4),
         resend_delay: backoff,
         retry_budget: shared_retry_budget(4),
