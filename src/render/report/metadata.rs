@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{RunReport, SweepReport, Verdict};
+use rebound_sim::results::{SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
 
 use super::document::ReportDocument;
@@ -51,8 +51,7 @@ impl ReportIndexColumns {
                 let reports = || beside.runs.iter().map(|run| &run.report);
                 let mut verdicts =
                     reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
-                let flagged = |run: &&RunReport| run.verdict == Verdict::Flagged;
-                let worst = reports().find(flagged).or(reports().next());
+                let worst = reports().min_by_key(|run| rank_from_worst(run.verdict));
                 ReportIndexColumns {
                     kind,
                     verdict: worst.map(|run| run.verdict),
@@ -193,9 +192,28 @@ fn sweep_result(report: &SweepReport) -> String {
     }
 }
 
+/// A page is clean only if all of its runs are.
+fn rank_from_worst(verdict: Verdict) -> u8 {
+    match verdict {
+        Verdict::Flagged => 0,
+        Verdict::Inconclusive => 1,
+        Verdict::Clean => 2,
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_inconclusive_run_keeps_a_page_from_being_clean() {
+        let mut verdicts = [Verdict::Clean, Verdict::Inconclusive, Verdict::Flagged];
+        verdicts.sort_by_key(|verdict| rank_from_worst(*verdict));
+        assert_eq!(
+            verdicts,
+            [Verdict::Flagged, Verdict::Inconclusive, Verdict::Clean]
+        );
+    }
 
     #[test]
     fn metadata_survives_a_round_trip() {

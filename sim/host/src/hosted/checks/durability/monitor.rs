@@ -243,7 +243,9 @@ impl DurabilityMonitor {
             rename.age += gap;
         }
         let sync_within = self.sync_within;
-        if let Some(rename) = self.renames.pop_if(|rename| rename.age > sync_within) {
+        let is_overdue = |rename: &UnsyncedRename| rename.age > sync_within;
+        if let Some(overdue) = self.renames.iter().rposition(is_overdue) {
+            let rename = self.renames.remove(overdue);
             self.record_finding(Cause::UnsyncedRename, || {
                 format!(
                     "renamed a file to {} and had not synced its directory {sync_within} \

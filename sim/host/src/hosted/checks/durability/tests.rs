@@ -102,3 +102,11 @@ fn a_rename_needs_an_fsync_before_it_and_after_it() {
     );
     assert_eq!(causes("no", "rename fsync-directory run-1.5s run-1.5s"), []);
 }
+
+#[test]
+fn a_later_rename_does_not_hide_an_overdue_one() {
+    assert_eq!(
+        causes("no", "rename run-1.5s rename run-1.5s fsync-directory"),
+        [Cause::UnsyncedRename]
+    );
+}
