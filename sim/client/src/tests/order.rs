@@ -168,6 +168,7 @@ fn nothing_gets_into_a_transaction() {
 #[test]
 fn a_timed_out_command_is_resent_on_a_new_connection() {
     let mut rig = ClientRig::preset("redisson-redirect", sets(), 1);
+    rig.spec.policy.on_timeout = TimeoutAction::Close;
     rig.spec.policy.timeout_resends = Some(2);
     rig.run(ms(20_000), |_, command, _| match command {
         Command::Set(..) => ServerResponse::Silence,
