@@ -83,7 +83,8 @@ final class LettuceRecipe {
             // [topology] Polls all nodes, and reroutes the calls that wait for a dead one.
             .topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
                 .enablePeriodicRefresh(Duration.ofSeconds(3)).build())
-            .nodeFilter(node -> !(node.is(NodeFlag.FAIL) && node.hasNoSlots()))
+            .nodeFilter(node ->
+                !node.hasNoSlots() || (node.isConnected() && !node.is(NodeFlag.FAIL)))
 
             .socketOptions(SOCKET)
             .build());

@@ -75,7 +75,8 @@ class SpringBootRecipe {
     LettuceClientOptionsBuilderCustomizer failoverNodeFilter() {
         return options -> {
             if (options instanceof ClusterClientOptions.Builder cluster) {
-                cluster.nodeFilter(node -> !(node.is(NodeFlag.FAIL) && node.hasNoSlots()));
+                cluster.nodeFilter(node ->
+                    !node.hasNoSlots() || (node.isConnected() && !node.is(NodeFlag.FAIL)));
             }
         };
     }
