@@ -66,7 +66,7 @@ impl ActiveRun<'_> {
         plan.clients() > 0 && self.is_blocked(plan.client_host(ClientId(0)), plan.node_host(node))
     }
 
-    /// Points a proxy's name at its healthy nodes. If there is none, the proxy refuses connections.
+    /// Routes a proxy to its healthy backends. If all backends are down, it refuses connections.
     fn route_proxy(&mut self, name: usize, check: ProxyHealthCheck, sched: &Scheduler) {
         let healthy = self
             .state
@@ -98,7 +98,7 @@ impl ActiveRun<'_> {
     }
 
     /// Runs the health check of one backend and schedules the next. If the node's state changes,
-    /// the proxy is routed anew.
+    /// the proxy's routing is updated.
     #[cold]
     pub(super) fn check_health(&mut self, index: u32, sched: &mut Scheduler) {
         let ProxyBackend {

@@ -233,8 +233,8 @@ impl TrafficObserver {
         attempt.is_complete = is_last && request.kind != CommandKind::Discard;
         let effect = RepeatEffect::of(request.kind, request.args);
         attempt.repeat_effect = attempt.repeat_effect.max(effect);
-        // The family identifies the script, or the first command of the transaction. Zero means
-        // that there is none, so a hash must be at least one.
+        // The family identifies the script, or the first command of the transaction. Zero is
+        // reserved for "no family", so a hash of zero becomes one.
         if attempt.kind != CommandKind::Exec {
             attempt.family = script.map_or(0, |hash| (hash as u32).max(1));
         } else if attempt.family == 0 && request.kind != CommandKind::Multi {

@@ -16,7 +16,8 @@ pub(super) fn candidate_changes(plan: &Plan) -> Vec<CandidateChange> {
     changes
 }
 
-/// Returns the change that applies a diagnosed remedy, or the recipes if no other client lacks it.
+/// Returns the change that applies a diagnosed remedy to the groups that have no recipe. If none of
+/// those groups needs it, returns the recipes instead.
 pub(super) fn for_remedy(plan: &Plan, remedy: ModelledRemedy) -> Vec<CandidateChange> {
     let overrides = remedy.overrides(plan);
     if overrides.is_empty() {

@@ -269,8 +269,9 @@ impl OutagePeriodFinder<'_> {
         }
     }
 
-    /// Ends the last period of a gap with the next served command or, if there is none, with the
-    /// client's departure. It ends earlier if the client was idle on a working connection.
+    /// Ends the last outage of a gap at the next served command. If no later command was served,
+    /// it lasts until the client leaves. It ends earlier if the client was idle on a working
+    /// connection.
     fn close(&self, gap: &ServiceGap<'_>, period: UnservedPeriod) -> UnservedPeriod {
         if let Some(next) = gap.next {
             let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
