@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
-use rebound_sim::scenario::steps::StepSpec;
+use rebound_sim::scenario::steps::{NameList, StepSpec};
 use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
@@ -84,7 +84,7 @@ impl DiscoveryMode {
             // data. `everything` is `appendonly` with `appendfsync always`.
             Self::Standalone => scenario.set_setting("persistence", "everything"),
             Self::Dns => {
-                scenario.set_endpoint(ENDPOINT, "old");
+                scenario.set_endpoint(ENDPOINT, &NameList::One("old".to_owned()));
                 scenario.set_dns_records(&[DnsRecordDraft {
                     name: ENDPOINT.to_owned(),
                     ..DnsRecordDraft::default()

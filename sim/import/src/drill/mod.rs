@@ -19,10 +19,9 @@ use rebound_engine::Duration;
 use rebound_sim::client::preset;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::NameList;
-use rebound_sim::scenario::{Plan, escape, mask_passwords, truncate};
+use rebound_sim::scenario::{Plan, escape, truncate};
 use rebound_trial::catalogue::FailoverIntent;
 use rebound_trial::platform::PlatformReport;
-use serde_json::{Value, json};
 
 use crate::deployment::ImportedDeployment;
 use crate::files::ImportedProxy;
@@ -33,7 +32,7 @@ use crate::variation::Variation;
 pub use error::DrillError;
 pub use guess::{guessed_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load};
-use servers::DrillServers;
+use servers::{DrillServers, ServerSections};
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
 
@@ -72,34 +71,30 @@ pub fn build(
         return Err(format!("--position: expected a number below {positions}").into());
     }
 
-    // The servers keep the spelling of the user's files, so they are assembled as JSON.
-    let mut document = servers.to_json(deployment, drill, options, notes)?;
-    servers.check_connectivity(
-        deployment,
-        document["behaviour"].as_str().unwrap_or_default(),
-        notes,
-    );
+    let mut sections = servers.sections(deployment, drill, options, notes)?;
+    servers.check_connectivity(deployment, &sections.behaviour, notes);
     servers.check_restarts(drill, options, notes);
-    servers.add_lookups(&mut document, drill, options, notes);
+    servers.add_lookups(&mut sections, drill, options, notes);
     assume_persistence(deployment, drill, options, notes);
-    servers.assign_machines(&mut document, notes);
+    servers.assign_machines(&mut sections, notes);
     if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
-        servers.assign_hosts(&mut document, notes);
+        servers.assign_hosts(&mut sections, notes);
     }
-    let proxy = add_proxy(&mut document, deployment, &servers, mode, options, notes);
+    let proxy = add_proxy(&mut sections, deployment, &servers, mode, options, notes);
 
     let containers = servers.containers();
     let is_uncertain = containers.iter().any(|(_, facts)| facts.is_uncertain);
     if is_uncertain {
         doubt_problems(&containers, notes);
     }
-    mask_passwords(&mut document);
 
-    let upgrade_to = match document["behaviour"].as_str() {
-        Some(running) if drill == FailoverKind::RollingUpgrade => Some(versions::upgrade_target(
+    let upgrade_to = if drill == FailoverKind::RollingUpgrade {
+        let running = &sections.behaviour;
+        Some(versions::upgrade_target(
             running, deployment, options, notes,
-        )?),
-        _ => None,
+        )?)
+    } else {
+        None
     };
     let parameters = DrillParameters {
         upgrade_to,
@@ -114,7 +109,7 @@ pub fn build(
         has_scripts: options.has_scripts,
     };
 
-    let mut scenario = ScenarioDraft::from(document);
+    let mut scenario = sections.into_draft();
     let name = escape(options.name.as_deref().unwrap_or(drill.drill_name()));
     scenario.set_name(&truncate(&name, 90));
     scenario.set_source(&format!("rebound init --drill {}", drill.drill_name()));
@@ -123,7 +118,7 @@ pub fn build(
     if let Some(platform) = deployment.platform {
         steps::move_to_platform(&mut scenario, platform);
     }
-    let new_addresses = servers.move_pods(scenario.document_mut(), drill, options, notes);
+    let new_addresses = servers.move_pods(&mut scenario, drill, options, notes);
 
     // The warnings and the steps depend on the defaults and on `--set`, which only a plan resolves.
     let plan = validate(&scenario)?
@@ -189,7 +184,7 @@ fn add_clients(
 
 /// Adds the proxy through which the clients connect, if there is one, and returns it.
 fn add_proxy<'d>(
-    document: &mut Value,
+    sections: &mut ServerSections,
     deployment: &'d ImportedDeployment,
     servers: &DrillServers,
     mode: DeploymentMode,
@@ -209,7 +204,8 @@ fn add_proxy<'d>(
         unseen_proxy::report(deployment, mode, notes);
         return None;
     };
-    document["names"] = json!([servers.proxy_json(proxy, deployment, notes)]);
+    let entry = servers.proxy_entry(proxy, deployment, notes);
+    sections.proxies.push(entry);
     Some(proxy)
 }
 
@@ -438,7 +434,7 @@ fn add_drill(
         scenario.set_max_reconnects(10 * (load_until + settle));
     }
     if timeline.moves_service {
-        scenario.set_endpoint(SERVICE, &plan.nodes[0].name);
+        scenario.set_endpoint(SERVICE, &NameList::One(plan.nodes[0].name.clone()));
     }
 
     let mut groups = scenario.client_groups();

@@ -9,6 +9,7 @@ mod report;
 use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::draft::{DnsRecordDraft, ScenarioDraft};
+use rebound_scenario::scenario::steps::NameList;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
@@ -109,7 +110,7 @@ impl Platform {
         }
 
         let primary = scenario.first_node().unwrap_or_default().to_owned();
-        scenario.set_endpoint(endpoint, &primary);
+        scenario.set_endpoint(endpoint, &NameList::One(primary));
         if let Some(ttl) = profile.record_ttl.value {
             scenario.set_dns_records(&[DnsRecordDraft {
                 name: endpoint.to_owned(),

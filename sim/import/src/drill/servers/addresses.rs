@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use itertools::Itertools;
-use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
-use serde_json::{Value, json};
+use rebound_sim::scenario::draft::ScenarioDraft;
+use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
 
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
@@ -72,10 +72,10 @@ impl NewPodAddresses {
 }
 
 impl DrillServers {
-    /// Returns the addresses that change in `drill`, and fits the scenario's `document` to them.
+    /// Returns the addresses that change in `drill`, and fits `scenario` to them.
     pub fn move_pods(
         &self,
-        document: &mut Value,
+        scenario: &mut ScenarioDraft,
         drill: FailoverKind,
         options: &ImportOptions,
         notes: &mut ImportNotes,
@@ -127,13 +127,13 @@ impl DrillServers {
         notes.assume(format!(
             "A replaced pod gets a new address. If yours keep theirs, pass --ignore {IGNORED_NAME}."
         ));
-        self.start_clients_at_service(document);
+        self.start_clients_at_service(scenario);
 
         if self.mode == DeploymentMode::Cluster {
             let announces =
                 |pod: &ContainerFacts| pod.updates_own_address || pod.updates_peer_addresses;
             if pods.iter().all(|(.., pod)| announces(pod)) {
-                document["cluster"]["announce_ip"] = true.into();
+                scenario.enable_cluster_announce_ip();
             }
 
             let all_move = moved.len() == self.nodes.len() && moved.len() > 1;
@@ -225,19 +225,20 @@ impl DrillServers {
     }
 
     /// No application is configured with a pod's IP address, so the clients get a Service.
-    fn start_clients_at_service(&self, document: &mut Value) {
-        let has_proxy = document["names"].is_array();
+    fn start_clients_at_service(&self, scenario: &mut ScenarioDraft) {
+        let has_proxy = scenario.has_names();
         if has_proxy || self.mode == DeploymentMode::Sentinel {
             return;
         }
 
-        let mut targets = self.nodes.iter().map(|node| &node.name).collect_vec();
+        let mut targets = self
+            .nodes
+            .iter()
+            .map(|node| node.name.clone())
+            .collect_vec();
         if self.mode == DeploymentMode::Standalone {
             targets.truncate(1);
         }
-        document["names"] = json!([{"name": POD_SERVICE, "leads_to": targets}]);
-        for group in document["clients"].as_array_mut().into_iter().flatten() {
-            group["start"] = POD_SERVICE.into();
-        }
+        scenario.set_endpoint(POD_SERVICE, &NameList::Several(targets));
     }
 }

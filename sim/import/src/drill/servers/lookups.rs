@@ -4,9 +4,8 @@
 //! meanwhile (`sentinelReconnectInstance`, 8.0.1, sentinel.c). A lookup of over 2 s puts it in TILT
 //! mode, in which it starts no failover.
 
-use serde_json::{Value, json};
-
 use super::DrillServers;
+use super::sections::{DnsSection, ServerSections};
 use crate::network::{is_host_name, is_loopback};
 use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, ImportOptions};
@@ -17,10 +16,10 @@ use crate::variation::Variation;
 const SLOW_LOOKUP_SECONDS: u64 = 4;
 
 impl DrillServers {
-    /// States the assumption about failed lookups, or applies its variation to `document`.
+    /// States the assumption about failed lookups, or applies its variation to `sections`.
     pub fn add_lookups(
         &self,
-        document: &mut Value,
+        sections: &mut ServerSections,
         drill: FailoverKind,
         options: &ImportOptions,
         notes: &mut ImportNotes,
@@ -30,8 +29,11 @@ impl DrillServers {
         };
 
         if let Some(latency) = options.failed_lookup {
-            document["dns"] =
-                json!({"hostnames": true, "vanish": true, "failure_latency": latency});
+            sections.dns = Some(DnsSection {
+                hostnames: true,
+                vanish: Some(true),
+                failure_latency: Some(latency),
+            });
             return;
         }
 

@@ -1,9 +1,8 @@
 //! Finds the processes that fail together, because they share a pod or an address.
 
 use itertools::Itertools;
-use serde_json::{Value, json};
 
-use super::{DrillServers, ZONES};
+use super::{DrillServers, ServerSections, ZONES};
 use crate::network::is_loopback;
 use crate::notes::ImportNotes;
 use crate::options::HostPlacement;
@@ -117,7 +116,7 @@ impl DrillServers {
 
     /// States the placement for a drill that loses a host. One host for all is written as a zone, because
     /// the processes of a machine also share their loopback interface.
-    pub fn assign_hosts(&self, document: &mut Value, notes: &mut ImportNotes) {
+    pub fn assign_hosts(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
         let mut assume =
             |other, text| notes.assume_within("the placement", [Variation::Placement(other)], text);
         match (self.placement, self.declared_placement()) {
@@ -134,39 +133,27 @@ impl DrillServers {
 
         if self.has_one_host() {
             for index in 0..self.settings().count() {
-                self.entry(document, index)["zone"] = "host".into();
+                sections.location_mut(index).zone = Some("host");
             }
-        }
-    }
-
-    /// Returns the part of a scenario that describes a process. The nodes come first.
-    fn entry<'d>(&self, document: &'d mut Value, index: usize) -> &'d mut Value {
-        if let Some(index) = index.checked_sub(self.nodes.len()) {
-            let instances = &mut document["sentinel"]["instances"];
-            if instances.is_null() {
-                *instances = vec![json!({}); self.sentinels.len()].into();
-            }
-            &mut instances[index]
-        } else {
-            &mut document["nodes"][index]
         }
     }
 
     /// Adds the machines to a scenario, and spreads whole machines over its zones.
-    pub fn assign_machines(&self, document: &mut Value, notes: &mut ImportNotes) {
+    pub fn assign_machines(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
         let machines = self.shared_machines();
         for (machine, zone) in machines.iter().unique().zip(ZONES.iter().cycle()) {
             for index in machines
                 .iter()
                 .positions(|own| own.is_some() && own == machine)
             {
-                let entry = self.entry(document, index);
-                entry["machine"] = json!(machine);
-                if let Some(own) = entry.get_mut("zone") {
-                    *own = json!(zone);
+                let location = sections.location_mut(index);
+                location.machine.clone_from(machine);
+                if location.zone.is_some() {
+                    location.zone = Some(zone);
                 }
             }
         }
+
         let placed = self
             .nodes
             .iter()

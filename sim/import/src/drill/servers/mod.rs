@@ -8,8 +8,7 @@ mod machines;
 mod position;
 mod proxy;
 mod restarts;
-
-use serde_json::{Map, Value, json};
+mod sections;
 
 use crate::deployment::ImportedDeployment;
 use crate::deployment::sentinel::ImportedSentinel;
@@ -22,6 +21,11 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, SigtermReceiver, UpdateStrategy};
 use crate::variation::Variation;
+pub use sections::ServerSections;
+use sections::{
+    ClusterSection, DnsSection, NodeEntry, ProcessLocation, SentinelEntry, SentinelSection,
+    take_shared_settings,
+};
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -185,14 +189,14 @@ impl DrillServers {
             .collect()
     }
 
-    /// Returns the fields of a scenario that describe the processes in `drill`.
-    pub fn to_json(
+    /// Returns the sections of a scenario that describe the processes in `drill`.
+    pub fn sections(
         &self,
         deployment: &ImportedDeployment,
         drill: FailoverKind,
         options: &ImportOptions,
         notes: &mut ImportNotes,
-    ) -> Result<Value, String> {
+    ) -> Result<ServerSections, String> {
         // A version from `--from` or `INFO` replaces those of the images.
         let stated = versions::stated(deployment, options, notes)?;
         let version_of = |settings, notes: &mut ImportNotes| {
@@ -221,11 +225,13 @@ impl DrillServers {
             if let Some(node_version) = shown.or(configured)
                 && node_version != version
             {
-                entry["behaviour"] = node_version.into();
+                entry.behaviour = Some(node_version);
             }
 
             if restarts::loses_data(&node.settings, drill, notes) {
-                entry["config"]["persistence"] = "no-volume".into();
+                entry
+                    .config
+                    .insert("persistence".to_owned(), "no-volume".into());
                 // This is the first node, the primary that the drill's fault strikes.
                 if entries.is_empty() {
                     self.check_membership(drill, notes);
@@ -234,10 +240,6 @@ impl DrillServers {
             entries.push(entry);
         }
 
-        let mut document = json!({"behaviour": version});
-        for field in ["config", "server_config"] {
-            hoist_shared(&mut document, &mut entries, field);
-        }
         if drill == FailoverKind::ZoneLoss && !self.has_one_host() {
             self.assign_zones(&mut entries);
             self.check_reported_zones(notes);
@@ -247,10 +249,20 @@ impl DrillServers {
                 their \"zone\" for your layout.",
             );
         }
-        document["nodes"] = entries.into();
+
+        let mut sections = ServerSections {
+            behaviour: version.clone(),
+            config: take_shared_settings(&mut entries, |entry| &mut entry.config),
+            server_config: take_shared_settings(&mut entries, |entry| &mut entry.server_config),
+            nodes: entries,
+            cluster: None,
+            sentinel: None,
+            dns: None,
+            proxies: Vec::new(),
+        };
 
         if self.mode == DeploymentMode::Cluster {
-            document["cluster"] = self.cluster_json(notes);
+            sections.cluster = Some(self.cluster_section(notes));
         }
 
         if let Some(first) = self.sentinels.first() {
@@ -260,34 +272,31 @@ impl DrillServers {
                 .find_map(InfoOutput::version)
                 .and_then(|version| versions::modelled(&version, notes).ok());
             let configured = version_of(&first.settings, notes)?;
-            let sentinel_version = shown.or(configured).unwrap_or(version);
+            let behaviour = shown.or(configured).unwrap_or(version);
 
-            document["sentinel"] = self.sentinels_json(drill, notes);
-            // A behaviour has the form `VERSION+REMEDY`, and a Sentinel takes only the version.
-            document["sentinel"]["version"] = json!(sentinel_version.split('+').next());
-            document["sentinel"]["service"] = json!(deployment.service.name);
-
-            let shared = &document["sentinel"]["server_config"];
-            if shared["sentinel announce-hostnames"] == "yes"
-                && shared["sentinel resolve-hostnames"] == "yes"
-            {
-                document["dns"] = json!({"hostnames": true});
+            let sentinel =
+                self.sentinel_section(&deployment.service.name, &behaviour, drill, notes);
+            if sentinel.uses_hostnames() {
+                sections.dns = Some(DnsSection {
+                    hostnames: true,
+                    ..DnsSection::default()
+                });
             }
+            sections.sentinel = Some(sentinel);
         }
-        Ok(document)
+        Ok(sections)
     }
 
-    /// Returns the section `cluster`.
-    fn cluster_json(&self, notes: &mut ImportNotes) -> Value {
-        let mut section = json!({});
+    fn cluster_section(&self, notes: &mut ImportNotes) -> ClusterSection {
+        let mut section = ClusterSection::default();
         if self
             .settings()
             .all(|settings| settings.network.get("cluster-announce-ip").is_some())
         {
-            section["announce_ip"] = true.into();
+            section.announce_ip = Some(true);
         }
         if topology::leaves_slots_uncovered(&self.nodes) {
-            section["uncovered"] = true.into();
+            section.uncovered = Some(true);
             notes.assume("Some slots have no owner, as in CLUSTER NODES.");
         }
         section
@@ -318,45 +327,46 @@ impl DrillServers {
     }
 
     /// Puts the primaries in the zones in turn, and their replicas in the following ones.
-    fn assign_zones(&self, entries: &mut [Value]) {
+    fn assign_zones(&self, entries: &mut [NodeEntry]) {
         let shards = self.nodes.chunk_by(|_, next| next.replica_of.is_some());
         let zones = shards
             .enumerate()
             .flat_map(|(index, shard)| ZONES.iter().cycle().skip(index).take(shard.len()));
         for (entry, zone) in entries.iter_mut().zip(zones) {
-            entry["zone"] = json!(zone);
+            entry.location.zone = Some(zone);
         }
     }
 
-    /// Returns the section `sentinel`. It has `instances` only for the settings in which they differ.
-    fn sentinels_json(&self, drill: FailoverKind, notes: &mut ImportNotes) -> Value {
+    fn sentinel_section(
+        &self,
+        service: &str,
+        behaviour: &str,
+        drill: FailoverKind,
+        notes: &mut ImportNotes,
+    ) -> SentinelSection {
         let count = self.sentinels.len();
+        let majority = count as u64 / 2 + 1;
         let restarted = self.restarted(drill);
 
-        let mut entries = Vec::new();
+        let mut instances = Vec::new();
         for (sentinel, zone) in self.sentinels.iter().zip(ZONES.iter().cycle()) {
-            let mut entry = Value::Object(sentinel.settings.config.clone());
-            entry["quorum"] = sentinel.quorum().unwrap_or(count as u64 / 2 + 1).into();
-            entry["server_config"] = sentinel.settings.server_config.clone().into();
-            if restarted[self.nodes.len() + entries.len()]
+            let mut entry = SentinelEntry {
+                config: sentinel.settings.config.clone(),
+                server_config: sentinel.settings.server_config.clone(),
+                ..SentinelEntry::default()
+            };
+            let quorum = sentinel.quorum().unwrap_or(majority);
+            entry.config.insert("quorum".to_owned(), quorum.into());
+
+            if restarted[self.nodes.len() + instances.len()]
                 && restarts::loses_identity(&sentinel.settings, drill, count, notes)
             {
-                entry["volume"] = false.into();
+                entry.volume = Some(false);
             }
             if drill == FailoverKind::ZoneLoss {
-                entry["zone"] = json!(zone);
+                entry.location.zone = Some(zone);
             }
-            entries.push(entry);
-        }
-
-        let mut section = json!({"count": count});
-        hoist_shared(&mut section, &mut entries, "server_config");
-        let instances = entries.iter_mut().filter_map(Value::as_object_mut);
-        for (name, value) in take_shared(instances.collect()) {
-            section[name] = value;
-        }
-        if entries.iter().any(|entry| *entry != json!({})) {
-            section["instances"] = entries.into();
+            instances.push(entry);
         }
 
         if drill.is_rolling()
@@ -365,7 +375,16 @@ impl DrillServers {
         {
             notes.assume("The Sentinels keep running, and keep their version.");
         }
-        section
+
+        // A behaviour has the form `VERSION+REMEDY`, and a Sentinel takes only the version.
+        let (version, _remedies) = behaviour.split_once('+').unwrap_or((behaviour, ""));
+        SentinelSection {
+            count,
+            version: version.to_owned(),
+            service: service.to_owned(),
+            shared: SentinelEntry::take_shared(&mut instances),
+            instances,
+        }
     }
 }
 
@@ -442,50 +461,17 @@ fn align_with_dns_names(sentinels: &mut [ImportedSentinel]) {
     }
 }
 
-fn node_entry(node: &ImportedNode) -> Value {
-    let mut entry = json!({"name": node.name, "config": node.settings.config, "server_config": node.settings.server_config});
-    if let Some(primary) = &node.replica_of {
-        entry["replica_of"] = json!(primary);
-    }
-    if let Some(slots) = &node.slots {
-        let range = |(first, last): &(u16, u16)| format!("{first}-{last}");
-        entry["slots"] = slots.iter().map(range).collect();
-    }
-    entry
-}
+fn node_entry(node: &ImportedNode) -> NodeEntry {
+    let format_range = |(first, last): &(u16, u16)| format!("{first}-{last}");
+    let slots = node.slots.as_ref();
 
-/// Removes and returns the settings that are equal in all `sections`.
-fn take_shared(sections: Vec<&mut Map<String, Value>>) -> Map<String, Value> {
-    let mut shared = sections
-        .first()
-        .map(|section| Map::clone(section))
-        .unwrap_or_default();
-    // Only a single process can have a zone.
-    shared.retain(|name, value| {
-        name != "zone"
-            && sections
-                .iter()
-                .all(|section| section.get(name) == Some(value))
-    });
-    for section in sections {
-        section.retain(|name, _| !shared.contains_key(name));
-    }
-    shared
-}
-
-/// Moves the settings that all `entries` have in `field` to that field of `parent`.
-fn hoist_shared(parent: &mut Value, entries: &mut [Value], field: &str) {
-    let sections = entries
-        .iter_mut()
-        .filter_map(|entry| entry[field].as_object_mut());
-    parent[field] = take_shared(sections.collect()).into();
-
-    // An empty field is not written.
-    for section in entries
-        .iter_mut()
-        .chain([parent])
-        .filter_map(Value::as_object_mut)
-    {
-        section.retain(|name, value| name != field || *value != json!({}));
+    NodeEntry {
+        name: node.name.clone(),
+        replica_of: node.replica_of.clone(),
+        slots: slots.map(|ranges| ranges.iter().map(format_range).collect()),
+        behaviour: None,
+        config: node.settings.config.clone(),
+        server_config: node.settings.server_config.clone(),
+        location: ProcessLocation::default(),
     }
 }

@@ -4,11 +4,12 @@ use std::net::{IpAddr, SocketAddr};
 
 use itertools::Itertools;
 use rebound_sim::scenario::quote_config_word;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::DrillServers;
 use super::hidden_access::entries;
 use super::machines::host_in;
+use super::sections::ProxyEntry;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::{ImportedNode, check_cluster_domain, find_by_name};
@@ -249,12 +250,12 @@ fn check_health_check(
 
 impl DrillServers {
     /// Returns the entry of a scenario's `names`.
-    pub fn proxy_json(
+    pub fn proxy_entry(
         &self,
         proxy: &ImportedProxy,
         deployment: &ImportedDeployment,
         notes: &mut ImportNotes,
-    ) -> Value {
+    ) -> ProxyEntry {
         let place = &proxy.place;
         let settings = self.nodes.iter().map(|node| &node.settings).collect_vec();
         check_containers(proxy, &settings, notes);
@@ -306,8 +307,12 @@ impl DrillServers {
                  no idle connection.",
         );
 
-        let names = targets.iter().map(|index| &self.nodes[*index].name);
-        json!({"name": PROXY, "leads_to": names.collect_vec(), "health_check": proxy.check})
+        let names = targets.iter().map(|index| self.nodes[*index].name.clone());
+        ProxyEntry {
+            name: PROXY,
+            leads_to: names.collect(),
+            health_check: proxy.check,
+        }
     }
 
     /// Returns the index of the node at an address of the proxy. `settings` are those of the nodes.

@@ -177,6 +177,11 @@ impl ScenarioDraft {
         self.document["cluster"] = json!({});
     }
 
+    /// Sets `cluster.announce_ip`.
+    pub fn enable_cluster_announce_ip(&mut self) {
+        self.document["cluster"]["announce_ip"] = true.into();
+    }
+
     /// Adds the default number of Sentinels.
     pub fn enable_sentinel(&mut self, down_after: Duration, failover_timeout: Duration) {
         self.document["sentinel"] =
@@ -216,9 +221,13 @@ impl ScenarioDraft {
         self.document["network"]["tcp"]["mtu"] = bytes.into();
     }
 
-    /// Replaces `names` with one name that leads to `node`, and lets all client groups start there.
-    pub fn set_endpoint(&mut self, name: &str, node: &str) {
-        self.document["names"] = json!([{"name": name, "leads_to": node}]);
+    pub fn has_names(&self) -> bool {
+        self.document["names"].is_array()
+    }
+
+    /// Replaces `names` with one name that leads to `nodes`, and lets all client groups start there.
+    pub fn set_endpoint(&mut self, name: &str, nodes: &NameList) {
+        self.document["names"] = json!([{"name": name, "leads_to": nodes}]);
         self.edit_client_groups(|group| group.set_start(&NameList::One(name.to_owned())));
     }
 

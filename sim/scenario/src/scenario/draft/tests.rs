@@ -38,7 +38,7 @@ fn a_draft_writes_only_the_fields_that_were_set() {
 #[test]
 fn the_changes_of_a_draft_reach_its_plan() {
     let mut draft = pair();
-    draft.set_endpoint("db", "old");
+    draft.set_endpoint("db", &NameList::One("old".to_owned()));
     draft.set_name_on_localhost(0);
     draft.set_dns_records(&[DnsRecordDraft {
         name: "db".to_owned(),
