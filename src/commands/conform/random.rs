@@ -9,7 +9,7 @@ use std::time::Duration;
 use rebound_batch::Seeds;
 use rebound_conform::live::{LiveError, LiveRunResult, ServerBinary, verdict};
 use rebound_conform::{ModelAgreement, ReferenceModelRuns};
-use rebound_sim::scenario::{Plan, escape, parse};
+use rebound_sim::scenario::{Plan, escape, validate_document};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -90,9 +90,9 @@ pub fn save_all(seeds: &Seeds, folder: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Parses a generated scenario.
+/// Validates a generated scenario.
 pub fn plan(scenario: &Value, seed: u64) -> Result<Arc<Plan>, Failure> {
-    let plan = parse(&scenario.to_string(), &name(seed));
+    let plan = validate_document(scenario, &name(seed));
     plan.map(Arc::new).map_err(Failure::usage)
 }
 

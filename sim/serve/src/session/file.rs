@@ -65,7 +65,7 @@ impl ClientRecordingFile {
             return Err(wrong("schema", &self.schema, ClientRecordingFile::SCHEMA));
         }
 
-        let plan = scenario::parse(&self.scenario.to_string(), path);
+        let plan = scenario::validate_document(&self.scenario, path);
         let mut plan = plan.map_err(|mut error: ScenarioError| {
             // The position refers to the re-serialised scenario, which the user cannot see.
             error.file = "scenario".to_owned();

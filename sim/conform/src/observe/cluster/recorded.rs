@@ -75,7 +75,7 @@ fn model_histories(
     runs: std::ops::Range<u64>,
 ) -> Result<Vec<ClusterHistory>, RecordingError> {
     let run = |run| {
-        let plan = scenario::parse(&script.scenario_json(run), "the recorded cluster");
+        let plan = scenario::validate_document(&script.scenario_json(run), "the recorded cluster");
         let mut plan = plan.map_err(|error| {
             RecordingError::whole(format!("{error}"), "a cluster that the model supports")
         })?;

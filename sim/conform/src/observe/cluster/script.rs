@@ -303,7 +303,7 @@ impl RecordedClusterScenario {
     }
 
     /// Returns the scenario of a run as JSON.
-    pub(crate) fn scenario_json(&self, run: u64) -> String {
+    pub(crate) fn scenario_json(&self, run: u64) -> Value {
         let start = self.start(run);
         let end = format_millis(start + self.duration);
         let timeline = self.timeline.iter();
@@ -326,7 +326,6 @@ impl RecordedClusterScenario {
             "timeline": timeline.collect::<Vec<Value>>(),
             "phases": {"faults_until": end, "load_until": end, "settle_within": "1s"},
         })
-        .to_string()
     }
 }
 

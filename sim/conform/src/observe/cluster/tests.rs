@@ -171,7 +171,7 @@ fn bus_holds_and_epoch_bumps_become_timeline_steps() {
     let script =
         RecordedClusterScenario::of(&lines.collect::<Vec<RecordingFileLine>>()).expect("a script");
     assert!(script.is_complete, "{:?}", script.skipped);
-    let scenario = script.scenario_json(0);
+    let scenario = script.scenario_json(0).to_string();
     for done in [
         r#"{"clog":{"from":"b@bus","lasts":"400000us","to":"a@bus"}}"#,
         r#"{"command":{"node":"a","run":["CLUSTER BUMPEPOCH"]}}"#,
