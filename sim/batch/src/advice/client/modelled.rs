@@ -52,6 +52,13 @@ impl RecipeChange {
         } else if usage.read_timeout() > RecipeUse::default().read_timeout() {
             let timeout = usage.read_timeout();
             overrides.push(format!("{}:command_timeout={timeout}", group.name));
+
+            // Such a recipe pings once per timeout, and then waits for another timeout.
+            let keepalive = improved.policy().keepalive;
+            if keepalive.is_some_and(|keepalive| keepalive.max_silence.is_some()) {
+                let silence = timeout.times(2);
+                overrides.push(format!("{}:keepalive.max_silence={silence}", group.name));
+            }
         }
 
         Some(RecipeChange {
@@ -119,7 +126,9 @@ impl ModelledRemedy {
         match self {
             Self::SetTimeouts => super::general_sentence(ClientRemedy::SetTimeout),
             Self::LeaveReplica => super::general_sentence(ClientRemedy::ReconnectOnReadonly),
-            Self::FollowSwitches => super::general_sentence(ClientRemedy::AskSentinelAgain),
+            Self::FollowSwitches => {
+                "Subscribe to +switch-master at a Sentinel, and move to the new primary at once."
+            }
             Self::RefreshSlotMap => super::general_sentence(ClientRemedy::RefreshSlotMap),
             Self::RetrySooner => super::general_sentence(ClientRemedy::RetrySooner),
             Self::ReconnectOnSelfRedirect => {
@@ -180,7 +189,7 @@ impl ModelledRemedy {
                 cluster.is_some_and(|cluster| cluster.on_trouble != RefreshPolicy::AtOnce),
                 "cluster.on_trouble=at-once",
             ),
-            Self::RetrySooner => (policy.dial_backoff.high > SECOND, "dial_backoff.high=1s"),
+            Self::RetrySooner => return shorter_backoff(group),
             Self::ReconnectOnSelfRedirect => (
                 cluster.is_some_and(|cluster| cluster.own_address == SelfRedirectAction::Resend),
                 "cluster.own_address=reconnect",
@@ -193,6 +202,20 @@ impl ModelledRemedy {
             Vec::new()
         }
     }
+}
+
+/// Returns the settings that limit the pause between two connection attempts to a second.
+fn shorter_backoff(group: &ClientGroup) -> Vec<String> {
+    let backoff = &group.policy.dial_backoff;
+    let mut settings = Vec::new();
+
+    // The shortest wait applies even if it exceeds the longest.
+    for (name, bound) in [("low", backoff.low), ("high", backoff.high)] {
+        if bound > SECOND {
+            settings.push(format!("dial_backoff.{name}={SECOND}"));
+        }
+    }
+    settings
 }
 
 /// Returns the timeouts of the recipes that `group` lacks. Any read timeout would break a blocking
@@ -266,6 +289,7 @@ mod tests {
     use rebound_sim::scenario::parse;
 
     use super::*;
+    use crate::advice::server::ScenarioPatch;
 
     fn plan(policy: &str, workload: &str) -> Plan {
         let text = format!(
@@ -290,6 +314,76 @@ mod tests {
             ["app:preset=redis-py-recipe", "app:command_timeout=11s"]
         );
         assert!(recipe.advice.excerpts[0].notes.concat().contains("10 s"));
+    }
+
+    fn apply(overrides: Vec<String>, plan: &Plan) -> Plan {
+        let patch = ScenarioPatch {
+            overrides,
+            ..ScenarioPatch::default()
+        };
+        patch.apply(plan).expect("the overrides are valid")
+    }
+
+    /// `--suggest` skips a change that makes the scenario invalid, so no report would show a typo.
+    #[test]
+    fn each_remedy_is_a_valid_change_that_leaves_nothing_missing() {
+        use ModelledRemedy::*;
+
+        let cases = [
+            (
+                SetTimeouts,
+                "",
+                "{preset: no-capa, command_timeout: null, dial_timeout: 9s}",
+            ),
+            (LeaveReplica, "", "{preset: no-capa, on_readonly: surface}"),
+            (
+                FollowSwitches,
+                "sentinel: {}",
+                "{preset: sentinel-aware, sentinel: {on_switch: null}}",
+            ),
+            (
+                RefreshSlotMap,
+                "cluster: {}",
+                "{preset: warm-cluster, cluster: {on_trouble: never}}",
+            ),
+            (
+                RetrySooner,
+                "",
+                "{preset: no-capa, dial_backoff: {low: 0s, base: 1s, high: 30s}}",
+            ),
+            (
+                RetrySooner,
+                "",
+                "{preset: no-capa, dial_backoff: {low: 5s, base: 5s, high: 5s}}",
+            ),
+            (
+                ReconnectOnSelfRedirect,
+                "cluster: {}",
+                "{preset: warm-cluster, cluster: {own_address: resend}}",
+            ),
+        ];
+        for (remedy, section, policy) in cases {
+            let text = format!(
+                "name: s\nnodes: [{{name: a}}, {{name: b, replica_of: a}}]\n{section}\n\
+                 clients: [{{name: app, policy: {policy}}}]"
+            );
+            let before = parse(&text, "s.yaml").unwrap();
+
+            let overrides = remedy.overrides(&before);
+            assert!(!overrides.is_empty(), "{remedy:?}");
+            let left = remedy.overrides(&apply(overrides, &before));
+            assert!(left.is_empty(), "{remedy:?}: {left:?}");
+        }
+    }
+
+    #[test]
+    fn the_pings_of_a_recipe_slow_down_with_its_timeout() {
+        let worker = plan("redisson", "{mix: {blpop: 1}, blpop_timeout: 10s}");
+        let recipe = RecipeChange::of_group(&worker, 0).unwrap();
+
+        let changed = apply(recipe.overrides, &worker);
+        let keepalive = changed.groups[0].policy.keepalive.unwrap();
+        assert_eq!(keepalive.max_silence, Some(Duration::secs(22)));
     }
 
     #[test]

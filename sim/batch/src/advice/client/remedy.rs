@@ -35,7 +35,7 @@ impl ProgramRemedy {
     /// Returns the remedy as sentences, with the options of each recipe that applies it.
     pub fn describe(self, profile: &ClientProfile) -> String {
         let parts = self.parts(&profile.usage);
-        let timeout = (profile.usage.command_seconds() + 1).to_string();
+        let timeout = profile.usage.read_timeout_seconds().to_string();
         let mut sentences: Vec<String> = parts
             .iter()
             .map(|(sentence, _)| sentence.replace("{timeout}", &timeout))

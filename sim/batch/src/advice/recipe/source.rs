@@ -66,7 +66,12 @@ impl RecipeUse {
 
     /// Returns the read timeout to advise.
     pub fn read_timeout(&self) -> Duration {
-        Duration::secs(self.command_seconds() + 1)
+        Duration::secs(self.read_timeout_seconds())
+    }
+
+    /// Returns [`read_timeout`](Self::read_timeout) in seconds.
+    pub(crate) fn read_timeout_seconds(&self) -> u64 {
+        self.command_seconds() + 1
     }
 
     /// Returns whether the program has one of the listed modes, if any, and each listed workload.
