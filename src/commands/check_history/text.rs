@@ -69,8 +69,9 @@ fn render_details(history: &HistoryReport) -> String {
     }
     let more = history.misfits.len().saturating_sub(MAX_EXPLAINED);
     if more > 0 {
+        let verb = if more == 1 { "is" } else { "are" };
         let more = count(more as u64, "more key");
-        text.push_str(&format!("  and {more} that are not linearizable\n"));
+        text.push_str(&format!("  and {more} that {verb} not linearizable\n"));
     }
     text
 }

@@ -144,7 +144,10 @@ impl ClusterHistory {
                         let peer = name_of(peer);
                         // `normalize` drops these where they repeat the peer's earlier state.
                         if at > 0.0 {
-                            record(if flags.contains("fail") {
+                            let is_suspected = flags
+                                .split(',')
+                                .any(|flag| matches!(flag, "fail" | "fail?"));
+                            record(if is_suspected {
                                 ClusterMilestoneKind::Suspects(peer.clone())
                             } else {
                                 ClusterMilestoneKind::TakesBack(peer.clone())

@@ -125,7 +125,11 @@ impl RecordedSentinelScenario {
             RecordedEvent::Start { node, port, .. } if !running => {
                 // A Sentinel announces its proxy's port, which is its own plus ten.
                 let is_sentinel = node.starts_with('s');
-                let port = if is_sentinel { port + 10 } else { *port };
+                let port = if is_sentinel {
+                    port.saturating_add(10)
+                } else {
+                    *port
+                };
                 self.names.ports.insert(port, node.to_lowercase());
                 if !is_sentinel {
                     self.nodes.push(node.to_lowercase());
