@@ -47,14 +47,18 @@ fn a_server_that_dies_during_a_run_is_reported() {
             .expect("a program to run");
         let parent = child.id();
         wait_until("its servers run", || children_of(parent).len() >= 2);
-        // By then the servers are synchronised and the scenario is still running.
+        // By then the scenario is running, unless a busy machine has delayed the synchronization.
         std::thread::sleep(std::time::Duration::from_secs(3));
         let one = i32::try_from(children_of(parent)[0]).expect("a pid");
         kill_process(Pid::from_raw(one).expect("a pid"), Signal::KILL).expect("a signal");
         let ended = child.wait_with_output().expect("an end");
         let said = String::from_utf8_lossy(&ended.stderr);
         assert_eq!(ended.status.code(), Some(2), "{said}");
-        assert!(said.contains("ended unexpectedly"), "{said}");
+        assert!(
+            said.contains("ended unexpectedly") || said.contains("exited during startup"),
+            "{said}"
+        );
+        assert!(said.contains("the last lines of"), "{said}");
     }
 }
 

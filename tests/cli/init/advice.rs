@@ -147,6 +147,13 @@ fn options_of(remedy: &Value) -> Option<String> {
     )
 }
 
+/// A row omits the flags of its figures that are false, whereas advice writes some of them.
+fn without_unset_flags(figures: &Value) -> Value {
+    let mut fields = figures.as_object().unwrap().clone();
+    fields.retain(|_, value| *value != false);
+    fields.into()
+}
+
 #[test]
 #[ignore = "slow: runs every drill with each remedy"]
 fn advice_keeps_its_promises_and_ends() {
@@ -192,14 +199,18 @@ fn advice_keeps_its_promises_and_ends() {
             let next = table(&lab, &line).1;
             let figures = |drill: &Value| {
                 let mut rows = next["drills"].as_array().unwrap().iter();
-                &rows.find(|it| it["drill"] == *drill).unwrap()["figures"]["measured"]
+                let row = rows.find(|row| row["drill"] == *drill).unwrap();
+                without_unset_flags(&row["figures"]["measured"])
             };
             prop_assert_eq!(
                 figures(&advice["drill"]),
-                &advice["remedy"]["harm"]["measured"]
+                without_unset_flags(&advice["remedy"]["harm"]["measured"])
             );
             for cost in advice["remedy"]["costs"].as_array().unwrap() {
-                prop_assert_eq!(figures(&cost["drill"]), &cost["after"]["measured"]);
+                prop_assert_eq!(
+                    figures(&cost["drill"]),
+                    without_unset_flags(&cost["after"]["measured"])
+                );
             }
             prop_assert!(
                 warnings(&next)

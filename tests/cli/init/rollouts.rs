@@ -89,7 +89,8 @@ fn workloads_and_their_policies_decide_what_happens_together() {
 #[ignore = "slow: runs sixty rollouts"]
 fn a_rare_loss_is_found_and_has_the_frequency_that_single_runs_give() {
     let lab = lab();
-    let drill = "after-failover.yaml --drill rolling-restart --clients 1";
+    // With a guessed library, the table would have other clients than the written scenario.
+    let drill = "after-failover.yaml --drill rolling-restart --clients 1 --client valkey-go";
     let (code, report) = table(&lab, &format!("{drill} --max-lost-writes 0 --no-advice"));
     assert_eq!(code, 1);
     let runs = report["drills"][0]["sample"]["runs"].as_array().unwrap();

@@ -11,6 +11,11 @@ from rebound_valkey import Rebound, ReboundError
 
 rebound = Rebound()
 
+# These failovers must be armed for a request.
+NEED_REQUEST = ("lost-reply", "closed-connection")
+# After these failovers, the same node is the primary.
+KEEP_PRIMARY = ("restart", "client-partition", "failback")
+
 
 def read(replies):
     line = replies.readline().decode().strip()
@@ -51,7 +56,8 @@ def fitting():
 
 def each(*names):
     """Runs each failover twice, so that it also meets the roles that it has left behind."""
-    for name in [name for name in names or fitting() if name != "lost-reply" for _ in range(2)]:
+    names = [name for name in names or fitting() if name not in NEED_REQUEST]
+    for name in [name for name in names for _ in range(2)]:
         rebound.send("TEST", name)
         before, count = send("INCR a")
         assert count == 1, (name, count)
@@ -61,7 +67,7 @@ def each(*names):
         assert count == 2, (name, count)
         assert send("GET {a}absent")[1] is None
         is_fixed = rebound.mode == "standalone" and rebound.host[0].isdigit()
-        moves = name in ("planned", "slow-hand-over") or not is_fixed and name != "restart"
+        moves = name in ("planned", "slow-hand-over") or not is_fixed and name not in KEEP_PRIMARY
         assert name == "slot-migration" or (after != before) == moves, (name, before, after)
         rebound.reset()
         roles = [call(node, "ROLE") for node in rebound.nodes]

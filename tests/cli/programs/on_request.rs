@@ -44,10 +44,10 @@ pub fn check_every_failover(servers: &str) {
     for (mode, rows) in one_in(
         4,
         [
-            ("dns", 16),
-            ("standalone", 14),
-            ("sentinel", 18),
-            ("cluster", 20),
+            ("dns", 22),
+            ("standalone", 20),
+            ("sentinel", 24),
+            ("cluster", 26),
         ],
     ) {
         let result = passed(
@@ -77,7 +77,7 @@ pub fn check_losses(servers: &str) {
 }
 
 #[test]
-#[ignore = "slow: twenty failovers"]
+#[ignore = "slow: ninety failovers"]
 fn every_failover_can_be_repeated_in_every_mode() {
     check_every_failover(MODEL);
 }
