@@ -112,7 +112,6 @@ pub(super) fn assumed_age(what: &ClusterEvent, ago: Duration) -> Duration {
 struct LastClusterPoll {
     nodes: BTreeMap<String, ClusterNodesEntry>,
     info: Map<String, Value>,
-    health: ClusterHealth,
 }
 
 /// Polls a node until the run ends.
@@ -123,8 +122,6 @@ pub(super) async fn poll(context: Rc<LiveRunState>, node: NodeId) {
         tokio::time::sleep(PERIOD).await;
         if !context.is_running(node) {
             conn = None;
-            // A restarted process begins in `cluster_state:fail`, which must show as a change.
-            last.health = ClusterHealth::Ok;
             continue;
         }
         if conn.is_none() {
@@ -165,19 +162,27 @@ fn record_changes(
         context.record_line(&who, RecordedEvent::Nodes { d: changed });
         last.nodes = now;
     }
+
     let now = parse_cluster_info(&info_text);
     let mut changed = now.clone();
     changed.retain(|name, value| last.info.get(name) != Some(&*value));
     if !changed.is_empty() {
         context.record_line(&who, RecordedEvent::ClusterInfo { d: changed });
     }
+
     let state = cluster_health(&now);
-    if (state == ClusterHealth::Ok) != (last.health == ClusterHealth::Ok) {
-        let event = Event::Node(node, ServerEvent::Cluster(ClusterEvent::State { state }));
-        context.record(context.now(), event);
-        last.health = state;
+    let was_up = context.node(node).cluster_health.get() == ClusterHealth::Ok;
+    if (state == ClusterHealth::Ok) != was_up {
+        trace_health(context, node, state);
     }
     last.info = now;
+}
+
+/// Traces a node's cluster state, which holds until a poll finds another.
+pub(super) fn trace_health(context: &LiveRunState, node: NodeId, state: ClusterHealth) {
+    context.node(node).cluster_health.set(state);
+    let event = ServerEvent::Cluster(ClusterEvent::State { state });
+    context.record(context.now(), Event::Node(node, event));
 }
 
 #[cfg(test)]

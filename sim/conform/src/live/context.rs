@@ -12,7 +12,9 @@ use rebound_net::HostId;
 use rebound_sim::scenario::{Plan, StepTiming, Trigger};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::{Addr, Command, FailoverState, NodeId, ReplicationStatus, Role};
+use rebound_sim::valkey::{
+    Addr, ClusterHealth, Command, FailoverState, NodeId, ReplicationStatus, Role,
+};
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::sync::{Notify, oneshot};
 
@@ -33,6 +35,8 @@ pub struct LiveNode {
     pub status: Cell<ReplicationStatus>,
     /// Its shard at the last poll, identified by the shard's initial primary.
     pub shard: Cell<NodeId>,
+    /// Its latest cluster state in the trace.
+    pub(super) cluster_health: Cell<ClusterHealth>,
     /// Its latest state from any source, for triggers.
     pub known: Cell<LatestNodeRole>,
     /// True from sending `FAILOVER` until the hand-over is seen to end.

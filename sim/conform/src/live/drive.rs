@@ -11,7 +11,7 @@ use rebound_engine::{CompactSort, Time};
 use rebound_sim::scenario::{Plan, TimelineAction};
 use rebound_sim::sentinel::SentinelId;
 use rebound_sim::trace::{FaultKind, Record, Sink};
-use rebound_sim::valkey::{Addr, Command, NodeId, ReplicationStatus};
+use rebound_sim::valkey::{Addr, ClusterHealth, Command, NodeId, ReplicationStatus};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use tokio::task::{LocalSet, spawn_local};
 
@@ -242,6 +242,7 @@ fn prepare_nodes(
             ports: *node_ports,
             status: Cell::new(ReplicationStatus::default()),
             shard: Cell::new(plan.root_of(id)),
+            cluster_health: Cell::new(ClusterHealth::Ok),
             known: Cell::new(LatestNodeRole::initial(node.replica_of.is_some())),
             handing_over: Cell::new(false),
             resumed_at: Cell::new(Time::ZERO),

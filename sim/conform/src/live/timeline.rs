@@ -10,9 +10,10 @@ use rebound_sim::scenario::{
 };
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_sim::trace::{Event, FaultKind};
-use rebound_sim::valkey::{FailoverState, NodeId, ReplicationStatus, Role};
+use rebound_sim::valkey::{ClusterHealth, FailoverState, NodeId, ReplicationStatus, Role};
 use tokio::sync::{mpsc, oneshot};
 
+use super::cluster_poll;
 use super::context::{
     LatestNodeRole, LiveNode, LiveRunState, OperatorPipeline, bus_proxy_name, node_letter,
     sentinel_name,
@@ -254,8 +255,15 @@ impl LiveTimelineExecutor {
     }
 
     fn restart(&self, node: NodeId) {
-        self.context
-            .restart(node_letter(node), &self.context.node(node).server);
+        let context = &self.context;
+
+        // A cluster node starts in `cluster_state:fail` (`clusterInit`). Its role is polled more
+        // often than that state, so a replaced primary would otherwise appear to serve again.
+        if context.plan.cluster.is_some() && !context.is_running(node) {
+            cluster_poll::trace_health(context, node, ClusterHealth::Starting);
+        }
+
+        context.restart(node_letter(node), &context.node(node).server);
     }
 
     /// Ends all active faults and prevents new ones.
