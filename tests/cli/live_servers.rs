@@ -1,7 +1,7 @@
 //! `rebound conform --real-time` with the real servers in `REBOUND_SERVERS`.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -38,26 +38,32 @@ fn the_live_driver_causes_no_differences() {
 #[ignore = "needs real servers: run .ci/full servers"]
 fn a_server_that_dies_during_a_run_is_reported() {
     let lab = Lab::new();
+    let folder = temporary(&lab);
+    let has_failover_begun = || {
+        left_in(&folder).iter().any(|run| {
+            let log = std::fs::read_to_string(run.join("old/log"));
+            log.is_ok_and(|log| log.contains("FAILOVER requested"))
+        })
+    };
+
     for server in real_servers() {
-        let child = Command::new(crate::program::binary())
-            .current_dir(lab.path(""))
-            .args(["conform", "--real-time", "--server", &server, CLEAN])
+        // The load lasts long enough for a busy machine to send the signal.
+        let child = lab
+            .rebound(&["conform", "--real-time", "--server", &server, CLEAN])
+            .args(["--set", "phases.load_until=20s"])
+            .env("TMPDIR", &folder)
             .stderr(Stdio::piped())
             .spawn()
             .expect("a program to run");
-        let parent = child.id();
-        wait_until("its servers run", || children_of(parent).len() >= 2);
-        // By then the scenario is running, unless a busy machine has delayed the synchronization.
-        std::thread::sleep(std::time::Duration::from_secs(3));
-        let one = i32::try_from(children_of(parent)[0]).expect("a pid");
+
+        wait_until("the failover begins", has_failover_begun);
+        let one = i32::try_from(children_of(child.id())[0]).expect("a pid");
         kill_process(Pid::from_raw(one).expect("a pid"), Signal::KILL).expect("a signal");
+
         let ended = child.wait_with_output().expect("an end");
         let said = String::from_utf8_lossy(&ended.stderr);
         assert_eq!(ended.status.code(), Some(2), "{said}");
-        assert!(
-            said.contains("ended unexpectedly") || said.contains("exited during startup"),
-            "{said}"
-        );
+        assert!(said.contains("ended unexpectedly"), "{said}");
         assert!(said.contains("the last lines of"), "{said}");
     }
 }
