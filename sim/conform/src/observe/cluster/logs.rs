@@ -282,3 +282,26 @@ fn longest_chain(hops: &[RecordedRedirect], errs: &[FailedCommandAttempt]) -> u3
     let rows = steps.split(|(_, redirect)| !redirect);
     rows.map(|row| row.len() as u32).max().unwrap_or(0)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_failure_flag_is_a_suspicion() {
+        let is_suspected = |flags: &str| {
+            let entry = format!(r#"["{flags}", "A", 1, "connected", ""]"#);
+            let line = format!(r#"{{"t": 1, "who": "A", "ev": "nodes", "d": {{"B": {entry}}}}}"#);
+            let recording = [serde_json::from_str(&line).unwrap()];
+
+            let (history, _) =
+                ClusterHistory::recorded(String::new(), &recording, 0.0, str::to_owned);
+            let mut milestones = history.milestones.iter();
+            milestones.any(|event| matches!(event.what, ClusterMilestoneKind::Suspects(_)))
+        };
+
+        assert!(is_suspected("slave,fail?"));
+        assert!(is_suspected("slave,fail?,nofailover"));
+        assert!(!is_suspected("slave,nofailover"));
+    }
+}
