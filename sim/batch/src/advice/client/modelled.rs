@@ -209,11 +209,15 @@ fn shorter_backoff(group: &ClientGroup) -> Vec<String> {
     let backoff = &group.policy.dial_backoff;
     let mut settings = Vec::new();
 
-    // The shortest wait applies even if it exceeds the longest.
-    for (name, bound) in [("low", backoff.low), ("high", backoff.high)] {
-        if bound > SECOND {
-            settings.push(format!("dial_backoff.{name}={SECOND}"));
-        }
+    // The cap applies after the growth and the jitter, so it limits every kind of backoff.
+    let (_, longest_wait) = backoff.bounds(u32::MAX);
+    if longest_wait > SECOND {
+        settings.push(format!("dial_backoff.cap={SECOND}"));
+    }
+
+    // A coarse timer would round the capped wait up again.
+    if backoff.tick.is_some_and(|tick| tick > SECOND) {
+        settings.push(format!("dial_backoff.tick={SECOND}"));
     }
     settings
 }
@@ -373,6 +377,27 @@ mod tests {
             assert!(!overrides.is_empty(), "{remedy:?}");
             let left = remedy.overrides(&apply(overrides, &before));
             assert!(left.is_empty(), "{remedy:?}: {left:?}");
+        }
+    }
+
+    #[test]
+    fn reconnecting_sooner_limits_every_wait_to_a_second() {
+        for backoff in [
+            "{low: 0s, base: 1s, high: 30s, factor: 2}",
+            "{low: 5s, base: 5s, high: 5s}",
+            "{low: 0s, base: 100ms, high: 500ms, jitter: 20s}",
+            "{low: 100ms, base: 100ms, high: 100ms, tick: 10s}",
+        ] {
+            let before = plan(
+                &format!("{{preset: no-capa, dial_backoff: {backoff}}}"),
+                "{}",
+            );
+            let after = apply(ModelledRemedy::RetrySooner.overrides(&before), &before);
+
+            for attempt in 0..20 {
+                let (_, longest) = after.groups[0].policy.dial_backoff.bounds(attempt);
+                assert!(longest <= SECOND, "{backoff}: {longest}");
+            }
         }
     }
 
