@@ -132,8 +132,11 @@ fn parse_values(text: &str) -> Result<Vec<ScenarioOverride>, String> {
 
     let mut depth = 0_usize;
     let mut is_quoted = false;
+    let mut is_escaped = false;
     let values = values.split(|char: char| {
         match char {
+            _ if is_escaped => is_escaped = false,
+            '\\' if is_quoted => is_escaped = true,
             '"' => is_quoted = !is_quoted,
             '[' | '{' if !is_quoted => depth += 1,
             ']' | '}' if !is_quoted => depth = depth.saturating_sub(1),
@@ -170,5 +173,12 @@ mod tests {
         let values: Vec<&str> = changes.iter().map(ScenarioOverride::value).collect();
         assert_eq!(values, [r#"["a","b]"]"#, r#""c,d""#, "e"]);
         assert_eq!(changes[2].name(), "app:start");
+    }
+
+    #[test]
+    fn an_escaped_quote_does_not_end_a_value() {
+        let changes = parse_values(r#"requirepass="a\",b","c\\",d"#).expect("three values");
+        let values: Vec<&str> = changes.iter().map(ScenarioOverride::value).collect();
+        assert_eq!(values, [r#""a\",b""#, r#""c\\""#, "d"]);
     }
 }
