@@ -8,6 +8,7 @@ use rebound_batch::bisect::{BehaviourFindingRate, BisectedRuleEffect, BisectedVe
 use rebound_batch::{BisectOptions, BisectReport, Seeds};
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::shell_word;
+use rebound_sim::valkey::{Behaviour, Remedy};
 
 use crate::arguments::{
     BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_parser,
@@ -68,7 +69,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
 
     let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
-    out.report(&report, |out| text(out, &report, &options.seeds, &suggest))?;
+    out.report(&report, |out| text(out, &report, &options, &suggest))?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
     Ok(match (&report.same, report.under.inconclusive) {
@@ -79,7 +80,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
-fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> String {
+fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &str) -> String {
+    let seeds = &options.seeds;
     let under = format!("{} under {}", report.scenario, report.under.behaviour);
     let Some(same) = &report.same else {
         return format!("{under}, seeds {seeds}: nothing found\n");
@@ -101,14 +103,15 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
         text.push_str(&describe_rules(turn, report.seeds));
     }
 
+    let start = options.behaviour;
     let is_fix = |tried: &&BehaviourFindingRate| tried.runs == 0 && tried.inconclusive == 0;
     let (fixes, others): (Vec<_>, Vec<_>) = report.remedies.iter().partition(is_fix);
     text.push_str(&heading(&format!(
         "Remedies, each added to {}",
         report.under.behaviour
     )));
-    text.push_str(&wrapped_row("fix it", &remedy_names(&fixes)));
-    text.push_str(&wrapped_row("do not", &remedy_names(&others)));
+    text.push_str(&wrapped_row("fix it", &remedy_names(&fixes, start)));
+    text.push_str(&wrapped_row("do not", &remedy_names(&others, start)));
 
     if fixes.is_empty() && !report.versions.iter().any(|tried| is_fix(&tried)) {
         text.push_str(&format!(
@@ -118,22 +121,18 @@ fn text(out: &Output, report: &BisectReport, seeds: &Seeds, suggest: &str) -> St
     text
 }
 
-fn remedy_names(tried: &[&BehaviourFindingRate]) -> String {
+/// Lists the remedy that each of the `tried` behaviours adds to `start`.
+fn remedy_names(tried: &[&BehaviourFindingRate], start: &Behaviour) -> String {
     if tried.is_empty() {
         return "none".to_owned();
     }
     tried
         .iter()
-        .map(|rate| last_remedy(&rate.behaviour))
+        .filter_map(|rate| Behaviour::named(&rate.behaviour))
+        .flat_map(|behaviour| behaviour.remedies.iter())
+        .filter(|remedy| !start.remedies.has(*remedy))
+        .map(Remedy::name)
         .join(", ")
-}
-
-/// Returns the last remedy in a behaviour's name, `VERSION+REMEDY+REMEDY`. The report's format has
-/// only that name.
-fn last_remedy(behaviour: &str) -> &str {
-    behaviour
-        .rsplit_once('+')
-        .map_or(behaviour, |(_, remedy)| remedy)
 }
 
 fn version_rows(tried: &[BehaviourFindingRate], seeds: u64) -> String {
