@@ -1,7 +1,7 @@
 //! `rebound conform --real-time` with the real servers in `REBOUND_SERVERS`.
 
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
@@ -48,8 +48,9 @@ fn a_server_that_dies_during_a_run_is_reported() {
 
     for server in real_servers() {
         // The load lasts long enough for a busy machine to send the signal.
-        let child = lab
-            .rebound(&["conform", "--real-time", "--server", &server, CLEAN])
+        let child = Command::new(crate::program::binary())
+            .current_dir(lab.path(""))
+            .args(["conform", "--real-time", "--server", &server, CLEAN])
             .args(["--set", "phases.load_until=20s"])
             .env("TMPDIR", &folder)
             .stderr(Stdio::piped())
