@@ -120,6 +120,31 @@ fn only_access_settings_that_can_matter_are_unsimulated() {
 }
 
 #[test]
+fn a_tolerated_hook_does_not_hide_another_unknown() {
+    let hook = json!({"text": "A hook.", "script": "pre-stop"});
+    let other = json!({"text": "A sidecar."});
+    let judge = |unknowns: &[&Value], checks_hooks: bool| {
+        let lab = lab(&json!({
+            "timeline": [],
+            "unknowns": unknowns,
+            "checks": {"not-simulated": {"enabled": checks_hooks}},
+        }));
+        let (code, report) = lab.json(&["run", "s.json"]);
+        (code, report["findings_total"].clone())
+    };
+
+    assert_eq!(judge(&[&hook], false), (0, json!({})));
+    assert_eq!(
+        judge(&[&hook, &other], false),
+        (3, json!({"not-judged": 1}))
+    );
+    assert_eq!(
+        judge(&[&hook, &other], true),
+        (3, json!({"not-simulated": 1}))
+    );
+}
+
+#[test]
 fn an_unsimulated_setting_replaces_the_findings_and_shows_no_password() {
     let lab = lab(&json!({"server_config": {"requirepass": "canary"}, "sentinel": {"quorum": 4}}));
     let (code, report) = lab.json(&["run", "s.json"]);

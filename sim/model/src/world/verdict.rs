@@ -86,12 +86,21 @@ impl TraceRecorder {
 
         if let Some((skips_hook, why)) = plan.describe_unknowns(behaviour) {
             if skips_hook && plan.describe_known_problems().is_none() {
+                // With `not-simulated` off, the hook's finding replaces nothing, and the other
+                // unknowns must still keep the run from being clean.
+                if let Some(others) = plan.describe_unknowns_except_hooks(behaviour) {
+                    self.report_unknown_input(others);
+                }
                 self.checks.replace_findings(Cause::SkippedHook, why);
             } else {
-                let found = RawFinding::of_nodes(Cause::UnknownInput, Time::ZERO, why);
-                self.checks.findings.add(found.cause, || found);
+                self.report_unknown_input(why);
             }
         }
+    }
+
+    fn report_unknown_input(&mut self, why: String) {
+        let found = RawFinding::of_nodes(Cause::UnknownInput, Time::ZERO, why);
+        self.checks.findings.add(found.cause, || found);
     }
 
     /// Closes the metrics of external clients. A real program may exit at any time, so this returns

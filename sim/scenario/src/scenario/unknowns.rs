@@ -37,45 +37,60 @@ impl AnsweringScript {
     }
 }
 
+impl ScenarioUnknown {
+    fn is_hook(&self) -> bool {
+        self.script == Some(AnsweringScript::PreStop)
+    }
+
+    /// Returns whether `behaviour` runs the script that, according to `init`, has the answer.
+    fn is_answered_by(&self, behaviour: &Behaviour) -> bool {
+        let (Some(script), Some(binaries)) = (self.script, behaviour.binaries()) else {
+            return false;
+        };
+        let labels = binaries.script_labels();
+        labels.iter().any(|label| script.runs_under(label))
+    }
+}
+
 impl Plan {
     /// Describes the scenario's `unknowns` that the scripts of `behaviour` do not answer. The flag
-    /// is true if they are skipped hooks.
+    /// is true if they are skipped hooks. Those are described alone, because they invalidate every
+    /// finding of a run, while another unknown only keeps it from being clean.
     #[doc(hidden)]
     pub fn describe_unknowns(&self, behaviour: &Behaviour) -> Option<(bool, String)> {
-        // `init` notes which of the deployment's scripts would answer an unknown. A run that
-        // executes that script no longer lacks the part.
-        let is_answered = |unknown: &ScenarioUnknown| {
-            let labels = behaviour
-                .binaries()
-                .map(|binaries| binaries.script_labels());
-            let mut labels = labels.iter().flatten();
-            unknown
-                .script
-                .is_some_and(|script| labels.any(|label| script.runs_under(label)))
-        };
-        let unknowns = self.extensions().unknowns.iter();
-        let (hooks, others): (Vec<_>, Vec<_>) = unknowns
-            .filter(|unknown| !is_answered(unknown))
-            .partition(|unknown| unknown.script == Some(AnsweringScript::PreStop));
-
-        // Skipped hooks are reported alone, if there are any.
-        let skips_hook = !hooks.is_empty();
-        let open = if skips_hook { hooks } else { others };
-        if open.is_empty() {
-            return None;
+        let open = self.open_unknowns(behaviour);
+        if let Some(hooks) = quote_unknowns(open.filter(|unknown| unknown.is_hook())) {
+            return Some((true, hooks));
         }
 
-        let quoted = open.iter().take(QUOTED_UNKNOWNS);
-        let mut text = quoted
-            .map(|unknown| &*unknown.text)
-            .collect::<Vec<_>>()
-            .join(" ");
-        if open.len() > QUOTED_UNKNOWNS {
-            text += &format!(
-                " The scenario's \"unknowns\" list {} more.",
-                open.len() - QUOTED_UNKNOWNS
-            );
-        }
-        Some((skips_hook, text))
+        let others = self.describe_unknowns_except_hooks(behaviour)?;
+        Some((false, others))
     }
+
+    /// Like [`describe_unknowns`](Self::describe_unknowns), but ignores skipped hooks.
+    #[doc(hidden)]
+    pub fn describe_unknowns_except_hooks(&self, behaviour: &Behaviour) -> Option<String> {
+        let open = self.open_unknowns(behaviour);
+        quote_unknowns(open.filter(|unknown| !unknown.is_hook()))
+    }
+
+    fn open_unknowns(&self, behaviour: &Behaviour) -> impl Iterator<Item = &ScenarioUnknown> {
+        let unknowns = self.extensions().unknowns.iter();
+        unknowns.filter(|unknown| !unknown.is_answered_by(behaviour))
+    }
+}
+
+/// Quotes the first few `unknowns`, and counts the others. Returns `None` if there are none.
+fn quote_unknowns<'a>(unknowns: impl Iterator<Item = &'a ScenarioUnknown>) -> Option<String> {
+    let texts: Vec<&str> = unknowns.map(|unknown| unknown.text.as_str()).collect();
+    if texts.is_empty() {
+        return None;
+    }
+
+    let (quoted, others) = texts.split_at(texts.len().min(QUOTED_UNKNOWNS));
+    let mut text = quoted.join(" ");
+    if !others.is_empty() {
+        text += &format!(" The scenario's \"unknowns\" list {} more.", others.len());
+    }
+    Some(text)
 }
