@@ -421,6 +421,7 @@ impl<'m> TransitionExecutor<'m> {
                         InFlightPayload::Message(Message::Request(request)) => {
                             Input::Request(slot, request)
                         }
+                        // The end that opens a connection sends only requests.
                         InFlightPayload::Message(_) => continue,
                         InFlightPayload::End(how) => Input::Closed(slot, how),
                     };
@@ -440,6 +441,7 @@ impl<'m> TransitionExecutor<'m> {
                             wire.open_requests = wire.open_requests.saturating_sub(1);
                             client::Input::Reply(slot, tag, reply)
                         }
+                        // Only replicas receive the replication stream and snapshots.
                         InFlightPayload::Message(_) => continue,
                         InFlightPayload::End(how) => client::Input::Closed(slot, how),
                     };

@@ -233,6 +233,9 @@ impl DrillOutcome {
     }
 
     /// Runs a drill. Its row has the worst result, and the worst value of each figure.
+    ///
+    /// A position is one variant of the drill, such as which pod is the primary. `positions` pairs
+    /// each value of `--position` with its trial.
     pub fn measure(
         drill: FailoverKind,
         positions: &[(usize, Trial)],
@@ -246,6 +249,7 @@ impl DrillOutcome {
         let mut runs = Vec::new();
         let sample = DrillSample::take(drill, positions, seeds, |measured| {
             runs.push((Self::of_run(drill, &measured, limits), measured));
+            // The worst result can be in any run, so the sample never stops early.
             true
         })?;
 

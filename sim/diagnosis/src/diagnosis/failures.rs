@@ -73,7 +73,7 @@ impl<'a> ClientView<'a> {
 
     /// Returns the failure that an attempt would meet now: the last one, unless the deployment has
     /// changed since and it does not recur.
-    pub(super) fn standing_failure(
+    pub(super) fn failure_if_attempted_now(
         &self,
         state: &DeploymentState,
         available: &AvailableServers<'_>,
@@ -248,7 +248,7 @@ impl<'a> ClientView<'a> {
     }
 
     /// Explains the time after a failure whose cause is gone.
-    pub(super) fn pause_obstacle(&self) -> Option<Obstacle> {
+    pub(super) fn idle_after_failure_obstacle(&self) -> Option<Obstacle> {
         let last = self.failures_around(self.now)[0]?.failure.clone();
         Some(Delay(ClientActivity::IdleAfter(last)))
     }

@@ -471,10 +471,12 @@ fn modelled_obstacle(
         return Some(Obstacle::Delay(ClientActivity::NoDemand(kind)));
     }
 
-    let failure = client.standing_failure(state, available, now);
+    let failure = client.failure_if_attempted_now(state, available, now);
     let charge = |failure| client.failure_obstacle(state, available, failure);
     let Some((command, length)) = wait else {
-        return failure.map(charge).or_else(|| client.pause_obstacle());
+        return failure
+            .map(charge)
+            .or_else(|| client.idle_after_failure_obstacle());
     };
 
     // The last failure explains a backoff, and a brief wait before another failure.
@@ -520,7 +522,7 @@ fn external_obstacle(
         return Some(client.stopped_consumer_obstacle(state, available));
     }
 
-    if let Some(failure) = client.standing_failure(state, available, now) {
+    if let Some(failure) = client.failure_if_attempted_now(state, available, now) {
         return Some(client.failure_obstacle(state, available, failure));
     }
 
@@ -528,9 +530,11 @@ fn external_obstacle(
     if has_work_under_way && !client.is_stalled {
         return Some(Obstacle::Delay(ClientActivity::ConnectingOrSending));
     }
+
+    // A DNS lookup, a dial or a handshake may explain the delay.
     client
         .preparation_obstacle(state, available)
-        .or_else(|| client.pause_obstacle())
+        .or_else(|| client.idle_after_failure_obstacle())
 }
 
 /// Returns for how long `command` waits for one thing in all, given the client's `later` changes.

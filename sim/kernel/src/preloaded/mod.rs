@@ -139,7 +139,8 @@ impl EmulatedKernel {
             processes: BTreeMap::new(),
             server_pid,
             last_pid: server_pid,
-            // The main thread waits for the result of `HELLO`, which its first turn returns.
+            // The main thread waits in `request::HELLO`, with which the preloaded library reports
+            // that it has started. Its first turn returns the result.
             threads: vec![Some(SuspendedThread::new(
                 server_pid,
                 ThreadWait::Done(0),
