@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn an_escaped_quote_does_not_end_a_value() {
-        let changes = parse_values(r#"requirepass="a\",b","c\\",d"#).expect("three values");
+        let changes = parse_values(r#"description="a\",b","c\\",d"#).expect("three values");
         let values: Vec<&str> = changes.iter().map(ScenarioOverride::value).collect();
         assert_eq!(values, [r#""a\",b""#, r#""c\\""#, "d"]);
     }

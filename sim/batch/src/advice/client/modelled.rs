@@ -353,7 +353,7 @@ mod tests {
             (
                 RetrySooner,
                 "",
-                "{preset: no-capa, dial_backoff: {low: 0s, base: 1s, high: 30s}}",
+                "{preset: no-capa, dial_backoff: {low: 0s, base: 1s, high: 30s, factor: 2}}",
             ),
             (
                 RetrySooner,
