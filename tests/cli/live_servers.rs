@@ -46,12 +46,15 @@ fn a_server_that_dies_during_a_run_is_reported() {
         })
     };
 
+    // The load lasts long enough for a busy machine to send the signal.
+    let mut scenario: Value = serde_json::from_str(&lab.read(CLEAN)).expect("a scenario");
+    scenario["phases"]["load_until"] = "20s".into();
+    lab.write(CLEAN, &scenario.to_string());
+
     for server in real_servers() {
-        // The load lasts long enough for a busy machine to send the signal.
         let child = Command::new(crate::program::binary())
             .current_dir(lab.path(""))
             .args(["conform", "--real-time", "--server", &server, CLEAN])
-            .args(["--set", "phases.load_until=20s"])
             .env("TMPDIR", &folder)
             .stderr(Stdio::piped())
             .spawn()
