@@ -86,8 +86,8 @@ impl TraceRecorder {
 
         if let Some((skips_hook, why)) = plan.describe_unknowns(behaviour) {
             if skips_hook && plan.describe_known_problems().is_none() {
-                // With `not-simulated` off, the hook's finding replaces nothing, and the other
-                // unknowns must still keep the run from being clean.
+                // The hook's finding normally replaces this one. If `not-simulated` is off, this
+                // one remains, and keeps the run from being clean.
                 if let Some(others) = plan.describe_unknowns_except_hooks(behaviour) {
                     self.report_unknown_input(others);
                 }

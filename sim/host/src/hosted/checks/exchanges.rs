@@ -301,7 +301,7 @@ impl ExchangeRecorder {
         let clock_ms = server.wall_clock(servers.clock(), context.now).as_nanos() / 1_000_000;
         let replication = observer.replication_status();
 
-        // The digests let `audit` compare only replies that two builds gave in the same state.
+        // `audit` uses the digests to decide whether the replies of two builds are comparable.
         exchange.outcome = ExchangeOutcome::Answered(RecordedReply {
             at: context.now,
             text: quote(&reply.json().to_string()),
