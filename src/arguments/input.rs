@@ -17,7 +17,7 @@ use crate::arguments::stdin;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{PrintedSweepReport, ReportDocument, ReportPageKind};
+use crate::render::report::{PrintedSweepReport, ReportDocument, ReportPageKind, SweepPageNotes};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 11] = [
@@ -88,9 +88,11 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
     };
     let found = if is_checkpoint(path) {
         ReportInput::Document(match inspect(path, &find_scenario)? {
-            ReportFromCheckpoints::Sweep(sweep) => {
-                ReportDocument::Sweep(Box::new(sweep.report), Box::new(sweep.extensions), None)
-            }
+            ReportFromCheckpoints::Sweep(sweep) => ReportDocument::Sweep(
+                Box::new(sweep.report),
+                Box::new(sweep.extensions),
+                Box::default(),
+            ),
             ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
@@ -264,8 +266,13 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
         ReportPageKind::Sweep => {
             // The flattened form would lose the position of an error.
             let report = deserialize(bytes, kind)?;
-            let whole: PrintedSweepReport = deserialize(bytes, kind)?;
-            ReportDocument::Sweep(Box::new(report), Box::new(whole.into_extensions()), None)
+            let mut whole: PrintedSweepReport = deserialize(bytes, kind)?;
+            let notes = SweepPageNotes {
+                warning: None,
+                fix: whole.fix.take(),
+            };
+            let extensions = whole.into_extensions();
+            ReportDocument::Sweep(Box::new(report), Box::new(extensions), Box::new(notes))
         }
         ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(bytes, kind)?)),

@@ -1,5 +1,6 @@
 //! Arguments that several commands share. These modules do not depend on any command.
 
+mod advice;
 pub mod baseline;
 mod checks;
 pub mod ci;
@@ -23,6 +24,7 @@ pub mod stored;
 mod variables;
 mod window;
 
+pub use advice::AdviceArgument;
 pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{

@@ -8,10 +8,10 @@ use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, combine};
 
-use crate::arguments::FailOnArgument;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
+use crate::arguments::{AdviceArgument, FailOnArgument};
 use crate::commands::audit;
 use crate::commands::compare::TableFormatArgument;
 use crate::commands::sweep::FinishedSweep;
@@ -38,6 +38,8 @@ pub struct Arguments {
     since: BaselineArguments,
     #[command(flatten)]
     fail_on: FailOnArgument,
+    #[command(flatten)]
+    advice: AdviceArgument,
     #[command(flatten)]
     accept: AcceptArgument,
     #[command(flatten)]
@@ -87,7 +89,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                     fail_on: arguments.fail_on.owners(),
                     ..FinishedSweep::stored(&sweep, &earlier)
                 };
-                finished.print(&mut ci_report, out)?;
+                let wants_fix = arguments.advice.is_wanted(out, formats.is_given());
+                finished.print(wants_fix, &mut ci_report, out)?;
                 Ok(finished.exit(&arguments.since))
             })
         }

@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use rebound_batch::advice::report::FindingFix;
 use rebound_batch::audit::recognize_hazard;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
+use rebound_batch::fix::{EVENT_BUDGET, FlaggedRun};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{
@@ -16,7 +18,9 @@ use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
 use rebound_view::chart::RunChart;
 
-use crate::arguments::{FailOnArgument, RunArguments, TimeWindowArguments, session};
+use crate::arguments::{
+    AdviceArgument, FailOnArgument, RunArguments, TimeWindowArguments, session,
+};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::chart::ChartCollector;
@@ -32,7 +36,7 @@ use crate::render::text::summary::{
     Abbreviations, OneScreenReport, SummaryOpening, bounces, findings, model_limits, outages,
     owners, paragraph, traffic, warnings,
 };
-use crate::render::text::{audit, chart, executions, latency, programs, width};
+use crate::render::text::{audit, chart, executions, fix, latency, programs, width};
 
 /// Arguments of `rebound run`.
 #[derive(Args)]
@@ -56,6 +60,8 @@ pub struct Arguments {
     html: Option<PathBuf>,
     #[command(flatten)]
     fail_on: FailOnArgument,
+    #[command(flatten)]
+    advice: AdviceArgument,
 }
 
 /// Runs the scenario and prints the result. With `--fail-on`, only the findings of those owners
@@ -65,8 +71,18 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     let has_body = !out.json_wanted() && !out.quiet();
-    let (explained, chart) =
+    let (mut explained, chart) =
         out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;
+    if arguments.advice.is_wanted(out, arguments.html.is_some()) {
+        explained.explanation.fix =
+            find_fix(&case, &explained.report, &explained.explanation, out)?;
+    }
+    if let Some(path) = &arguments.html {
+        let window = TimeWindowArguments::default().window()?;
+        let mut run = out.with_spinner(&case.title(), || capture(&case, window))?;
+        run.explanation.fix.clone_from(&explained.explanation.fix);
+        writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
+    }
     let report = &explained.report;
 
     if out.json_wanted() {
@@ -105,7 +121,22 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     })
 }
 
-/// Executes and explains the run, and writes the requested files. The run is repeated if it has an
+/// Searches for the change that ends the main finding of a run, if it has one.
+pub fn find_fix(
+    case: &RunSpec,
+    report: &RunReport,
+    explanation: &RunExplanation,
+    out: &Output,
+) -> Result<Option<FindingFix>, Failure> {
+    let run = FlaggedRun {
+        case,
+        report,
+        outages: &explanation.outages,
+    };
+    Ok(out.with_spinner("trying changes", || run.fix(EVENT_BUDGET))?)
+}
+
+/// Executes and explains the run, and writes its recordings. The run is repeated if it has an
 /// outage, is flagged, or `--verify` is given.
 fn execute(
     arguments: &Arguments,
@@ -138,10 +169,6 @@ fn execute(
         && let Some(history) = history
     {
         writer::write_report(path, history.edn())?;
-    }
-    if let Some(path) = &arguments.html {
-        let run = capture(case, TimeWindowArguments::default().window()?)?;
-        writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
     }
     let explained = ExplainedRunReport::extended(report, extensions, explanation);
     Ok((explained, wants_chart.then_some(chart)))
@@ -299,6 +326,7 @@ fn add_body(
     }
 
     if out.verbose() {
+        add_fix(layout, out, context);
         add_outages(layout, out, context);
         layout.required(render_findings(out, report, context));
         layout.required(bounces::table(out, report, &context.extensions));
@@ -406,6 +434,12 @@ fn add_table(
     layout.required(row("trace", &format!("{}{reproduced}", report.trace_hash)));
 }
 
+fn add_fix(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
+    if let Some(fix) = &context.explanation.fix {
+        layout.required(fix::text(out, fix));
+    }
+}
+
 /// Adds the phases of the longest outage, and those of the other client groups if they fit.
 fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
     for (index, outage) in outages::distinct(&context.explanation).iter().enumerate() {
@@ -421,7 +455,7 @@ fn add_outages(layout: &mut OneScreenReport, out: &Output, context: &RunOutputEx
     }
 }
 
-/// Adds the outages and the most harmful finding, and then the other findings.
+/// Adds the outages and the most harmful finding with its fix, and then the other findings.
 fn add_causes(
     layout: &mut OneScreenReport,
     out: &Output,
@@ -432,7 +466,8 @@ fn add_causes(
     // The opening has already said that the run is incomplete.
     causes.retain(|group| !group.findings[0].check.is_inconclusive());
     let Some((main, others)) = causes.split_first() else {
-        return add_outages(layout, out, context);
+        add_outages(layout, out, context);
+        return add_fix(layout, out, context);
     };
 
     let explain = |finding| explain_in_run(out, finding, report, context);
@@ -443,6 +478,7 @@ fn add_causes(
     if follows_outage {
         add_outages(layout, out, context);
         layout.required(truncate(&explain(finding)));
+        add_fix(layout, out, context);
     } else {
         // The phases come after the finding, and so not in the first lines.
         if let Some(cause) = context
@@ -454,6 +490,7 @@ fn add_causes(
             layout.required(paragraph(&context.names.apply(&cause), ""));
         }
         layout.required(truncate(&explain(finding)));
+        add_fix(layout, out, context);
         add_outages(layout, out, context);
     }
 

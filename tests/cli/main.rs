@@ -18,6 +18,7 @@ mod explanations;
 mod explorations;
 #[cfg(unix)]
 mod file_system;
+mod fixes;
 mod flagged_seeds;
 mod formats;
 mod hints;

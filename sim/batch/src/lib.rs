@@ -36,9 +36,13 @@ mod error;
 pub mod explain;
 pub mod files;
 mod finding_name;
+#[doc(hidden)]
+pub mod fix;
 mod merge;
 pub mod mutate;
 mod observer;
+#[doc(hidden)]
+pub mod paired;
 pub mod panics;
 pub mod pool;
 mod ranges;

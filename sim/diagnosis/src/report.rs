@@ -237,13 +237,23 @@ impl ClientRemedy {
         // `plan.visit` is the recording of the real clients, which has the text of their errors.
         let error = (plan.visit.as_ref())
             .and_then(|clients| clients.command_error(data.client?, data.command?.0));
+        let has_looped = outages
+            .iter()
+            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
+            .flat_map(|outage| &outage.phases)
+            .any(|phase| phase.remedy == Some(ReconnectOnSelfRedirect));
         let proven = match (finding.check, data.cause) {
             (_, Cause::EffectAgain) => Some(MakeIdempotent),
             (_, Cause::MisleadingReply) => Some(RepeatFirstReply),
             (_, Cause::LostPop) => Some(ReliableQueue),
             (_, Cause::ByClient) => Some(ReuseConnections),
-            // A client owns these only if it mishandled a redirect, or ignored a switch.
-            (CheckId::Bounce, _) | (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
+            (_, Cause::OwnName) => Some(ReconnectOnSelfRedirect),
+            // A client owns any other bounce only if it mishandled a redirect.
+            (CheckId::Bounce, _) => Some(FollowRedirects),
+            // A client that gave up in a loop has followed each redirect.
+            (_, Cause::Error("REDIRECT")) if has_looped => Some(ReconnectOnSelfRedirect),
+            (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
+            // A client owns a lost write only if it ignored a switch.
             (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => {
                 plan.sentinel.as_ref().map(|_| AskSentinelAgain)
             }

@@ -85,7 +85,10 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
     if let Some((label, change)) = best(variants) {
         text += &format!("\n### To apply \"{}\"\n", escape(label));
         for (words, lines) in instructions(report, change) {
-            text += &format!("{}\n{}", sentence(words), code_block(&lines));
+            text += &sentence(words);
+            if !lines.is_empty() {
+                text += &format!("\n{}", code_block(&lines));
+            }
         }
     }
     text + &ci::trial::recipes(recipes(variants))

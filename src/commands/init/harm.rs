@@ -1,6 +1,6 @@
 //! The figures of a drill as `rebound.init/1` has them, and the comparison of two answers.
 
-use rebound_batch::advice::server::rule;
+use rebound_batch::advice::rule;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -84,7 +84,9 @@ pub fn redraw(
                     let is_same_finding = old.check == new.check && old.at_ns == new.at_ns;
                     old.data = if is_same_finding { new.data } else { None };
                 }
+                let fix = stored.explanation.fix.take();
                 stored.explanation = again.explanation;
+                stored.explanation.fix = fix;
                 if stored.extensions.bounced_clients.is_none()
                     && stored.report.clients == again.report.clients
                 {

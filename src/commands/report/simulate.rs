@@ -9,14 +9,15 @@ use rebound_batch::{CompareOptions, RegressionCheckOptions, Seeds, SweepOptions}
 
 use super::{Arguments, first_given};
 use crate::arguments::{RunArguments, SeedRange, load};
+use crate::commands::run::find_fix;
+use crate::commands::sweep::{FeaturedRun, FinishedSweep};
 use crate::commands::{cause, compare};
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
 use crate::output::Output;
 use crate::progress;
-use crate::render::report::CheckReport;
-use crate::render::report::ReportDocument;
 use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
+use crate::render::report::{CheckReport, ReportDocument, SweepPageNotes};
 use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
@@ -67,11 +68,15 @@ fn sweep_document(
         simulated: &[behaviour],
         requested: arguments.behaviour.behaviour.as_slice(),
     };
-    let warning = default_version(&options.plan, versions);
+    let finished = FinishedSweep::new(&options, &swept.report, &extensions, None, &[]);
+    let notes = SweepPageNotes {
+        warning: default_version(&options.plan, versions),
+        fix: finished.fix(FeaturedRun::of(&finished).as_ref(), out)?,
+    };
     Ok(ReportDocument::Sweep(
         Box::new(swept.report),
         Box::new(extensions),
-        warning,
+        Box::new(notes),
     ))
 }
 
@@ -212,8 +217,8 @@ fn run_document(
     let case = run.case(arguments.seed)?;
     let window = arguments.window.window()?;
     let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
-    let run = out.with_spinner(&case.title(), || {
-        capture_verified(&case.recorded()?, window)
-    })?;
+    let case = out.with_spinner(&case.title(), || case.recorded())?;
+    let mut run = out.with_spinner(&case.title(), || capture_verified(&case, window))?;
+    run.explanation.fix = find_fix(&case, &run.report, &run.explanation, out)?;
     Ok(ReportDocument::Run(Box::new(RunPageData { cause, ..run })))
 }

@@ -3,22 +3,23 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use rebound_batch::advice::report::FindingFix;
 use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;
 use super::text::{current_plan, seed_to_inspect, seeds_done, verdicts, worst};
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
-use crate::render::report::{ReportDocument, page};
-use crate::render::text::baseline;
+use crate::render::report::{ReportDocument, SweepPageNotes, page};
 use crate::render::text::format::judged_checks;
 use crate::render::text::format::model_notice;
 use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
 use crate::render::text::summary::model_limits;
 use crate::render::text::summary::warnings::default_version;
 use crate::render::text::summary::{step_count, worst_seed};
+use crate::render::text::{baseline, fix};
 
 /// Adds the sweep's heading, figures, page and cases to `ci_report`.
-pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
+pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&FindingFix>) {
     ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
         finished.report.scenario,
@@ -27,6 +28,11 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
         finished.verdict().name()
     );
     ci_report.figures = summary_metrics(finished);
+    if let Some(fix) = fix {
+        ci_report
+            .figures
+            .insert(0, ("fix", fix::paragraphs(fix).join(" ")));
+    }
     let warning = finished
         .plan
         .and_then(|plan| model_limits::warning(plan, &[finished.behaviour]));
@@ -37,9 +43,12 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>) {
     let report = ReportDocument::Sweep(
         Box::new(finished.report.clone()),
         Box::new(finished.extensions.clone()),
-        finished
-            .plan
-            .and_then(|plan| default_version(plan, finished.versions())),
+        Box::new(SweepPageNotes {
+            warning: finished
+                .plan
+                .and_then(|plan| default_version(plan, finished.versions())),
+            fix: fix.cloned(),
+        }),
     );
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use rebound_batch::advice::report::FindingFix;
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
@@ -11,6 +12,7 @@ use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
 
+use super::featured::FeaturedRun;
 use super::{cases, text};
 use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure, idle_programs};
@@ -129,25 +131,53 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
+    /// Searches for the fix of the `featured` run.
+    pub fn fix(
+        &self,
+        featured: Option<&FeaturedRun>,
+        out: &Output,
+    ) -> Result<Option<FindingFix>, Failure> {
+        match featured {
+            Some(run) => Ok(out.with_spinner("trying changes", || run.fix(self))?),
+            None => Ok(None),
+        }
+    }
+
     /// Prints the result, and adds its cases to `ci_report`.
-    pub fn print(&self, ci_report: &mut CiReport, out: &mut Output) -> Result<(), Failure> {
+    pub fn print(
+        &self,
+        wants_fix: bool,
+        ci_report: &mut CiReport,
+        out: &mut Output,
+    ) -> Result<(), Failure> {
+        let has_body = !out.quiet() && !out.json_wanted();
+        let featured = if wants_fix || has_body {
+            FeaturedRun::of(self)
+        } else {
+            None
+        };
+        let fix = self.fix(featured.as_ref().filter(|_| wants_fix), out)?;
+
         ci_report.series = format!(
             "{} {} under {}",
             ci_report.command,
             self.path(),
             self.behaviour.name
         );
-        cases::add(ci_report, self);
+        cases::add(ci_report, self, fix.as_ref());
 
         let mut printed = PrintedSweepReport::new(
             self.report,
             self.extensions,
             if self.timing { self.progress } else { None },
         );
+        printed.fix.clone_from(&fix);
         for program in self.programs() {
             printed.unsupported_calls.extend(program.unsupported_calls);
         }
-        out.report(&printed, |out| text::text(out, self))?;
+        out.report(&printed, |out| {
+            text::text(out, self, featured.as_ref(), fix.as_ref())
+        })?;
         out.flush()
     }
 

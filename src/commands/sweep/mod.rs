@@ -1,10 +1,12 @@
 //! `rebound sweep`: runs one scenario over a range of seeds, in parallel.
 
 mod cases;
+mod featured;
 mod finished;
 mod swarm;
 mod text;
 
+pub use featured::FeaturedRun;
 pub use finished::FinishedSweep;
 pub use swarm::PrintedSearchReport;
 
@@ -22,8 +24,8 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource,
-    SeedArguments, parse_wall_time, report_all,
+    AdviceArgument, FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments,
+    ScenarioSource, SeedArguments, parse_wall_time, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
@@ -61,6 +63,8 @@ pub struct Arguments {
     baseline: BaselineArguments,
     #[command(flatten)]
     fail_on: FailOnArgument,
+    #[command(flatten)]
+    advice: AdviceArgument,
     #[command(flatten)]
     swarm: SwarmArguments,
     #[command(flatten)]
@@ -116,7 +120,10 @@ fn sweep_and_print(
             &earlier,
         )
     };
-    finished.print(ci_report, out)?;
+    let wants_fix = arguments
+        .advice
+        .is_wanted(out, arguments.formats.is_given());
+    finished.print(wants_fix, ci_report, out)?;
     result.saved?;
     Ok(finished.exit(&arguments.baseline))
 }

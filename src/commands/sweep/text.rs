@@ -4,16 +4,15 @@ use std::iter::once;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_batch::explain::{ExplainedOutage, run_with_phases};
-use rebound_batch::verify::RunSpec;
+use rebound_batch::advice::report::FindingFix;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{
-    ChainLengthBucket, MODEL, RunReport, SweepExtensions, SweepReport, TruncatedSeedList, Verdict,
+    ChainLengthBucket, MODEL, SweepExtensions, SweepReport, TruncatedSeedList, Verdict,
 };
 use rebound_sim::scenario::Plan;
 
+use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
-use crate::commands::run;
 use crate::output::{Output, Style};
 use crate::render::report::command_line;
 use crate::render::text::format::{
@@ -24,13 +23,18 @@ use crate::render::text::programs;
 use crate::render::text::summary::Abbreviations;
 use crate::render::text::summary::owners::{excuse, folded_text, is_folded, owner_names};
 use crate::render::text::summary::warnings;
-use crate::render::text::summary::{SummaryOpening, findings, outages, paragraph, worst_seed};
+use crate::render::text::summary::{SummaryOpening, findings, paragraph, worst_seed};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::{baseline, latency, width};
 
 /// Returns the whole text. For a flagged sweep, the last line is a replay command.
-pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
+pub fn text(
+    out: &Output,
+    finished: &FinishedSweep<'_>,
+    featured: Option<&FeaturedRun>,
+    fix: Option<&FindingFix>,
+) -> String {
     let report = finished.report;
     let mut text = format!(
         "{}, seeds {}: {}{}\n",
@@ -44,7 +48,7 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
         )
     );
     if !out.quiet() {
-        text.push_str(&render_body(out, finished));
+        text.push_str(&render_body(out, finished, featured, fix));
     } else if finished.verdict() == Verdict::Inconclusive {
         let caveats = SummaryOpening::of_sweep(report).caveats;
         text.extend(caveats.first().map(|caveat| paragraph(caveat, "")));
@@ -59,8 +63,13 @@ pub fn text(out: &Output, finished: &FinishedSweep<'_>) -> String {
     text
 }
 
-/// Returns the opening, the main finding, the next command and the figures.
-fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
+/// Returns the opening, the main finding with its fix, the next command and the figures.
+fn render_body(
+    out: &Output,
+    finished: &FinishedSweep<'_>,
+    featured: Option<&FeaturedRun>,
+    fix: Option<&FindingFix>,
+) -> String {
     let report = finished.report;
     let mut text = String::new();
     if report.seeds.done < finished.seeds.count() {
@@ -68,8 +77,7 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
         text += &paragraph(&format!("The sweep is incomplete ({done})."), "");
     }
 
-    let featured = FeaturedRun::of(finished);
-    let outage = featured.as_ref().and_then(|run| run.outage.as_ref());
+    let outage = featured.and_then(FeaturedRun::outage);
     let opening = SummaryOpening::of_explained_sweep(report, outage);
     for sentences in opening.paragraphs() {
         text += &paragraph(sentences, "");
@@ -77,7 +85,7 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
     let names =
         current_plan(finished).map_or_else(Abbreviations::default, |plan| Abbreviations::of(plan));
     if let Some(run) = featured {
-        text += &run.text(out, &names);
+        text += &run.text(out, fix, &names);
     }
 
     if let (Some(seed), Some(plan)) = (seed_to_inspect(finished), current_plan(finished)) {
@@ -90,6 +98,10 @@ fn render_body(out: &Output, finished: &FinishedSweep<'_>) -> String {
             && let Some(keep) = command_line::to_keep_seed(plan, seed, finished.behaviour)
         {
             text += &format!("Keep it for CI:\n  {keep}\n");
+            if let Some(release) = fix.and_then(FindingFix::plain_upgrade) {
+                text +=
+                    &format!("Then test it on the fix:\n  rebound check --behaviour {release}\n");
+            }
         }
     }
 
@@ -134,51 +146,6 @@ pub fn current_plan<'a>(finished: &FinishedSweep<'a>) -> Option<&'a Arc<Plan>> {
         finished.plan
     } else {
         None
-    }
-}
-
-/// The run that stands for a flagged sweep.
-struct FeaturedRun {
-    seed: u64,
-    report: RunReport,
-    /// Its longest outage, if that is long enough to explain.
-    outage: Option<ExplainedOutage>,
-}
-
-impl FeaturedRun {
-    /// Repeats the seed that the text points to, since a sweep keeps no explanations.
-    fn of(finished: &FinishedSweep<'_>) -> Option<FeaturedRun> {
-        let seed = featured_seed(finished)?;
-        let plan = Arc::clone(current_plan(finished)?);
-        let (report, all) = run_with_phases(&RunSpec::new(plan, finished.behaviour, seed)).ok()?;
-        let outage = all.into_iter().next().filter(outages::is_notable);
-        Some(FeaturedRun {
-            seed,
-            report,
-            outage,
-        })
-    }
-
-    /// Returns the phases of the outage, and the most harmful finding.
-    fn text(&self, out: &Output, names: &Abbreviations) -> String {
-        let mut findings = self.report.worst_first().into_iter();
-        let finding = findings.find(|finding| {
-            !finding.check.is_inconclusive()
-                && (out.verbose() || !is_folded(finding.check.name(), finding.owner()))
-        });
-        let outranks_outage =
-            finding.is_some_and(|finding| !finding.check.description().follows_outage);
-        let finding = finding.map_or(String::new(), |finding| run::explain(out, finding, names));
-        let outage = self.outage.as_ref().map_or(String::new(), |outage| {
-            let headline = format!("Seed {}: {}", self.seed, outages::headline(outage));
-            outages::text_below(&headline, outage, out.verbose(), names)
-        });
-
-        if outranks_outage {
-            finding + &outage
-        } else {
-            outage + &finding
-        }
     }
 }
 
@@ -420,7 +387,7 @@ fn seed_row(out: &Output, label: &str, seeds: &TruncatedSeedList) -> String {
 }
 
 /// Returns the seed to explain and recommend, which is the worst flagged one.
-fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
+pub fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
     worst_seed::of_sweep(finished.report, finished.extensions, finished.fail_on)
 }
 

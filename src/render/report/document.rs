@@ -6,16 +6,15 @@ use rebound_batch::suite::TestReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
-use super::CheckReport;
 use super::run::{RunPageData, SideBySideRuns};
+use super::{CheckReport, SweepPageNotes};
 
 /// A result that can be rendered as a page.
 pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
-    /// A sweep, with a warning if its scenario names no version.
-    Sweep(Box<SweepReport>, Box<SweepExtensions>, Option<String>),
+    Sweep(Box<SweepReport>, Box<SweepExtensions>, Box<SweepPageNotes>),
     Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),

@@ -10,6 +10,7 @@ pub mod command_line;
 mod commands_over_time;
 mod compare;
 mod document;
+mod fix;
 pub mod index;
 pub mod metadata;
 pub mod on_request;
@@ -28,7 +29,7 @@ use crate::render::text::format::model_notice;
 pub use check::CheckReport;
 pub use document::{ReportDocument, ReportPageKind};
 use metadata::ReportIndexColumns;
-pub use sweep::PrintedSweepReport;
+pub use sweep::{PrintedSweepReport, SweepPageNotes};
 
 /// Runs `case` and returns its document, with a diagram of the whole run.
 ///
@@ -48,8 +49,8 @@ pub fn page(document: &ReportDocument, followed: &[FindingWithStatus]) -> String
     let page = match document {
         ReportDocument::Run(report) => run::page(report, followed),
         ReportDocument::SideBySide(runs) => run::side_by_side_page(runs),
-        ReportDocument::Sweep(report, extensions, warning) => {
-            sweep::page(report, extensions, warning.as_slice(), followed)
+        ReportDocument::Sweep(report, extensions, notes) => {
+            sweep::page(report, extensions, notes, followed)
         }
         ReportDocument::Compare(report) => compare::page(report),
         ReportDocument::Test(report) => suite::page(report),

@@ -7,6 +7,7 @@ pub mod chart;
 pub mod comparison;
 pub mod executions;
 mod failed_run;
+pub mod fix;
 pub mod format;
 pub mod latency;
 pub mod on_request;

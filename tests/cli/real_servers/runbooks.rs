@@ -3,7 +3,7 @@
 //! The figures are the writer's own. The steps must lose nothing, and the drill must then do under
 //! half of the harm that it does without them.
 
-use rebound_batch::advice::server::rule::HarmKind::{self, Loss, Outage};
+use rebound_batch::advice::rule::HarmKind::{self, Loss, Outage};
 use rebound_batch::advice::server::{
     COORDINATION_PERMISSIONS, HandOverProcedure, RunbookAction, RunbookStep, ServerChange,
     SettingChange, TopologyChange,

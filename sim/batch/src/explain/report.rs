@@ -8,6 +8,8 @@ use rebound_sim::scenario::programs::ProgramReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::advice::report::FindingFix;
+
 /// The report of one run with its explanation: `rebound run --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "RunReport", deny_unknown_fields)]
@@ -97,6 +99,11 @@ pub struct RunExplanation {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub redirect_errors: BTreeMap<String, u64>,
+    /// The change that ends the main finding. Missing if the run is not flagged, or if no search
+    /// was asked for.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fix: Option<FindingFix>,
     /// The programs that took part. Missing if there were none.
     // A copy of `RunExtensions::programs`, kept because this field has been released.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

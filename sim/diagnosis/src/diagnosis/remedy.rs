@@ -8,7 +8,7 @@ use super::knowledge::KnowledgeSource;
 use super::obstacle::{
     ClientActivity, DeliveryProblem, Obstacle, PathProblem, Staleness, StayReason,
 };
-use super::redirects::LegReason;
+use super::redirects::{DiagnosedLeg, LegReason};
 use crate::events::ClientOutage;
 
 /// A change to a client or its settings.
@@ -54,6 +54,8 @@ pub enum ClientRemedy {
     TryOtherSentinels,
     /// It resent a write whose reply depends on the first execution.
     RepeatFirstReply,
+    /// It followed a redirect to a name over a connection from before the name had moved.
+    ReconnectOnSelfRedirect,
 }
 
 use ClientRemedy::*;
@@ -73,9 +75,7 @@ impl Obstacle {
                 let redials = outage.of_consumer && failure.is_some_and(AttemptFailure::is_dial);
                 remedy_for_staying(failure, reason.as_ref()).or(redials.then_some(MoveConsumer))
             }
-            Loop(_, legs) => (legs.iter())
-                .any(|leg| leg.reason == LegReason::WithoutAsking)
-                .then_some(FollowRedirects),
+            Loop(_, legs) => remedy_for_loop(legs),
             Undelivered(_, problem) => match problem {
                 DeliveryProblem::Unresponsive | DeliveryProblem::DisruptedConnection => {
                     Some(PingSubscription)
@@ -98,6 +98,22 @@ impl Obstacle {
             Servers(_) | Rejected(..) | Lookup(..) | Unknown(..) => None,
             Stale(_) | Unreachable(_) | Delay(_) => None,
         }
+    }
+}
+
+fn remedy_for_loop(legs: &[DiagnosedLeg]) -> Option<ClientRemedy> {
+    let reuses_connection =
+        |leg: &DiagnosedLeg| (leg.detour.as_ref()).is_some_and(|(arrival, _)| arrival.is_reused);
+
+    if legs
+        .iter()
+        .any(|leg| leg.reason == LegReason::WithoutAsking)
+    {
+        Some(FollowRedirects)
+    } else if legs.iter().any(reuses_connection) {
+        Some(ReconnectOnSelfRedirect)
+    } else {
+        None
     }
 }
 

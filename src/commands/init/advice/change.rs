@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use rebound_batch::advice::client::RecipeChange;
+use rebound_batch::advice::rule::ChangedFigures;
 use rebound_batch::advice::server::{ServerChange, SettingChange, TopologyChange};
 use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
 use rebound_import::variation::{AssumedRange, Variation};
 use rebound_sim::scenario::Plan;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::Trial;
 
 use super::ChangeInstructions;
@@ -43,8 +45,18 @@ impl DrillChange {
         }
     }
 
-    pub fn enables_failover(&self) -> bool {
-        matches!(self, DrillChange::Server(change) if change.enables_failover())
+    /// Pairs the figures of a drill without and with `changes`, for the rule.
+    pub fn figures(
+        changes: &[DrillChange],
+        before: FailoverFigures,
+        after: FailoverFigures,
+    ) -> ChangedFigures {
+        let enables_failover = |change: &DrillChange| matches!(change, DrillChange::Server(own) if own.enables_failover());
+        ChangedFigures {
+            before,
+            after,
+            enables_failover: changes.iter().any(enables_failover),
+        }
     }
 
     /// Returns whether it sets a time or a count that an assumed one may exceed or fall short of.
@@ -80,7 +92,8 @@ impl DrillChange {
             SecondReplica => vec![Variation::Replicas(2)],
             FirstSentinels => vec![Variation::Mode(DeploymentMode::Sentinel)],
             SeparateHosts => vec![Variation::Placement(HostPlacement::SeparateHosts)],
-            CloseProxySessions | SentinelMajority | PersistentVolume => settings.collect(),
+            CloseProxySessions | SentinelMajority | PersistentVolume | DirectReplicas
+            | OwnAddresses => settings.collect(),
         }
     }
 

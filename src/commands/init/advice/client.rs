@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_batch::advice::client::{RecipeChange, general_sentence, preset_name};
 use rebound_batch::advice::recipe::ClientRecipe;
-use rebound_batch::advice::server::rule::{HarmKind, OUTAGE_NOISE};
+use rebound_batch::advice::rule::{HarmKind, OUTAGE_NOISE};
 use rebound_batch::explain::ExplainedOutage;
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::Plan;

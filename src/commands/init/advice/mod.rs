@@ -1,9 +1,10 @@
-//! The conclusion of the drills: a few changes that remove most of a harm, and make nothing worse.
+//! The conclusion of the drills: a few changes that reduce a harm, each with its price.
 //!
-//! [`rebound_batch::advice`] has the changes and the rule. The modules here run them through drills.
+//! [`rebound_batch::advice`] has the changes, the search and the rule. The modules here run them through drills.
 
 mod change;
 mod client;
+mod experiment;
 mod runs;
 mod safety;
 mod screening;
@@ -14,8 +15,8 @@ use std::cmp::Reverse;
 
 use rebound_batch::Error;
 use rebound_batch::advice::client::RecipeAdvice;
+use rebound_batch::advice::rule::HarmKind;
 use rebound_batch::advice::server::Runbook;
-use rebound_batch::advice::server::rule::HarmKind;
 use rebound_trial::judge::TrialResult;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
@@ -24,7 +25,7 @@ use super::Arguments;
 use super::harm::DrillHarm;
 use super::outcome::DrillOutcome;
 use super::rehearsal::Rehearsal;
-use search::RemedySearch;
+use search::{RemedySearch, RemedyStandard};
 pub use words::{change_rows, changes_for, recipe_excerpts};
 
 /// A harm and its remedy.
@@ -63,14 +64,18 @@ pub struct DrillRemedy {
     harm: DrillHarm,
     /// The values of `--set` that are part of them.
     set: Vec<String>,
-    /// The drills that get worse in a way that the harm justifies.
+    /// The drills that get worse, without losing more data.
     costs: Vec<RemedyCost>,
-    /// The same at the extremes of assumptions, as sentences.
+    /// The same under a light load, such as at the extremes of assumptions, as sentences.
     costs_at_extremes: Vec<String>,
     /// The drills that cannot show its cost, because they have no firm answer.
     untried_drills: Vec<&'static str>,
     /// The assumptions with an extreme at which it could not be tried.
     untried_assumptions: Vec<&'static str>,
+    /// True if half of the harm or more remains.
+    is_partial: bool,
+    /// True if it adds a harm that the reader must weigh against its gain.
+    is_trade_off: bool,
     /// True if it changes nothing, because no change was found for a guessed library or guessed settings.
     is_withheld: bool,
     /// The instructions for each change.
@@ -148,10 +153,19 @@ pub fn conclude(
     }
 
     let mut search = RemedySearch::new(rehearsal, rows, arguments);
-    targets(rows)
-        .into_iter()
-        .map(|target| search.advise(target))
-        .collect()
+    let targets = targets(rows);
+
+    // A report has room for few changes, which go to plain cures first.
+    let mut all = Vec::new();
+    for &target in &targets {
+        all.push(search.advise(target, RemedyStandard::PlainCure)?);
+    }
+    for (advice, &target) in all.iter_mut().zip(&targets) {
+        if advice.recommended().is_none() {
+            *advice = search.advise(target, RemedyStandard::AnyGain)?;
+        }
+    }
+    Ok(all)
 }
 
 /// Returns the harms of the drills that are not ok. Of equal ones, that of the earlier drill comes

@@ -1,10 +1,10 @@
-//! Checks that changes make no drill worse, as assumed and at the extremes of each assumption.
+//! Finds what changes cost in the other drills, as assumed and at the extremes of each assumption.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::advice::server::rule::{is_price_of_failover, only_delays, worsens};
+use rebound_batch::advice::rule::{only_delays, worsens};
 use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
@@ -24,12 +24,13 @@ const REVEALING_DRILLS: [FailoverKind; 3] = [
     FailoverKind::RollingRestart,
 ];
 
-/// The reason why changes that help are not recommended.
+/// The reason why changes that help are withheld.
 #[derive(Clone)]
 pub enum RemedyObjection {
+    /// The run does not finish, so it may lose data.
     Unfinished(ScreeningCase),
     /// The answers before and after.
-    Worsens(ScreeningCase, Box<[DrillHarm; 2]>),
+    LosesMore(ScreeningCase, Box<[DrillHarm; 2]>),
     /// An objection to their combination with the changes that are already recommended.
     Together(Box<RemedyObjection>),
 }
@@ -38,10 +39,14 @@ pub enum RemedyObjection {
 #[derive(Clone, Default)]
 pub struct SafetyFindings {
     pub objection: Option<RemedyObjection>,
-    /// True if the changes cure a disaster, and so may lengthen an outage that ends.
+    /// True if the changes cure a disaster, beside which a longer outage that ends is no real price.
     pub may_add_delay: bool,
-    /// The runs that get worse in a way that the rule allows, with their answers before and after.
+    /// True if any of the `costs` is a real price, which the reader must weigh.
+    pub is_trade_off: bool,
+    /// The runs that get worse without losing more data, with their answers before and after.
     pub costs: Vec<(ScreeningCase, [DrillHarm; 2])>,
+    /// The same for further runs, which get worse only together with the earlier changes.
+    pub joint_costs: Vec<(ScreeningCase, [DrillHarm; 2])>,
     pub untried_drills: BTreeSet<&'static str>,
     pub untried_assumptions: BTreeSet<&'static str>,
 }
@@ -75,15 +80,15 @@ impl SafetyFindings {
             }
             CaseSafety::Worse(answers) => {
                 let [before, after] = answers.map(|harm| harm.measured);
-                let pays_for_failover = changes.iter().any(DrillChange::enables_failover)
-                    && is_price_of_failover(before, after);
-                let pays_with_delay = self.may_add_delay && only_delays(before, after);
-
-                if pays_for_failover || pays_with_delay {
-                    self.costs.push((case.clone(), *answers));
-                } else {
-                    self.objection = Some(RemedyObjection::Worsens(case.clone(), answers));
+                let figures = DrillChange::figures(changes, before, after);
+                if figures.withholds() {
+                    self.objection = Some(RemedyObjection::LosesMore(case.clone(), answers));
+                    return;
                 }
+
+                let pays_with_delay = self.may_add_delay && only_delays(before, after);
+                self.is_trade_off |= !pays_with_delay && !figures.is_price_of_failover();
+                self.costs.push((case.clone(), *answers));
             }
         }
     }

@@ -1,7 +1,7 @@
-//! Finds the changes that cure one harm in a cheap form of its worst run.
+//! Screens changes against one harm, in a cheap form of its worst run.
 
 use rebound_batch::Error;
-use rebound_batch::advice::server::rule::{HarmKind, cures_client, is_price_of_failover, worsens};
+use rebound_batch::advice::rule::{ChangeAssessment, HarmAmounts, HarmKind};
 use rebound_batch::advice::server::{HarmSymptoms, ServerChange};
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_trial::figures::FailoverFigures;
@@ -83,104 +83,50 @@ impl<'a> HarmScreening<'a> {
             .collect()
     }
 
-    /// Returns the figures with `changes`, if those cure the harm.
-    pub fn cure(&self, changes: &[DrillChange]) -> Result<Option<FailoverFigures>, Error> {
+    /// Assesses `changes` in the light run. Returns `None` if it cannot run or does not finish.
+    pub fn screen(&self, changes: &[DrillChange]) -> Result<Option<ChangeAssessment>, Error> {
+        // A change that causes a warning is a mistake, unless a further one removes the warning.
         let variations = self.runs.variations(self.case.drill, changes);
         if self
             .runs
             .rehearsal
             .warns_about(self.case.drill, &variations)
         {
-            return Ok(None);
+            return Ok(Some(ChangeAssessment::NO_GAIN));
         }
         let Some(trial) = self.runs.light_trial(&self.case, changes) else {
             return Ok(None);
         };
 
         let harm = self.runs.screen(&trial, self.case.seed_offset)?;
-        let figures = harm.map(|harm| harm.measured);
-        Ok(figures.filter(|after| self.target.is_cured_by(changes, self.before, *after)))
-    }
-
-    /// Returns the sets of `candidates` that cure the harm, the best first.
-    pub fn proposals(&self, candidates: &[DrillChange]) -> Result<Vec<Vec<DrillChange>>, Error> {
-        let kind = self.target.kind;
-        let mut cures: Vec<(DrillChange, FailoverFigures)> = Vec::new();
-        let mut others = Vec::new();
-
-        for change in candidates {
-            let Some(figures) = self.cure(std::slice::from_ref(change))? else {
-                others.push(change.clone());
-                continue;
-            };
-
-            // A later candidate is a larger change, so it must halve the harm again. To change all
-            // clients is the last resort.
-            let beaten = cures.iter().position(|(_, smaller)| {
-                matches!(change, DrillChange::Server(_))
-                    && kind.shows_in(*smaller)
-                    && kind.is_cured(*smaller, figures)
-            });
-            cures.insert(beaten.unwrap_or(cures.len()), (change.clone(), figures));
-        }
-
-        if cures.is_empty() {
-            return Ok(self.combination(others)?.into_iter().collect());
-        }
-        Ok(cures.into_iter().map(|(change, _)| vec![change]).collect())
-    }
-
-    /// One mistake can hide the effect of fixing another. This tries all changes at once, and then
-    /// drops each that is not needed, the largest first.
-    fn combination(
-        &self,
-        mut changes: Vec<DrillChange>,
-    ) -> Result<Option<Vec<DrillChange>>, Error> {
-        if changes.len() < 2 || self.cure(&changes)?.is_none() {
-            return Ok(None);
-        }
-
-        for index in (0..changes.len()).rev() {
-            let dropped = changes.remove(index);
-            if changes.is_empty() || self.cure(&changes)?.is_none() {
-                changes.insert(index, dropped);
-            }
-        }
-
-        // A setting may rely on a new process.
-        changes.sort_by_key(|change| {
-            !matches!(change, DrillChange::Server(ServerChange::Topology(_)))
-        });
-        Ok(Some(changes))
+        Ok(harm.map(|harm| self.target.assess(changes, self.before, harm.measured)))
     }
 }
 
 impl AdviceTarget<'_> {
-    /// Returns whether `changes` remove most of the harm, without adding another to the same drill.
-    pub(super) fn is_cured_by(
+    /// Applies the rule to the figures of the drill without and with `changes`.
+    pub(super) fn assess(
         self,
         changes: &[DrillChange],
         before: FailoverFigures,
         after: FailoverFigures,
-    ) -> bool {
-        let is_excused = changes.iter().any(DrillChange::enables_failover)
-            && is_price_of_failover(before, after);
-        if worsens(before, after) && !is_excused {
-            return false;
-        }
+    ) -> ChangeAssessment {
+        let figures = DrillChange::figures(changes, before, after);
+        let of_whole = figures.assess(self.kind.amounts(before, after));
 
+        // A recipe is measured against the client's own part of an outage.
         let is_recipe = |change: &DrillChange| matches!(change, DrillChange::Client(_));
         if changes.iter().all(is_recipe)
             && let Some(outage) = client::own_outage(self)
-            && cures_client(
-                before.outage(),
-                after.outage(),
-                outage.owned_ns(Owner::Client),
-            )
         {
-            return true;
+            let part_ns = outage.owned_ns(Owner::Client);
+            let amounts = HarmAmounts::of_client(before.outage(), after.outage(), part_ns);
+            let of_part = figures.assess(amounts);
+            if of_part.effect > of_whole.effect {
+                return of_part;
+            }
         }
-        self.kind.is_cured(before, after)
+        of_whole
     }
 }
 

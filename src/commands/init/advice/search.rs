@@ -1,15 +1,17 @@
 //! Chooses a remedy for one harm after another, until the report has its few changes.
 
-use itertools::{Itertools, chain};
+use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::advice::server::rule::{MAX_CHANGES, worsens};
+use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect, worsens};
+use rebound_batch::advice::search::ChangeProposal;
 use rebound_import::variation::AssumedRange;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 
 use super::change::DrillChange;
+use super::experiment::{DrillExperiment, in_order, with_recommended};
 use super::runs::AdviceRuns;
-use super::safety::{RemedyObjection, SafetyCheck, SafetyFindings};
+use super::safety::{SafetyCheck, SafetyFindings};
 use super::screening::HarmScreening;
 use super::{AdviceTarget, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost, client};
 use crate::commands::init::Arguments;
@@ -18,7 +20,23 @@ use crate::commands::init::rehearsal::Rehearsal;
 
 const NO_FIRM_ANSWER: &str = "Changes are tried only once the drill has a firm answer.";
 const NO_MODEL: &str = "The model cannot try changes for this drill.";
-const NO_ROOM: &str = "Make the recommended changes first, and then run the drills again.";
+
+/// The least that a change must achieve to get a place in the report.
+#[derive(Copy, Clone)]
+pub enum RemedyStandard {
+    /// It removes most of the harm, and is no trade-off.
+    PlainCure,
+    AnyGain,
+}
+
+impl RemedyStandard {
+    fn admits(self, assessment: ChangeAssessment) -> bool {
+        match self {
+            Self::PlainCure => assessment.effect >= ChangeEffect::Most && !assessment.has_price,
+            Self::AnyGain => true,
+        }
+    }
+}
 
 pub struct RemedySearch<'a> {
     runs: AdviceRuns<'a>,
@@ -46,7 +64,11 @@ impl<'a> RemedySearch<'a> {
         }
     }
 
-    pub(super) fn advise(&mut self, target: AdviceTarget<'_>) -> Result<DrillAdvice, Error> {
+    pub(super) fn advise(
+        &mut self,
+        target: AdviceTarget<'_>,
+        standard: RemedyStandard,
+    ) -> Result<DrillAdvice, Error> {
         let mut advice = DrillAdvice {
             worst: target.kind,
             drill: target.row.drill.clone(),
@@ -75,27 +97,25 @@ impl<'a> RemedySearch<'a> {
 
         let mut candidates = screening.server_changes(&drill);
         candidates.extend(self.client_changes(target, &drill.plan, &mut advice));
-        let (known, new): (Vec<_>, Vec<_>) = candidates
-            .iter()
-            .cloned()
-            .partition(|change| self.recommended.contains(change));
+        let mut experiment = DrillExperiment {
+            runs: &self.runs,
+            safety: &self.safety,
+            recommended: &self.recommended,
+            checked: &mut self.checked,
+            screening,
+            target,
+            plan: &drill.plan,
+            candidates,
+            tried: 0,
+            obstacle: None,
+        };
+        let found = experiment.find()?;
+        advice.tried = experiment.tried;
+        advice.obstacle = experiment.obstacle;
 
-        // A change that is recommended anyway costs the reader nothing.
-        let mut proposals = screening.proposals(&known)?;
-        advice.tried = known.len();
-        if proposals.is_empty() && self.recommended.len() < MAX_CHANGES {
-            proposals = screening.proposals(&candidates)?;
-            advice.tried = candidates.len();
-        } else if !new.is_empty() {
-            advice.obstacle = Some(NO_ROOM.to_owned());
-        }
-
-        for changes in proposals {
-            self.confirm(target, &changes, &drill.plan, &mut advice)?;
-            if advice.remedy.is_some() {
-                advice.obstacle = None;
-                return Ok(advice);
-            }
+        if let Some(found) = found.filter(|found| standard.admits(found.assessment)) {
+            self.recommend(target, found, &drill.plan, &mut advice)?;
+            return Ok(advice);
         }
 
         // Without a server's file or a reply that shows `save`, the servers' settings are guesses.
@@ -140,87 +160,38 @@ impl<'a> RemedySearch<'a> {
         client::recipes(plan).map(DrillChange::Client).collect()
     }
 
-    /// Makes `changes` the remedy if they are safe, and cure the harm with all clients and seeds.
-    fn confirm(
+    /// Makes confirmed changes the remedy.
+    fn recommend(
         &mut self,
         target: AdviceTarget<'_>,
-        changes: &[DrillChange],
+        found: ChangeProposal<DrillChange>,
         plan: &Plan,
         advice: &mut DrillAdvice,
     ) -> Result<(), Error> {
-        let new = changes
-            .iter()
-            .filter(|change| !self.recommended.contains(change));
-        let all = chain(&self.recommended, new).cloned().collect_vec();
-        if all.len() > MAX_CHANGES {
-            advice.obstacle.get_or_insert(NO_ROOM.to_owned());
-            return Ok(());
-        }
-
-        let findings = self.check_safety(target, changes, &all)?;
-        if let Some(objection) = &findings.objection {
-            let with = changes
-                .iter()
-                .map(|change| change.phrase(plan))
-                .join(" and ");
-            advice.obstacle.get_or_insert(objection.describe(&with));
-            return Ok(());
-        }
-
         let drill = target.row.failover;
-        if let Some(harm) = self.runs.measure(drill, changes)?
-            && target.is_cured_by(changes, target.harm.measured, harm.measured)
-        {
-            self.recommended = all;
-            let parts = self.instructions(drill, changes, plan, advice);
-            advice.remedy = Some(DrillRemedy {
-                set: changes
-                    .iter()
-                    .flat_map(|change| change.overrides(plan))
-                    .collect(),
-                costs: self.costs(changes, &findings)?,
-                costs_at_extremes: findings.describe_costs_at_extremes(),
-                untried_drills: findings.untried_drills.into_iter().collect(),
-                untried_assumptions: findings.untried_assumptions.into_iter().collect(),
-                ..DrillRemedy::new(parts, harm)
-            });
-        }
+        let changes = &in_order(&found.changes);
+        let harm = self.runs.measure(drill, changes)?;
+        let checked = self.checked.iter().find(|(known, _)| known == changes);
+        let (harm, (_, findings)) = harm.zip(checked).expect("the confirmation has both");
+
+        self.recommended = with_recommended(&self.recommended, changes);
+        let parts = self.instructions(drill, changes, plan, advice);
+        let costs = self.costs(changes, findings)?;
+        advice.obstacle = None;
+        advice.remedy = Some(DrillRemedy {
+            set: changes
+                .iter()
+                .flat_map(|change| change.overrides(plan))
+                .collect(),
+            costs_at_extremes: findings.describe_light_costs(&costs),
+            costs,
+            untried_drills: findings.untried_drills.iter().copied().collect(),
+            untried_assumptions: findings.untried_assumptions.iter().copied().collect(),
+            is_partial: found.assessment.effect == ChangeEffect::Partial,
+            is_trade_off: found.assessment.has_price,
+            ..DrillRemedy::new(parts, harm)
+        });
         Ok(())
-    }
-
-    /// Checks `changes` alone, and as a part of `all` that a reader would then make.
-    fn check_safety(
-        &mut self,
-        target: AdviceTarget<'_>,
-        changes: &[DrillChange],
-        all: &[DrillChange],
-    ) -> Result<SafetyFindings, Error> {
-        if let Some((_, findings)) = self.checked.iter().find(|(known, _)| known == changes) {
-            return Ok(findings.clone());
-        }
-
-        let safety = &self.safety;
-        // A disaster is a loss of old data, or an outage that lasts until a repair. Its cure may
-        // lengthen an outage that ends.
-        let mut findings = SafetyFindings::new(target.kind.is_disaster(target.harm.measured));
-        safety.run(&self.runs, &safety.as_assumed, changes, &mut findings)?;
-        let extremes = safety.extremes_for(&self.runs, changes);
-        safety.run(&self.runs, &extremes, changes, &mut findings)?;
-        if findings.objection.is_none() {
-            // The delay that an earlier change may add is no objection to this one.
-            let has_delay = self.checked.iter().any(|(_, earlier)| {
-                earlier.objection.is_none() && earlier.may_add_delay && !earlier.costs.is_empty()
-            });
-            let mut together = SafetyFindings::new(findings.may_add_delay || has_delay);
-            safety.run(&self.runs, &safety.as_assumed, all, &mut together)?;
-            findings.objection = together
-                .objection
-                .map(Box::new)
-                .map(RemedyObjection::Together);
-        }
-
-        self.checked.push((changes.to_vec(), findings.clone()));
-        Ok(findings)
     }
 
     fn costs(

@@ -8,7 +8,7 @@ use rebound_batch::advice::server::{Runbook, RunbookAction};
 use super::change::ChangeCondition;
 use super::runs::ScreeningCase;
 use super::safety::{RemedyObjection, SafetyFindings};
-use super::{ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange};
+use super::{ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost};
 use crate::commands::init::harm::DrillHarm;
 use crate::render::text::format::count;
 use crate::render::text::row::{RowExplanation, RowFact, TrialRow};
@@ -48,7 +48,7 @@ impl RemedyObjection {
 
         match self {
             Self::Unfinished(case) => format!("{} then has no firm answer", subject(case)),
-            Self::Worsens(case, answers) => {
+            Self::LosesMore(case, answers) => {
                 let [before, after] = answers.map(DrillHarm::describe);
                 format!(
                     "{} under a light load then {after}, whereas it now {before}",
@@ -63,17 +63,29 @@ impl RemedyObjection {
 }
 
 impl SafetyFindings {
-    /// Describes one cost for each drill that has none as assumed.
-    pub(super) fn describe_costs_at_extremes(&self) -> Vec<String> {
+    /// Describes one cost under a light load for each drill that has no `measured` one.
+    pub(super) fn describe_light_costs(&self, measured: &[RemedyCost]) -> Vec<String> {
+        let own = self.costs.iter().map(|cost| (cost, None));
+        let joint = self.joint_costs.iter();
+        let joint = joint.map(|cost| (cost, Some("the earlier changes".to_owned())));
+
         let mut sentences = Vec::new();
-        for (case, answers) in self.costs.iter().unique_by(|(case, _)| case.drill.name()) {
-            if let Some((_, extreme)) = &case.extreme {
-                let [before, after] = answers.map(DrillHarm::describe);
-                sentences.push(format!(
-                    "With {extreme} and a light load, {} then {after}, whereas it now {before}.",
-                    case.drill.drill_name()
-                ));
+        for ((case, answers), others) in own
+            .chain(joint)
+            .unique_by(|((case, _), _)| case.drill.name())
+        {
+            let drill = case.drill.drill_name();
+            if measured.iter().any(|cost| cost.drill == drill) {
+                continue;
             }
+
+            let extreme = case.extreme.as_ref().map(|(_, value)| value.to_string());
+            let load = Some("a light load".to_owned());
+            let conditions = [extreme, others, load].into_iter().flatten().join(" and ");
+            let [before, after] = answers.map(DrillHarm::describe);
+            sentences.push(format!(
+                "With {conditions}, {drill} then {after}, whereas it now {before}."
+            ));
         }
         sentences
     }
@@ -112,6 +124,8 @@ impl DrillRemedy {
             costs_at_extremes: Vec::new(),
             untried_drills: Vec::new(),
             untried_assumptions: Vec::new(),
+            is_partial: false,
+            is_trade_off: false,
             is_withheld: false,
             changes,
         }
@@ -159,11 +173,23 @@ impl DrillAdvice {
     pub fn describe(&self) -> String {
         let harm = self.worst;
         if let Some(remedy) = self.recommended() {
-            return format!(
-                "Against the {harm}, make {}: {}.",
+            let verb = if remedy.is_trade_off {
+                "consider"
+            } else {
+                "make"
+            };
+            let mut text = format!(
+                "Against the {harm}, {verb} {}: {}.",
                 remedy.numbers(),
                 remedy.with
             );
+            if remedy.is_partial {
+                text += " Its gain is partial.";
+            }
+            if remedy.is_trade_off {
+                text += " It is a trade-off, so read its cost first.";
+            }
+            return text;
         }
 
         let result = match (&self.general_remedy, self.tried) {

@@ -4,7 +4,7 @@ use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::report::commands_over_time::{self, CommandRateChartInput};
-use crate::render::report::{assets, trial};
+use crate::render::report::{assets, fix, trial};
 use crate::render::text::comparison::rows::ComparisonRow;
 use crate::render::text::comparison::variants::{
     HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
@@ -68,13 +68,8 @@ fn how_to_apply(report: &CompareReport, variants: &VariantComparison) -> Markup 
     let Some((label, change)) = best(variants) else {
         return Markup::default();
     };
-    let instruction = |(sentence, lines): (String, Vec<String>)| {
-        markup!(
-            "<p>{}</p>\n<p class=\"instruction\">{}</p>\n",
-            sentence,
-            html::command(&lines.join(" "))
-        )
-    };
-    let body = instructions(report, change).into_iter().map(instruction);
+    let body = instructions(report, change)
+        .into_iter()
+        .map(fix::instruction);
     html::section(&format!("To apply \"{label}\""), &body.collect())
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::SweepProgress;
+use rebound_batch::advice::report::FindingFix;
 use rebound_sim::results::{NotableRuns, OwnerTally, SweepExtensions, SweepReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,6 +24,10 @@ pub struct PrintedSweepReport {
     /// The worst runs. Missing if an earlier release ran some of the seeds.
     #[serde(default, skip_serializing_if = "NotableRuns::is_empty")]
     pub notable_runs: NotableRuns,
+    /// The change that ends the main finding of the worst seed. Missing if no run was flagged, if the
+    /// scenario is not at hand, or with `--no-advice`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fix: Option<FindingFix>,
     /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
     #[serde(skip_serializing_if = "Option::is_none")]
     wall_ns: Option<u64>,
@@ -60,6 +65,7 @@ impl PrintedSweepReport {
             report: report.clone(),
             owners: extensions.owners.clone(),
             notable_runs: extensions.notable.clone(),
+            fix: None,
             unsupported_calls: BTreeSet::new(),
             wall_ns: timing.map(|timing| timing.elapsed.as_nanos().try_into().unwrap_or(u64::MAX)),
             events_per_s: timing.map(|timing| rate(timing.events, timing)),

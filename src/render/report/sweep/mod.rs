@@ -5,20 +5,29 @@ mod flagged_vs_clean;
 mod json;
 mod summary;
 
+use rebound_batch::advice::report::FindingFix;
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::{SweepExtensions, SweepReport};
 
-use super::{assets, baseline};
+use super::{assets, baseline, fix};
 use crate::render::html;
 use crate::render::text::summary::worst_seed;
 pub use json::PrintedSweepReport;
 pub use summary::verdict;
 
+/// The parts of a sweep's page that need its scenario.
+#[derive(Default)]
+pub struct SweepPageNotes {
+    /// The warning that the scenario names no version.
+    pub warning: Option<String>,
+    pub fix: Option<FindingFix>,
+}
+
 /// Renders the page.
 pub fn page(
     report: &SweepReport,
     extensions: &SweepExtensions,
-    warnings: &[String],
+    notes: &SweepPageNotes,
     since: &[FindingWithStatus],
 ) -> String {
     let spread = match &report.detail {
@@ -33,7 +42,8 @@ pub fn page(
     let worst_seed = worst_seed::of_sweep(report, extensions, None).map(|seed| seed.to_string());
     let body = [
         summary::heading(report),
-        html::caveats(warnings),
+        html::caveats(notes.warning.as_slice()),
+        notes.fix.as_ref().map(fix::section).unwrap_or_default(),
         summary::notable(report, &extensions.notable, worst_seed.as_deref()),
         baseline::section(since),
         charts::verdicts(report),

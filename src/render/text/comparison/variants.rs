@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 use rebound_batch::advice::recipe::RecipeExcerpt;
-use rebound_batch::advice::server::Runbook;
 use rebound_batch::compare::{
     CompareReport, Metric, SuggestedScenarioChange, VariantComparison, VariantMetricStats,
     VariantMetricVerdict, VariantSummary,
@@ -12,6 +11,7 @@ use rebound_batch::compare::{
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::rows::{ComparisonRow, difference, mean};
+use crate::render::text::fix;
 use crate::render::text::format::{behaviour_options, count, unvalidated};
 
 /// The metrics of the table.
@@ -50,9 +50,13 @@ fn name(metric: Metric) -> &'static str {
 
 /// Returns the scenarios, their behaviours and the seeds.
 pub fn title(report: &CompareReport) -> String {
+    // A suggested upgrade is a change, and not the subject of the comparison.
+    let is_search = (report.variants.as_ref()).is_some_and(|variants| variants.search.is_some());
+    let subjects = if is_search { 1 } else { report.scenarios.len() };
     let columns = report
         .scenarios
         .iter()
+        .take(subjects)
         .flat_map(|scenario| &scenario.behaviours);
     let behaviours = columns.map(|column| &column.behaviour).unique().join(", ");
     let scenarios = report.scenarios.iter().map(|scenario| &scenario.scenario);
@@ -192,28 +196,17 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
 
     if let Some(change) = change {
         effects.insert(0, change.description.clone());
-        effects.push(format!("Cost: {}", change.cost));
+        if !change.cost.is_empty() {
+            effects.push(format!("Cost: {}", change.cost));
+        }
         if change.recommended {
-            for runbook in &change.runbooks {
-                effects.extend(describe_runbook(runbook));
-            }
+            effects.extend(fix::steps(change));
         } else {
-            effects.push("Not recommended: no clear gain outweighs its cost.".to_owned());
+            effects
+                .push("Not recommended: it has no clear gain, or it loses more writes.".to_owned());
         }
     }
     effects
-}
-
-/// Returns the preconditions and the steps of a change to running servers.
-fn describe_runbook(runbook: &Runbook) -> Vec<String> {
-    let mut sentences = Vec::new();
-    if !runbook.preconditions.is_empty() {
-        sentences.push(format!("Needs: {}", runbook.preconditions.join(" ")));
-    }
-    for (number, step) in (1..).zip(&runbook.steps) {
-        sentences.push(format!("Step {number}. {step}"));
-    }
-    sentences
 }
 
 /// Returns a sentence for each reason why changes were not ranked.
@@ -233,20 +226,7 @@ pub fn instructions(
     report: &CompareReport,
     change: &SuggestedScenarioChange,
 ) -> Vec<(String, Vec<String>)> {
-    // From the end, so that an edit does not shift the indices of those that remain.
-    let edits = change.timeline.iter().rev().map(|edit| {
-        let mut lines: Vec<String> = edit.steps.iter().map(|step| format!("{step},")).collect();
-        // The last step has no comma after it.
-        if let Some(last) = lines.last_mut() {
-            last.pop();
-        }
-        (format!("Replace timeline[{}] with:", edit.index), lines)
-    });
-    let mut instructions: Vec<(String, Vec<String>)> = edits.collect();
-    if change.closes_sessions {
-        let field = r#""closes_connections": true"#.to_owned();
-        instructions.push(("Set in each health_check:".to_owned(), vec![field]));
-    }
+    let mut instructions = fix::file_edits(change);
 
     if let Some(baseline) = report.scenarios.first()
         && let Some(column) = baseline.behaviours.first()
@@ -256,7 +236,7 @@ pub fn instructions(
             "rebound run {} --seed {} {}",
             scenario_arguments(&baseline.scenario_path, &overrides),
             shell_word(&report.seeds.from),
-            behaviour_options(&column.behaviour)
+            behaviour_options(change.behaviour.as_ref().unwrap_or(&column.behaviour))
         );
         let run = if instructions.is_empty() {
             "Run:"

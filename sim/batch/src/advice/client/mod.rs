@@ -13,6 +13,7 @@ use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ConnectionStall;
 use rebound_sim::scenario::programs::requests::RequestRisk;
+use rebound_sim::valkey::behaviour_named;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
 use rebound_trial::limits::LimitKind;
@@ -23,6 +24,8 @@ pub use modelled::{RecipeAdvice, RecipeChange, preset_name};
 pub use profile::ClientProfile;
 pub use remedy::{AUTHENTICATE, NONE_NEEDED, ProgramRemedy, general_sentence};
 use timeouts::MissingTimeouts;
+
+use super::bounce::BounceCause;
 
 /// A client that follows the servers within this time has nothing to improve.
 const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
@@ -101,8 +104,16 @@ impl ClientAdviser<'_> {
 
     fn of_finding(&self, reason: &TrialReason) -> Option<ProgramRemedy> {
         let run = self.run;
-        let candidates = ClientRemedy::of_finding(&reason.fact()?.finding, &run.plan, self.outages);
+        let finding = &reason.fact()?.finding;
+        let candidates = ClientRemedy::of_finding(finding, &run.plan, self.outages);
 
+        if candidates.is_empty()
+            && let Some(cause) = BounceCause::of_finding(finding)
+        {
+            let behaviour = behaviour_named(&run.report.behaviour).ok()?;
+            let first = cause.candidates(&run.plan, behaviour).into_iter().next()?;
+            return Some(ProgramRemedy::EndBounce(Box::new(first.change)));
+        }
         if candidates.is_empty()
             && is_exit(reason)
             && run.exits_during_outage()

@@ -5,7 +5,7 @@
 
 use rebound_diagnosis::report::{ClientRemedy, OutagePhase};
 use rebound_engine::Duration;
-use rebound_sim::client::{ErrorAction, RefreshPolicy, SelfRedirectAction, TimeoutAction, preset};
+use rebound_sim::client::{ErrorAction, RefreshPolicy, TimeoutAction, preset};
 use rebound_sim::scenario::{ClientGroup, Plan};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -84,7 +84,6 @@ pub(crate) enum ModelledRemedy {
     FollowSwitches,
     RefreshSlotMap,
     RetrySooner,
-    ReconnectOnSelfRedirect,
 }
 
 impl ModelledRemedy {
@@ -92,20 +91,26 @@ impl ModelledRemedy {
     pub fn of_phase(phase: &OutagePhase) -> Option<ModelledRemedy> {
         use ClientRemedy::*;
 
-        // The name moved, so the client made no mistake, and the diagnosis names no remedy.
-        if phase.setting.as_deref() == Some("cluster.own_address") {
-            return Some(Self::ReconnectOnSelfRedirect);
-        }
-
         match phase.remedy? {
             SetTimeout => Some(Self::SetTimeouts),
             ReconnectOnReadonly => Some(Self::LeaveReplica),
             AskSentinelAgain => Some(Self::FollowSwitches),
             RefreshSlotMap => Some(Self::RefreshSlotMap),
             RetrySooner => Some(Self::RetrySooner),
-            Reconnect | ResolveAgain | RestartConsumer | MoveConsumer | MakeIdempotent
-            | ReliableQueue | FollowRedirects | ReloadScripts | ReuseConnections
-            | PingSubscription | SubscribeAtPrimary | TryOtherSentinels | RepeatFirstReply => None,
+            Reconnect
+            | ResolveAgain
+            | RestartConsumer
+            | MoveConsumer
+            | MakeIdempotent
+            | ReliableQueue
+            | FollowRedirects
+            | ReloadScripts
+            | ReuseConnections
+            | PingSubscription
+            | SubscribeAtPrimary
+            | TryOtherSentinels
+            | RepeatFirstReply
+            | ReconnectOnSelfRedirect => None,
         }
     }
 
@@ -117,7 +122,6 @@ impl ModelledRemedy {
             Self::FollowSwitches => "follow +switch-master",
             Self::RefreshSlotMap => "refresh the slot map",
             Self::RetrySooner => "reconnect sooner",
-            Self::ReconnectOnSelfRedirect => "reconnect after a self-redirect",
         }
     }
 
@@ -131,9 +135,6 @@ impl ModelledRemedy {
             }
             Self::RefreshSlotMap => super::general_sentence(ClientRemedy::RefreshSlotMap),
             Self::RetrySooner => super::general_sentence(ClientRemedy::RetrySooner),
-            Self::ReconnectOnSelfRedirect => {
-                "Reconnect when a node redirects the client to the address that it used."
-            }
         }
     }
 
@@ -149,7 +150,6 @@ impl ModelledRemedy {
             Self::FollowSwitches => "Each client keeps a connection to a Sentinel.",
             Self::RefreshSlotMap => "The nodes receive more CLUSTER SLOTS requests.",
             Self::RetrySooner => "A node that is down receives more connection attempts.",
-            Self::ReconnectOnSelfRedirect => "Each such redirect costs a lookup and a connection.",
         }
     }
 
@@ -190,10 +190,6 @@ impl ModelledRemedy {
                 "cluster.on_trouble=at-once",
             ),
             Self::RetrySooner => return shorter_backoff(group),
-            Self::ReconnectOnSelfRedirect => (
-                cluster.is_some_and(|cluster| cluster.own_address == SelfRedirectAction::Resend),
-                "cluster.own_address=reconnect",
-            ),
         };
 
         if is_missing {
@@ -359,11 +355,6 @@ mod tests {
                 RetrySooner,
                 "",
                 "{preset: no-capa, dial_backoff: {low: 5s, base: 5s, high: 5s}}",
-            ),
-            (
-                ReconnectOnSelfRedirect,
-                "cluster: {}",
-                "{preset: warm-cluster, cluster: {own_address: resend}}",
             ),
         ];
         for (remedy, section, policy) in cases {

@@ -5,6 +5,7 @@ use rebound_diagnosis::report::ClientRemedy;
 use super::profile::ClientProfile;
 use super::timeouts::MissingTimeouts;
 use crate::advice::recipe::{RecipeTag, RecipeUse};
+use crate::advice::report::SuggestedScenarioChange;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
@@ -13,7 +14,7 @@ pub const NONE_NEEDED: &str =
     "The program needs none: it was served within 1 s of the servers' recovery.";
 
 /// A change to a program.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ProgramRemedy {
     /// The diagnosis of an outage or a finding names it.
     Diagnosed(ClientRemedy),
@@ -24,6 +25,8 @@ pub enum ProgramRemedy {
     MakeRequestsUnique,
     CatchInLoop,
     ConfirmWithWait,
+    /// It acts on the cause of a bounce in which the program has made no mistake.
+    EndBounce(Box<SuggestedScenarioChange>),
     /// The outage is that of the servers.
     NoneNeeded,
 }
@@ -33,7 +36,11 @@ type GeneralRemedy = (&'static str, &'static [RecipeTag]);
 
 impl ProgramRemedy {
     /// Returns the remedy as sentences, with the options of each recipe that applies it.
-    pub fn describe(self, profile: &ClientProfile) -> String {
+    pub fn describe(&self, profile: &ClientProfile) -> String {
+        if let Self::EndBounce(change) = self {
+            return describe_untested(change);
+        }
+
         let parts = self.parts(&profile.usage);
         let timeout = profile.usage.read_timeout_seconds().to_string();
         let mut sentences: Vec<String> = parts
@@ -41,7 +48,7 @@ impl ProgramRemedy {
             .map(|(sentence, _)| sentence.replace("{timeout}", &timeout))
             .collect();
 
-        if self == Self::Diagnosed(ClientRemedy::ResolveAgain) && profile.is_jvm {
+        if *self == Self::Diagnosed(ClientRemedy::ResolveAgain) && profile.is_jvm {
             sentences.push(
                 "The JVM's DNS cache keeps an address for 30 s by default: set the security \
                  property networkaddress.cache.ttl=1, or pass -Dsun.net.inetaddr.ttl=1."
@@ -54,11 +61,11 @@ impl ProgramRemedy {
     }
 
     /// Returns whether its description refers to a recipe, which the report must then print.
-    pub fn needs_recipe(self, profile: &ClientProfile) -> bool {
+    pub fn needs_recipe(&self, profile: &ClientProfile) -> bool {
         !self.quotes(profile).is_empty()
     }
 
-    fn quotes(self, profile: &ClientProfile) -> Vec<String> {
+    fn quotes(&self, profile: &ClientProfile) -> Vec<String> {
         let parts = self.parts(&profile.usage);
         let tags: Vec<RecipeTag> = parts.iter().flat_map(|(_, tags)| *tags).copied().collect();
 
@@ -76,9 +83,10 @@ impl ProgramRemedy {
         sentences
     }
 
-    fn parts(self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
-        let part: GeneralRemedy = match self {
+    fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
+        let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
+            Self::EndBounce(_) => return Vec::new(),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),
@@ -110,6 +118,17 @@ impl ProgramRemedy {
         };
         vec![part]
     }
+}
+
+fn describe_untested(change: &SuggestedScenarioChange) -> String {
+    let how = match &change.behaviour {
+        Some(release) => {
+            format!("with `--behaviour {release}`, or with that release as `--server`")
+        }
+        None => "after the change".to_owned(),
+    };
+    let sentences = format!("{} {}", change.description, change.cost);
+    format!("{} Not run: repeat the test {how}.", sentences.trim_end())
 }
 
 fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
@@ -228,6 +247,11 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
         ),
         Remedy::FollowRedirects => (
             "Follow each redirect to its target, with ASKING after an ASK.",
+            &[],
+        ),
+        Remedy::ReconnectOnSelfRedirect => (
+            "When a redirect names the address that the client has just asked, close that \
+             connection, look the name up again, and reconnect.",
             &[],
         ),
         Remedy::RetrySooner => (

@@ -14,13 +14,16 @@ use super::change::{SAFE_DETECTION_MILLIS, ServerChange};
 use super::procedure::HandOverProcedure;
 use super::setting::SettingChange;
 use super::timeline;
-use super::topology::TopologyChange;
+use super::topology::{TopologyChange, remove_shared_hostnames, unchain_replicas};
 
 /// Replicas acknowledge once a second, so this `min-replicas-max-lag` tolerates a late one.
 const MAX_LAG_SECONDS: u64 = 3;
 
 /// A `failover-timeout` up to this one is not worth lowering.
 const SHORT_FAILOVER_TIMEOUT: Duration = Duration::secs(20);
+
+/// The setting that the diagnosis names for the pause of a stalled `FAILOVER`.
+const UNLIMITED_FAILOVER: &str = "FAILOVER TIMEOUT";
 
 /// The things that went wrong in some runs.
 #[derive(Default)]
@@ -61,6 +64,7 @@ impl ServerChange {
         let mut settings = replication_settings(plan);
         settings.extend(sentinel_settings(plan, behaviour));
         settings.extend(cluster_settings(plan, behaviour));
+        settings.extend(higher_client_limit(plan));
 
         let mut changes: Vec<ServerChange> = settings.into_iter().map(Self::Setting).collect();
         for &procedure in HandOverProcedure::VARIANTS {
@@ -93,7 +97,7 @@ impl ServerChange {
 
     /// Returns whether it acts on a cause of the `symptoms`. Any other gain would be luck.
     pub fn addresses(self, symptoms: &HarmSymptoms) -> bool {
-        use {SettingChange::*, TopologyChange::*};
+        use {HandOverProcedure::*, SettingChange::*, TopologyChange::*};
         // A setting governs if it accounts for at least a fifth of an outage.
         let governs = |setting: &str| symptoms.governing.contains(setting);
         let lacks_replicas = governs("min-replicas-to-write");
@@ -111,9 +115,9 @@ impl ServerChange {
                     || symptoms.longest_wait.0 > 2 * SHORT_FAILOVER_TIMEOUT.0
             }
             Self::Setting(ImmediateResync) => symptoms.has_full_resync || lacks_replicas,
-            Self::Setting(setting @ (RequireNoReplica | PartialCoverage | AnyReplicaAge)) => {
-                governs(setting.name())
-            }
+            Self::Setting(
+                setting @ (RequireNoReplica | PartialCoverage | AnyReplicaAge | MaxClients { .. }),
+            ) => governs(setting.name()),
             Self::Setting(
                 DownAfter { .. }
                 | NodeTimeout { .. }
@@ -125,6 +129,10 @@ impl ServerChange {
             | Self::Topology(FirstReplica | SentinelMajority | FirstSentinels | SeparateHosts) => {
                 symptoms.has_outage
             }
+            Self::Procedure(FailoverWithTimeout) => governs(UNLIMITED_FAILOVER),
+            // These act on the cause of a bounce, which has its own remedies.
+            Self::Procedure(RepointReplicas | OrderedSetSlot | AtomicMigration)
+            | Self::Topology(DirectReplicas | OwnAddresses) => false,
             Self::Procedure(_) | Self::Topology(CloseProxySessions | ReadinessProbe) => true,
         }
     }
@@ -132,6 +140,9 @@ impl ServerChange {
     /// Returns whether it shortens or prevents a phase of an outage that `setting` governs.
     pub fn shortens(self, setting: &str) -> bool {
         match self {
+            Self::Procedure(HandOverProcedure::FailoverWithTimeout) => {
+                setting == UNLIMITED_FAILOVER
+            }
             Self::Setting(SettingChange::RequireReplicas { .. }) | Self::Procedure(_) => false,
             Self::Setting(own) => own.name() == setting,
             // Two Sentinels that each vote for themselves wait for `failover-timeout`.
@@ -277,6 +288,25 @@ fn cluster_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
     changes
 }
 
+/// Returns a limit with room for twice the scenario's connections, since a client that moves can
+/// still have its old ones. There is none if the scenario needs less than it has.
+fn higher_client_limit(plan: &Plan) -> Option<SettingChange> {
+    let of_clients: u64 = plan
+        .groups
+        .iter()
+        .map(|group| u64::from(group.count) * u64::from(group.workload.connections))
+        .sum();
+    let needed = 2 * (of_clients + u64::from(plan.servers()));
+
+    let lowest = configs(plan)
+        .map(|config| u64::from(config.maxclients))
+        .min()?;
+    let count = needed.max(2 * lowest).next_multiple_of(100);
+    // A program opens any number of connections.
+    let may_be_short = lowest < needed || plan.has_external_clients();
+    may_be_short.then_some(SettingChange::MaxClients { count })
+}
+
 fn supports(plan: &Plan, behaviour: &Behaviour, procedure: HandOverProcedure) -> bool {
     use HandOverProcedure::*;
     match procedure {
@@ -288,6 +318,14 @@ fn supports(plan: &Plan, behaviour: &Behaviour, procedure: HandOverProcedure) ->
         ClusterBeforeStop | UnforcedClusterFailover => plan.cluster.is_some(),
         StandaloneBeforeStop => plan.sentinel.is_none() && plan.cluster.is_none(),
         ShutdownFailover => has_shutdown_failover(plan, behaviour),
+        FailoverWithTimeout => plan.cluster.is_none(),
+        // Sentinel would undo or repeat these commands.
+        FailoverForReplicaof | RepointReplicas => plan.sentinel.is_none() && plan.cluster.is_none(),
+        OrderedSetSlot => plan.cluster.is_some(),
+        AtomicMigration => {
+            let oldest = oldest_version(plan, behaviour).behaviour();
+            plan.cluster.is_some() && oldest.cluster.atomic_slot_migration
+        }
     }
 }
 
@@ -310,6 +348,8 @@ fn lacks(plan: &Plan, topology: TopologyChange) -> bool {
         TopologyChange::PersistentVolume => {
             lacks_volume(plan) && sentinels > 0 && fewest_replicas > Some(0)
         }
+        TopologyChange::DirectReplicas => !unchain_replicas(plan).is_empty(),
+        TopologyChange::OwnAddresses => !remove_shared_hostnames(plan).is_empty(),
         // A scenario does not show these. If they are in place, they change no drill.
         TopologyChange::ReadinessProbe | TopologyChange::SeparateHosts => true,
     }

@@ -8,7 +8,9 @@ use super::procedure::HandOverProcedure;
 use super::runbook::{Runbook, RunbookTarget, manual};
 use super::setting::SettingChange;
 use super::timeline;
-use super::topology::{TopologyChange, sentinel_majority};
+use super::topology::{
+    TopologyChange, remove_shared_hostnames, sentinel_majority, unchain_replicas,
+};
 
 /// With a shorter detection time, a failover races with a primary that restarts at once, and the
 /// writes to that node are lost. A few seeds can all miss the race.
@@ -77,6 +79,10 @@ impl ServerChange {
             }
             Self::Procedure(procedure) => patch.timeline = timeline::edits(procedure, plan),
             Self::Topology(TopologyChange::CloseProxySessions) => patch.closes_sessions = true,
+            Self::Topology(TopologyChange::DirectReplicas) => patch.nodes = unchain_replicas(plan),
+            Self::Topology(TopologyChange::OwnAddresses) => {
+                patch.nodes = remove_shared_hostnames(plan);
+            }
             Self::Topology(TopologyChange::SentinelMajority) => {
                 let (count, quorum) = sentinel_majority(plan);
                 patch.overrides = vec![
@@ -104,6 +110,7 @@ impl ServerChange {
     pub fn suits_deployments(self) -> bool {
         use {HandOverProcedure::*, SettingChange::*};
         match self {
+            Self::Topology(TopologyChange::DirectReplicas | TopologyChange::OwnAddresses) => false,
             Self::Setting(DownAfter { millis } | NodeTimeout { millis }) => {
                 millis >= SAFE_DETECTION_MILLIS
             }
@@ -129,7 +136,8 @@ impl ServerChange {
                 | Backlog { .. }
                 | RebootDownAfter
                 | PartialCoverage
-                | AnyReplicaAge,
+                | AnyReplicaAge
+                | MaxClients { .. },
             )
             | Self::Procedure(
                 Pause
@@ -137,9 +145,28 @@ impl ServerChange {
                 | ClassicBeforeStop
                 | StandaloneBeforeStop
                 | UnforcedClusterFailover
-                | ShutdownFailover,
+                | ShutdownFailover
+                | FailoverWithTimeout
+                | FailoverForReplicaof
+                | RepointReplicas
+                | OrderedSetSlot
+                | AtomicMigration,
             ) => false,
         }
+    }
+
+    /// Returns whether it loses more data in a failure or a race that one scenario need not show.
+    pub fn risks_data(self) -> bool {
+        use {HandOverProcedure::*, SettingChange::*};
+        if let Self::Setting(DownAfter { millis } | NodeTimeout { millis }) = self {
+            return millis < SAFE_DETECTION_MILLIS;
+        }
+
+        matches!(
+            self,
+            Self::Setting(RequireNoReplica | AnyReplicaAge)
+                | Self::Procedure(Pause | PauseAndDisconnect | ClassicBeforeStop)
+        )
     }
 
     /// Returns whether it supplies something without which there is no automatic failover.

@@ -17,6 +17,19 @@ pub struct TimelineStepEdit {
     pub steps: Vec<Value>,
 }
 
+/// A new value for a field of a node, which `--set` does not reach.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NodeFieldEdit {
+    /// The index of an entry in `nodes`.
+    pub node: usize,
+    /// The field of that entry.
+    pub field: String,
+    /// The value. Null removes the field.
+    pub value: Option<String>,
+}
+
 /// Edits of one scenario.
 #[derive(Default, PartialEq, Eq)]
 pub struct ScenarioPatch {
@@ -24,6 +37,8 @@ pub struct ScenarioPatch {
     pub overrides: Vec<String>,
     /// The edits of the timeline, in ascending order.
     pub(crate) timeline: Vec<TimelineStepEdit>,
+    /// The edits of nodes.
+    pub(crate) nodes: Vec<NodeFieldEdit>,
     /// True if each proxy gets `closes_connections`.
     pub(crate) closes_sessions: bool,
 }
@@ -38,7 +53,7 @@ impl ScenarioPatch {
 
     /// Applies only the edits that `--set` cannot make.
     pub fn apply_to_file(&self, plan: &Plan) -> Option<Plan> {
-        if self.timeline.is_empty() && !self.closes_sessions {
+        if self.timeline.is_empty() && self.nodes.is_empty() && !self.closes_sessions {
             return Some(plan.clone());
         }
 
@@ -46,6 +61,9 @@ impl ScenarioPatch {
         for edit in self.timeline.iter().rev() {
             let timeline = document["timeline"].as_array_mut()?;
             timeline.splice(edit.index..=edit.index, edit.steps.iter().cloned());
+        }
+        for edit in &self.nodes {
+            document["nodes"][edit.node][&edit.field] = edit.value.clone().into();
         }
         if self.closes_sessions {
             for (index, _) in &plan.extensions().proxies {

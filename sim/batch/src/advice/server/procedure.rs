@@ -1,4 +1,4 @@
-//! The ways in which an operator can move a primary's role on purpose.
+//! The ways in which an operator can move a primary's role, or a slot, on purpose.
 
 use rebound_sim::scenario::Plan;
 
@@ -14,6 +14,10 @@ pub(super) const DISCONNECT: &str = "CLIENT KILL TYPE normal";
 /// The commands that follow `REPLICAOF` on a paused primary.
 pub(super) const AFTER_DEMOTION: [&str; 3] = [DISCONNECT, "CLIENT UNPAUSE", "CONFIG REWRITE"];
 
+/// The option that limits the pause of `FAILOVER`. It also holds back the replication PINGs that can
+/// keep the replica from catching up (`replicationCron`, 9.1, replication.c).
+pub(super) const FAILOVER_TIMEOUT: &str = "TIMEOUT 5000";
+
 /// The time that clients get to learn of a new primary. Lettuce waits for five seconds.
 pub(super) const REDISCOVERY_SECONDS: u64 = 7;
 
@@ -21,9 +25,11 @@ pub(super) const REDISCOVERY_SECONDS: u64 = 7;
 pub const COORDINATION_PERMISSIONS: &str = "+failover +client|pause +client|unpause";
 
 const PAUSE_PRICE: &str = "Writes to the old primary block until its clients move, for up to 25s.";
+const ABORT_PRICE: &str =
+    "The failover is abandoned if the replica has not caught up in that time, so check its result.";
 const HAND_OVER_PRICE: &str = "Writes pause until the replica has caught up.";
 
-/// A replacement for a failover or a shutdown in a timeline. The simplest come first.
+/// A replacement for a failover, a shutdown or a move of a slot in a timeline. The simplest come first.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::VariantArray)]
 pub enum HandOverProcedure {
     Coordinated,
@@ -37,6 +43,11 @@ pub enum HandOverProcedure {
     StandaloneBeforeStop,
     UnforcedClusterFailover,
     ShutdownFailover,
+    FailoverWithTimeout,
+    FailoverForReplicaof,
+    RepointReplicas,
+    OrderedSetSlot,
+    AtomicMigration,
 }
 
 impl HandOverProcedure {
@@ -53,6 +64,11 @@ impl HandOverProcedure {
             }
             Self::UnforcedClusterFailover => "unforced CLUSTER FAILOVER",
             Self::ShutdownFailover => "SHUTDOWN FAILOVER",
+            Self::FailoverWithTimeout => "FAILOVER with TIMEOUT",
+            Self::FailoverForReplicaof => "FAILOVER instead of REPLICAOF",
+            Self::RepointReplicas => "repoint the other replicas",
+            Self::OrderedSetSlot => "SETSLOT at the target first",
+            Self::AtomicMigration => "CLUSTER MIGRATESLOTS",
         }
     }
 
@@ -96,7 +112,10 @@ impl HandOverProcedure {
                 HAND_OVER_PRICE,
             ),
             Self::StandaloneBeforeStop => Runbook::new(
-                "Run FAILOVER and then CONFIG REWRITE on the primary before stopping it.",
+                format!(
+                    "Run FAILOVER {FAILOVER_TIMEOUT} and then CONFIG REWRITE on the primary before \
+                     stopping it."
+                ),
                 "Clients must be able to find the new primary.",
             ),
             Self::UnforcedClusterFailover => Runbook::new(
@@ -106,6 +125,35 @@ impl HandOverProcedure {
             Self::ShutdownFailover => Runbook::new(
                 "Stop each primary with SHUTDOWN FAILOVER, which promotes a replica.",
                 "Without a replica that has caught up, it is an ordinary shutdown.",
+            ),
+            Self::FailoverWithTimeout => Runbook::new(
+                format!(
+                    "Add {FAILOVER_TIMEOUT} to FAILOVER, which limits its pause and holds back the \
+                     replication PINGs that prolong it."
+                ),
+                ABORT_PRICE,
+            ),
+            Self::FailoverForReplicaof => Runbook::new(
+                format!(
+                    "Swap the roles with FAILOVER TO <host> <port> {FAILOVER_TIMEOUT} on the \
+                     primary, instead of with REPLICAOF."
+                ),
+                ABORT_PRICE,
+            ),
+            Self::RepointReplicas => Runbook::new(
+                "Run REPLICAOF on the other replicas as soon as the new primary is promoted, since \
+                 a failover leaves them with the old one.",
+                "Each of those replicas reconnects and resyncs.",
+            ),
+            Self::OrderedSetSlot => Runbook::new(
+                "Run CLUSTER SETSLOT in Valkey's order: IMPORTING on the target, MIGRATING on the \
+                 source, and then NODE on the target before NODE on the source.",
+                "Move all keys of the slot before the first NODE, or the source drops the rest.",
+            ),
+            Self::AtomicMigration => Runbook::new(
+                "Move slots with CLUSTER MIGRATESLOTS, which sends no client an ASK, instead of \
+                 with CLUSTER SETSLOT.",
+                "The source forks for a snapshot, and pauses writes to hand the slots over.",
             ),
         }
     }
@@ -139,13 +187,18 @@ impl HandOverProcedure {
                 runbook.add(OneReplica, [await_replication(), run("CLUSTER FAILOVER")]);
                 runbook.add(OldPrimary, [await_replication()]);
             }
-            // Only `compare --suggest` tries these, and their purpose names all of their commands.
+            // No drill tries these, and their purpose names all of their commands.
             Self::Pause
             | Self::PauseAndDisconnect
             | Self::ClassicBeforeStop
             | Self::StandaloneBeforeStop
             | Self::UnforcedClusterFailover
-            | Self::ShutdownFailover => {}
+            | Self::ShutdownFailover
+            | Self::FailoverWithTimeout
+            | Self::FailoverForReplicaof
+            | Self::RepointReplicas
+            | Self::OrderedSetSlot
+            | Self::AtomicMigration => {}
         }
     }
 }

@@ -25,6 +25,7 @@ pub enum SettingChange {
     ReplicaFailover,
     PartialCoverage,
     AnyReplicaAge,
+    MaxClients { count: u64 },
 }
 
 impl SettingChange {
@@ -45,6 +46,7 @@ impl SettingChange {
             Self::ReplicaFailover => ("cluster-replica-no-failover", "no"),
             Self::PartialCoverage => ("cluster-require-full-coverage", "no"),
             Self::AnyReplicaAge => ("cluster-replica-validity-factor", "0"),
+            Self::MaxClients { count } => ("maxclients", &count.to_string()),
         };
 
         let mut values = vec![(name, value.to_owned())];
@@ -129,6 +131,10 @@ impl SettingChange {
             Self::AnyReplicaAge => Runbook::new(
                 "Let a replica fail over however old its data are.",
                 "A failover can lose more writes.",
+            ),
+            Self::MaxClients { .. } => Runbook::new(
+                "Leave room for all clients at each node, beside the connections of other servers.",
+                "The server's limit of open files must be at least 32 higher.",
             ),
         }
     }

@@ -6,7 +6,10 @@ use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
 use super::patch::TimelineStepEdit;
-use super::procedure::{AFTER_DEMOTION, DISCONNECT, HandOverProcedure, PAUSE, REDISCOVERY_SECONDS};
+use super::procedure::{
+    AFTER_DEMOTION, DISCONNECT, FAILOVER_TIMEOUT, HandOverProcedure, PAUSE, REDISCOVERY_SECONDS,
+};
+use super::redirect_steps;
 
 const REDISCOVERY: Duration = Duration::secs(REDISCOVERY_SECONDS);
 
@@ -413,11 +416,16 @@ pub(super) fn edits(procedure: HandOverProcedure, plan: &Plan) -> Vec<TimelineSt
         }),
         StandaloneBeforeStop => timeline.insert_before_stops(|primary, _| {
             vec![
-                command(primary, "FAILOVER TIMEOUT 5000", PROMOTION),
+                command(primary, &format!("FAILOVER {FAILOVER_TIMEOUT}"), PROMOTION),
                 command(primary, "CONFIG REWRITE", CATCH_UP),
             ]
         }),
         UnforcedClusterFailover => timeline.unforce_cluster_failovers(),
         ShutdownFailover => timeline.fail_over_in_shutdowns(),
+        FailoverWithTimeout => redirect_steps::limit_failovers(plan),
+        FailoverForReplicaof => redirect_steps::fail_over_for_replicaof(plan),
+        RepointReplicas => redirect_steps::repoint_replicas(plan),
+        OrderedSetSlot => redirect_steps::order_setslot(plan),
+        AtomicMigration => redirect_steps::migrate_atomically(plan),
     }
 }

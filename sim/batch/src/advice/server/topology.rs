@@ -3,7 +3,9 @@
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::NodeId;
+use serde_json::Value;
 
+use super::patch::NodeFieldEdit;
 use super::procedure::HandOverProcedure;
 use super::runbook::RunbookTarget::{
     Configuration, EachReplica, EachSentinel, NewNode, NewSentinel, OldPrimary,
@@ -26,6 +28,10 @@ pub enum TopologyChange {
     FirstSentinels,
     PersistentVolume,
     SeparateHosts,
+    /// Each replica follows its primary, and not another replica.
+    DirectReplicas,
+    /// Each cluster node announces its own address, and not a name that moves.
+    OwnAddresses,
 }
 
 /// Returns the number of Sentinels and the quorum with which `plan` survives the loss of one.
@@ -48,6 +54,8 @@ impl TopologyChange {
             Self::FirstSentinels => "three Sentinels",
             Self::PersistentVolume => "`appendonly yes` on a persistent volume",
             Self::SeparateHosts => "the processes on separate hosts",
+            Self::DirectReplicas => "no chain of replicas",
+            Self::OwnAddresses => "an address for each node",
         };
         phrase.to_owned()
     }
@@ -60,8 +68,59 @@ impl TopologyChange {
             Self::SentinelMajority | Self::FirstSentinels => add_sentinels(plan),
             Self::PersistentVolume => add_volumes(plan),
             Self::SeparateHosts => separate_hosts(plan),
+            Self::DirectReplicas => Runbook::new(
+                "Run REPLICAOF on each replica of a replica, so that it follows the primary itself.",
+                "The primary sends its replication stream to more replicas.",
+            ),
+            Self::OwnAddresses => Runbook::new(
+                "Make each node announce an address of its own, instead of a host name that the \
+                 shard shares.",
+                "Clients must be able to reach those addresses, and certificates must cover them.",
+            ),
         }
     }
+}
+
+/// Returns the edits that make each replica of a replica follow the primary.
+pub(super) fn unchain_replicas(plan: &Plan) -> Vec<NodeFieldEdit> {
+    let mut edits = Vec::new();
+    for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
+        let root = plan.root_of(id);
+        if node.replica_of.is_some_and(|primary| primary != root)
+            && let Some(index) = written_nodes(plan).position(|entry| entry["name"] == *node.name)
+        {
+            edits.push(NodeFieldEdit {
+                node: index,
+                field: "replica_of".to_owned(),
+                value: Some(plan.node_name(root).to_owned()),
+            });
+        }
+    }
+    edits
+}
+
+/// Returns the edits that remove each host name which several nodes announce.
+pub(super) fn remove_shared_hostnames(plan: &Plan) -> Vec<NodeFieldEdit> {
+    let hostnames: Vec<Option<&str>> = written_nodes(plan)
+        .map(|entry| entry["hostname"].as_str())
+        .collect();
+
+    let mut edits = Vec::new();
+    for (index, hostname) in hostnames.iter().enumerate() {
+        let users = hostnames.iter().filter(|other| *other == hostname).count();
+        if hostname.is_some() && users > 1 {
+            edits.push(NodeFieldEdit {
+                node: index,
+                field: "hostname".to_owned(),
+                value: None,
+            });
+        }
+    }
+    edits
+}
+
+fn written_nodes(plan: &Plan) -> impl Iterator<Item = &Value> {
+    plan.written["nodes"].as_array().into_iter().flatten()
 }
 
 fn close_proxy_sessions() -> Runbook {

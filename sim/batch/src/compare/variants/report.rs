@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::advice::recipe::RecipeExcerpt;
-use crate::advice::server::Runbook;
+pub use crate::advice::report::SuggestedScenarioChange;
 pub use crate::advice::server::TimelineStepEdit;
 use crate::compare::metrics::Metric;
 use crate::compare::report::MeanDifference;
@@ -110,36 +109,6 @@ impl ExecutedTimelineStep {
             at_ns,
         }
     }
-}
-
-/// A change that an operator can make.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[non_exhaustive]
-#[serde(rename = "SuggestedChange")]
-pub struct SuggestedScenarioChange {
-    /// The change, in a sentence.
-    pub description: String,
-    /// The cost that the runs do not measure, in a sentence.
-    pub cost: String,
-    /// True if its significant gains outweigh its measured costs, and it loses no more writes.
-    pub recommended: bool,
-    /// The settings, as `KEY=VALUE` for `--set`.
-    pub overrides: Vec<String>,
-    /// The edits of the timeline, in ascending order.
-    pub timeline: Vec<TimelineStepEdit>,
-    /// True if the `health_check` of each name gets `closes_connections`.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub closes_sessions: bool,
-    /// The instructions for making its changes to running servers.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub runbooks: Vec<Runbook>,
-    /// The lines that make its changes to the clients' code.
-    #[doc(hidden)]
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub recipes: Vec<RecipeExcerpt>,
 }
 
 /// The changes that `--suggest` tried and did not rank.

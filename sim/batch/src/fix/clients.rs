@@ -3,7 +3,7 @@
 use rebound_sim::client::preset;
 use rebound_sim::scenario::Plan;
 
-use super::change::CandidateChange;
+use crate::advice::change::CandidateChange;
 use crate::advice::client::{
     ModelledRemedy, RecipeChange, imitates_library_with_recipe, preset_name,
 };
@@ -31,7 +31,7 @@ pub(super) fn for_remedy(plan: &Plan, remedy: ModelledRemedy) -> Vec<CandidateCh
     vec![CandidateChange::of_settings(
         remedy.label(),
         overrides,
-        &format!("In the clients: {}", remedy.description()),
+        &format!("Change the clients. {}", remedy.description()),
         &price,
     )]
 }

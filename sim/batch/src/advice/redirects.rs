@@ -1,0 +1,271 @@
+//! Changes to the way in which a client handles redirects, and the overrides that simulate them.
+
+use rebound_diagnosis::report::ClientRemedy;
+use rebound_engine::Duration;
+use rebound_sim::client::{
+    InitialTargetNode, RedirectConnectionMode, RedirectScope, RefreshPolicy, RetryTarget,
+    SelfRedirectAction,
+};
+use rebound_sim::scenario::{ClientGroup, Plan};
+
+use super::change::CandidateChange;
+use super::client::general_sentence;
+
+/// A change to a client that ends or shortens a chain of redirects.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum RedirectRemedy {
+    Reconnect,
+    FollowTarget,
+    RememberPrimary,
+    StartAtPrimary,
+    KeepSlotMap,
+    RetryAtOwner,
+    /// It waits for this time before it follows any redirect.
+    Wait(Duration),
+    AskForRoles,
+    BackOff,
+}
+
+impl RedirectRemedy {
+    /// Returns it as a change, unless every client is known to have it or to have no use for it.
+    pub fn candidate(self, plan: &Plan) -> Option<CandidateChange> {
+        let overrides = self.overrides(plan);
+        let (description, price) = if !overrides.is_empty() {
+            (
+                format!("Change the clients. {}", self.description()),
+                format!("{} Not every library can do this.", self.price()),
+            )
+        } else if plan.has_external_clients() && self.suits_programs(plan) {
+            (
+                format!("{} The program may do so already.", self.description()),
+                self.price().to_owned(),
+            )
+        } else {
+            return None;
+        };
+
+        let label = self.label();
+        Some(CandidateChange::of_settings(
+            &label,
+            overrides,
+            &description,
+            &price,
+        ))
+    }
+
+    /// Returns whether it can apply to a program, whose settings are unknown. One that has not
+    /// followed a redirect owns its bounce, and gets that remedy from the diagnosis.
+    fn suits_programs(self, plan: &Plan) -> bool {
+        match self {
+            Self::Reconnect | Self::BackOff => true,
+            Self::RememberPrimary | Self::StartAtPrimary => plan.cluster.is_none(),
+            Self::KeepSlotMap | Self::RetryAtOwner => plan.cluster.is_some(),
+            Self::FollowTarget | Self::Wait(_) | Self::AskForRoles => false,
+        }
+    }
+
+    /// Returns its name in a table.
+    fn label(self) -> String {
+        let label = match self {
+            Self::Reconnect => "reconnect after a self-redirect",
+            Self::FollowTarget => "follow redirects",
+            Self::RememberPrimary => "remember the new primary",
+            Self::StartAtPrimary => "connect to the primary",
+            Self::KeepSlotMap => "keep a slot map",
+            Self::RetryAtOwner => "retry at the slot's owner",
+            Self::Wait(time) => &format!("wait {time} before a redirect"),
+            Self::AskForRoles => "find the primary with ROLE",
+            Self::BackOff => "back off before a bounce",
+        };
+        label.to_owned()
+    }
+
+    /// Returns the change in the terms of any library.
+    fn description(self) -> String {
+        let description = match self {
+            Self::Reconnect => general_sentence(ClientRemedy::ReconnectOnSelfRedirect),
+            Self::FollowTarget => {
+                "Send a redirected command to the redirect's target, not to the same node again."
+            }
+            Self::RememberPrimary => {
+                "After a redirect, send all further commands and retries to its target."
+            }
+            Self::StartAtPrimary => "Connect to the primary first, and not to a replica.",
+            Self::KeepSlotMap => {
+                "Keep a slot map, send each command to its slot's owner, and fetch the map again \
+                 after MOVED."
+            }
+            Self::RetryAtOwner => {
+                "After a connection error, fetch the slot map and retry at the slot's owner, not \
+                 at a random node."
+            }
+            Self::Wait(time) => {
+                &format!("Wait {time} before following a redirect, so that the nodes agree again.")
+            }
+            Self::AskForRoles => {
+                "Do not send CLIENT CAPA redirect. After READONLY or a lost connection, ask each \
+                 node for its ROLE every 100ms until one is the primary."
+            }
+            Self::BackOff => {
+                "Back off from 2ms to 500ms before returning to a node that has already redirected \
+                 the command."
+            }
+        };
+        description.to_owned()
+    }
+
+    /// Returns the cost that a run does not measure.
+    fn price(self) -> &'static str {
+        match self {
+            Self::Reconnect => "Each such redirect costs a lookup and a connection.",
+            Self::FollowTarget | Self::RememberPrimary => {
+                "The clients must be able to reach every node."
+            }
+            Self::StartAtPrimary => "The clients need an address that leads to the primary.",
+            Self::KeepSlotMap | Self::RetryAtOwner => {
+                "The nodes receive more CLUSTER SLOTS requests."
+            }
+            Self::Wait(_) => {
+                "Every redirect takes that long, and a longer disagreement still bounces."
+            }
+            Self::AskForRoles => {
+                "Each client needs all addresses, and reads from a demoted primary until it writes."
+            }
+            Self::BackOff => "A command can wait for up to 500ms after the nodes agree again.",
+        }
+    }
+
+    /// Returns the settings that simulate it in each modelled group that lacks it.
+    fn overrides(self, plan: &Plan) -> Vec<String> {
+        let mut overrides = Vec::new();
+        for group in plan.modelled_groups() {
+            // A client without the capability gets no redirects outside a cluster.
+            if group.policy.capa || group.policy.cluster.is_some() {
+                let settings = self.missing_settings(plan, group).into_iter();
+                overrides.extend(settings.map(|setting| format!("{}:{setting}", group.name)));
+            }
+        }
+        overrides
+    }
+
+    fn missing_settings(self, plan: &Plan, group: &ClientGroup) -> Vec<String> {
+        let policy = &group.policy;
+        let mut settings = Vec::new();
+        let mut add_if = |is_missing: bool, setting: &str| {
+            if is_missing {
+                settings.push(setting.to_owned());
+            }
+        };
+
+        match (self, &policy.cluster) {
+            (Self::Reconnect, Some(cluster)) => add_if(
+                cluster.own_address == SelfRedirectAction::Resend,
+                "cluster.own_address=reconnect",
+            ),
+            (Self::Reconnect, None) => {
+                add_if(policy.reach == RedirectConnectionMode::Warm, "reach=dial");
+            }
+            (Self::FollowTarget, _) => add_if(policy.same_node_only, "same_node_only=false"),
+            (Self::RememberPrimary, None) => {
+                add_if(policy.scope == RedirectScope::Command, "scope=client");
+            }
+            (Self::StartAtPrimary, None) => {
+                if let Some(primary) = primary_of_start(plan, group) {
+                    add_if(true, &format!("start={primary}"));
+                }
+            }
+            (Self::KeepSlotMap, Some(cluster)) => {
+                let has_no_map = cluster.send_to != InitialTargetNode::Owner;
+                let is_lazy = cluster.on_moved != RefreshPolicy::AtOnce;
+                add_if(has_no_map, "cluster.send_to=owner");
+                add_if(!cluster.moved_corrects, "cluster.moved_corrects=true");
+                add_if(is_lazy, "cluster.on_moved=at-once");
+            }
+            (Self::RetryAtOwner, Some(cluster)) => add_if(
+                cluster.retry_at != RetryTarget::RefreshedOwner,
+                "cluster.retry_at=refreshed-owner",
+            ),
+            (Self::Wait(time), _) => {
+                let (shortest, _) = policy.redirect_delay.bounds(0);
+                let backoff = constant_backoff(time);
+                add_if(shortest < time, &format!("redirect_delay={backoff}"));
+            }
+            // A client with Sentinels asks those, and one that reads from replicas means to.
+            (Self::AskForRoles, None) if policy.sentinel.is_none() && !policy.readonly => {
+                let backoff = constant_backoff(Duration::millis(100));
+                let search = format!(r#"{{"rediscover":{{"attempts":100,"backoff":{backoff}}}}}"#);
+                add_if(true, "capa=false");
+                add_if(true, &format!("on_readonly={search}"));
+                add_if(true, &format!("on_disconnect={search}"));
+            }
+            (Self::BackOff, _) => add_if(
+                policy.bounce_guard.is_none(),
+                r#"bounce_guard={"low":"1ms","high":"500ms","base":"2ms","factor":2}"#,
+            ),
+            (Self::RememberPrimary | Self::StartAtPrimary | Self::AskForRoles, _)
+            | (Self::KeepSlotMap | Self::RetryAtOwner, None) => {}
+        }
+        settings
+    }
+}
+
+fn constant_backoff(time: Duration) -> String {
+    format!(r#"{{"low":"{time}","high":"{time}","base":"{time}","factor":1}}"#)
+}
+
+/// Returns the initial primary of a replica at which the group starts. A group that reads from
+/// replicas has none, since it starts there on purpose.
+fn primary_of_start<'p>(plan: &'p Plan, group: &ClientGroup) -> Option<&'p str> {
+    if group.policy.readonly {
+        return None;
+    }
+
+    let nodes = group.start.iter();
+    let mut nodes = nodes.filter_map(|address| plan.addresses.node(*address));
+    let replica = nodes.find(|node| plan.root_of(*node) != *node)?;
+    Some(plan.node_name(plan.root_of(replica)))
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_sim::scenario::parse;
+
+    use super::RedirectRemedy::*;
+    use super::*;
+    use crate::advice::server::ScenarioPatch;
+
+    #[test]
+    fn each_remedy_is_valid_and_is_in_place_once_it_is_applied() {
+        let wait = Wait(Duration::millis(50));
+        for (remedy, section, policy) in [
+            (
+                Reconnect,
+                "cluster: {}",
+                "{preset: warm-cluster, cluster: {own_address: resend}}",
+            ),
+            (Reconnect, "", "warm"),
+            (FollowTarget, "", "redisson-single-redirect"),
+            (RememberPrimary, "", "{preset: warm, scope: command}"),
+            (StartAtPrimary, "", "warm"),
+            (KeepSlotMap, "cluster: {}", "valkey-cli-cluster"),
+            (RetryAtOwner, "cluster: {}", "warm-cluster"),
+            (wait, "cluster: {}", "jedis-cluster"),
+            (AskForRoles, "", "valkey-go"),
+            (BackOff, "", "valkey-go"),
+        ] {
+            let text = format!(
+                "name: s\nnodes: [{{name: a}}, {{name: b, replica_of: a}}]\n{section}\n\
+                 clients: [{{name: app, start: b, policy: {policy}}}]"
+            );
+            let before = parse(&text, "s.yaml").unwrap();
+
+            let patch = ScenarioPatch {
+                overrides: remedy.overrides(&before),
+                ..ScenarioPatch::default()
+            };
+            assert!(!patch.overrides.is_empty(), "{remedy:?}");
+            let after = patch.apply(&before).unwrap_or_else(|| panic!("{remedy:?}"));
+            assert_eq!(remedy.overrides(&after), [""; 0], "{remedy:?}");
+        }
+    }
+}

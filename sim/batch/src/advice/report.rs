@@ -1,0 +1,119 @@
+//! The stored forms of a change to a scenario, and of the fix for a finding.
+
+use rebound_sim::results::CheckId;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::recipe::RecipeExcerpt;
+use super::server::{NodeFieldEdit, Runbook, TimelineStepEdit};
+
+/// The result of the search for a change that ends the main finding of a run or a sweep.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FindingFix {
+    /// The finding's check.
+    pub check: CheckId,
+    /// The finding's cause.
+    pub cause: String,
+    /// The evidence for `change`.
+    pub status: FixStatus,
+    /// The change. Missing if none was found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<SuggestedScenarioChange>,
+    /// The effect and the price that the reruns showed, or the reason why there were none, as
+    /// sentences.
+    pub outcome: String,
+    /// The counts of the reruns. Missing if no change was run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reruns: Option<FixReruns>,
+    /// The command that tries the change, or searches with a larger budget.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+}
+
+impl FindingFix {
+    /// Returns the release that ends the finding, if the fix is only an upgrade.
+    pub fn plain_upgrade(&self) -> Option<&str> {
+        let change = self.change.as_ref()?;
+        let is_partial = self.reruns.is_some_and(|reruns| reruns.flagged_after > 0);
+        if is_partial || !change.overrides.is_empty() || change.edits_file() {
+            return None;
+        }
+        change.behaviour.as_deref()
+    }
+}
+
+/// The evidence for a fix.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum FixStatus {
+    /// An exact test of paired seeds shows its gain.
+    Confirmed,
+    /// The diagnosis names it, and the reruns improved, but too few had the finding to rule out luck.
+    Unconfirmed,
+    /// The diagnosis names it, but the run has real processes or exceeds the budget.
+    NotRun,
+    /// No change is known, or none helped.
+    NoneFound,
+}
+
+/// The seeds that ran without and with a fix.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FixReruns {
+    /// Their number.
+    pub seeds: u64,
+    /// The number with a finding of the check without the fix.
+    pub flagged_before: u64,
+    /// The number with the fix. Above zero, the gain is partial.
+    pub flagged_after: u64,
+}
+
+/// A change that an operator can make.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+#[serde(rename = "SuggestedChange")]
+pub struct SuggestedScenarioChange {
+    /// The change, in a sentence.
+    pub description: String,
+    /// The cost that the runs do not measure, in a sentence.
+    pub cost: String,
+    /// True if it reduces a harm, and loses no more writes. It may still have a price.
+    pub recommended: bool,
+    /// The settings, as `KEY=VALUE` for `--set`.
+    pub overrides: Vec<String>,
+    /// The release to which it upgrades the servers, for `--behaviour`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub behaviour: Option<String>,
+    /// The edits of the timeline, in ascending order.
+    pub timeline: Vec<TimelineStepEdit>,
+    /// The edits of the nodes.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<NodeFieldEdit>,
+    /// True if the `health_check` of each name gets `closes_connections`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub closes_sessions: bool,
+    /// The instructions for making its changes to running servers.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub runbooks: Vec<Runbook>,
+    /// The lines that make its changes to the clients' code.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub recipes: Vec<RecipeExcerpt>,
+}
+
+impl SuggestedScenarioChange {
+    /// Returns whether options alone cannot apply it.
+    #[doc(hidden)]
+    pub fn edits_file(&self) -> bool {
+        !self.timeline.is_empty() || !self.nodes.is_empty() || self.closes_sessions
+    }
+}

@@ -1,0 +1,185 @@
+//! Tests of the procedures that timelines get.
+
+use rebound_sim::scenario::{Plan, parse};
+use serde_json::{Value, json};
+
+use super::ServerChange;
+
+/// Returns the label and the changed scenario of each procedure that applies.
+fn procedures(plan: &Plan) -> Vec<(String, Plan)> {
+    let mut changes = ServerChange::applicable(plan, plan.behaviour);
+    changes.retain(|change| matches!(change, ServerChange::Procedure(_)));
+
+    let apply = |change: ServerChange| {
+        let label = change.label(plan);
+        let changed = change.patch(plan).apply(plan).expect(&label);
+        (label, changed)
+    };
+    changes.into_iter().map(apply).collect()
+}
+
+fn baseline(version: &str, topology: &str, step: &Value) -> Plan {
+    let scenario = json!({
+        "name": "drill",
+        "behaviour": version,
+        "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+        topology: {},
+        "phases": {"faults_until": "60s"},
+        "timeline": [step],
+    });
+    parse(&scenario.to_string(), "drill.json").expect("a scenario")
+}
+
+fn command_at(at: &str, node: &str, text: &str) -> Value {
+    json!({"at": at, "do": {"command": {"node": node, "run": [text]}}})
+}
+
+/// Returns the labels of the timeline's candidates, each of which must load.
+fn labels(plan: &Plan) -> Vec<String> {
+    let procedures = procedures(plan).into_iter();
+    procedures.map(|(label, _)| label).collect()
+}
+
+#[test]
+fn a_pause_precedes_a_classic_failover_which_keeps_its_time() {
+    let failover = command_at("10s", "sentinel/0", "sentinel failover mymaster");
+    let baseline = baseline("8.1", "sentinel", &failover);
+    let [_, (_, paused), _] = &procedures(&baseline)[..] else {
+        panic!("{:?}", labels(&baseline));
+    };
+    let expected = command_at("9.9s", "a", "CLIENT PAUSE 25000 WRITE");
+    assert_eq!(paused.written["timeline"], json!([expected, failover]));
+    assert!(labels(paused).is_empty());
+}
+
+#[test]
+fn only_features_of_the_version_are_suggested() {
+    let shutdown = command_at("30s", "a", "SHUTDOWN");
+    for (topology, feature) in [
+        ("sentinel", "coordinated failover first"),
+        ("cluster", "SHUTDOWN FAILOVER"),
+    ] {
+        for (version, expected) in [("8.1", false), ("redis-8.0", false), ("9.0", true)] {
+            let labels = labels(&baseline(version, topology, &shutdown));
+            assert!(labels.iter().any(|it| it == "fail over before stopping"));
+            let found = labels.iter().any(|it| it == feature);
+            assert_eq!(found, expected, "{feature} in {version}");
+        }
+    }
+}
+
+#[test]
+fn stopping_a_replica_needs_no_failover() {
+    let shutdown = command_at("30s", "b", "SHUTDOWN");
+    assert!(labels(&baseline("9.1", "sentinel", &shutdown)).is_empty());
+}
+
+#[test]
+fn a_sequenced_stop_gives_its_trigger_to_the_failover_and_waits_for_it() {
+    let (ready, terminate) = (
+        json!({"node": "b", "is": "in-sync"}),
+        json!({"terminate": {"node": "a"}}),
+    );
+    let step = json!({"then": true, "wait_for": ready, "do": terminate});
+    assert_eq!(labels(&baseline("9.1", "sentinel", &step)).len(), 3);
+    let cluster = baseline("9.1", "cluster", &step);
+    let (_, changed) = procedures(&cluster).remove(0);
+    let failover = json!({"command": {"node": "b", "run": ["CLUSTER FAILOVER"]}});
+    let expected = json!([
+        {"then": true, "wait_for": ready, "do": failover},
+        {"then": true, "wait_for": {"node": "a", "is": "replica"}},
+        {"then": true, "do": terminate},
+    ]);
+    assert_eq!(changed.written["timeline"], expected);
+}
+
+/// Returns the commands of a timeline after the procedure with `label`, each as `NODE: COMMAND`.
+/// The nodes are `a`, `b` and `c`, and `commands` are a second apart.
+fn rewritten(label: &str, is_cluster: bool, commands: &[&str]) -> Option<Vec<String>> {
+    let mut timeline = Vec::new();
+    for (second, command) in (1..).zip(commands) {
+        let (node, text) = command.split_once(": ").unwrap();
+        timeline.push(command_at(&format!("{second}s"), node, text));
+    }
+    let replica_of = (!is_cluster).then_some("a");
+    let scenario = json!({
+        "name": "s",
+        "behaviour": "9.1",
+        "cluster": is_cluster.then(|| json!({})),
+        "nodes": [
+            {"name": "a"},
+            {"name": "b", "replica_of": replica_of},
+            {"name": "c", "replica_of": replica_of},
+        ],
+        "timeline": timeline,
+    });
+
+    let plan = parse(&scenario.to_string(), "s.json").unwrap();
+    let (_, changed) = procedures(&plan)
+        .into_iter()
+        .find(|found| found.0 == label)?;
+    let steps = changed.written["timeline"].as_array().unwrap().iter();
+    let describe = |step: &Value| {
+        let command = &step["do"]["command"];
+        format!("{}: {}", command["node"], command["run"][0]).replace('"', "")
+    };
+    Some(steps.map(describe).collect())
+}
+
+#[test]
+fn only_a_failover_without_a_timeout_gets_one() {
+    let limited = |commands| rewritten("FAILOVER with TIMEOUT", false, commands);
+    assert_eq!(
+        limited(&["a: failover TO b 6379", "a: FAILOVER ABORT"]).unwrap(),
+        ["a: failover TO b 6379 TIMEOUT 5000", "a: FAILOVER ABORT"]
+    );
+    assert_eq!(limited(&["a: FAILOVER TIMEOUT 100"]), None);
+}
+
+#[test]
+fn two_replicaof_commands_become_one_failover_in_either_order() {
+    let mut swap = ["a: REPLICAOF b 6379", "b: REPLICAOF NO ONE"];
+    for _ in 0..2 {
+        assert_eq!(
+            rewritten("FAILOVER instead of REPLICAOF", false, &swap).unwrap(),
+            ["a: FAILOVER TO b 6379 TIMEOUT 5000"]
+        );
+        swap.reverse();
+    }
+}
+
+#[test]
+fn the_other_replica_follows_whichever_one_is_promoted() {
+    let repointed = |command| rewritten("repoint the other replicas", false, &[command]).unwrap();
+    assert_eq!(
+        repointed("a: FAILOVER TO b 6379")[1..],
+        ["c: REPLICAOF b 6379"]
+    );
+    assert_eq!(
+        repointed("a: FAILOVER")[1..],
+        ["c: REPLICAOF b 6379", "b: REPLICAOF c 6379"]
+    );
+}
+
+#[test]
+fn setslot_is_put_in_order_and_completed_unless_it_is_in_order() {
+    let right = [
+        "b: CLUSTER SETSLOT 1 IMPORTING a",
+        "a: CLUSTER SETSLOT 1 MIGRATING b",
+        "b: CLUSTER SETSLOT 1 NODE b",
+        "a: CLUSTER SETSLOT 1 NODE b",
+    ];
+    let ordered = |order: &[usize]| {
+        let commands: Vec<&str> = order.iter().map(|index| right[*index]).collect();
+        rewritten("SETSLOT at the target first", true, &commands)
+    };
+
+    for wrong in [&[1, 0, 2, 3][..], &[0, 1, 3, 2], &[1, 3], &[3, 2]] {
+        assert_eq!(ordered(wrong).unwrap(), right, "{wrong:?}");
+    }
+    assert_eq!(ordered(&[0, 1, 2, 3]), None);
+    assert_eq!(
+        rewritten("CLUSTER MIGRATESLOTS", true, &right).unwrap(),
+        ["a: CLUSTER MIGRATESLOTS SLOTSRANGE 1 1 NODE b"]
+    );
+}

@@ -1,0 +1,360 @@
+//! `compare --suggest`: searches for a change against each harm of a scenario, and ranks the results.
+//!
+//! The [search](crate::advice::search) screens on a few seeds that went badly, and its most promising
+//! changes then run on the comparison's seeds. Luck in the screening thus cannot confirm a change. The
+//! number of runs follows from the number of events in the first run, never from the wall clock.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_engine::CompactSort;
+use rebound_sim::results::RunReport;
+
+use super::metrics::{Metric, RunMetrics};
+use super::report::{CompareReport, ScenarioComparison};
+use super::variants::{
+    DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantSummary,
+    VariantTally, assemble, pool_for,
+};
+use crate::advice::change::CandidateChange;
+use crate::advice::rule::{ChangeAssessment, OUTAGE_NOISE, removes_most};
+use crate::advice::search::{ChangeExperiment, propose};
+use crate::error::{Error, RunError};
+use crate::fix::{
+    HarmMeasure, PairedRuns, Rerun, Reruns, RunPair, ScenarioExperiment, TargetHarm, main_finding,
+};
+use crate::pool::Pool;
+use crate::seeds::Seeds;
+use crate::verify::RunSpec;
+
+/// The number of events that the default seeds of the baseline add up to.
+const BASELINE_EVENTS: u64 = 15_000_000;
+
+/// The most seeds by default.
+const DEFAULT_MAX_SEEDS: u64 = 20;
+
+/// The most seeds on request. All runs stay in memory.
+const MAX_SEEDS: u64 = 1_000;
+
+/// The most further seeds among which those of the screening are chosen.
+const MAX_SCREENED_SEEDS: u64 = 12;
+
+/// The most changes that run on all seeds.
+const MAX_FINALISTS: usize = 5;
+
+/// The harms to an application that no finding need show, the worst first.
+const HARMS: [HarmMeasure; 5] = [
+    HarmMeasure::LostWrites,
+    HarmMeasure::DuplicateWrites,
+    HarmMeasure::Outage,
+    HarmMeasure::FailedCommands,
+    HarmMeasure::Redirects,
+];
+
+type RunsBySeed = BTreeMap<u64, (RunReport, RunMetrics)>;
+
+/// One harm of the scenario, and the seed on which changes against it are screened.
+#[derive(Copy, Clone)]
+struct ScreenedHarm {
+    harm: TargetHarm,
+    seed: u64,
+}
+
+/// A change that ran on all seeds.
+struct RankedSuggestion {
+    scenario: ScenarioComparison,
+    summary: VariantSummary,
+    /// Its assessment for each harm, the worst harm first.
+    assessments: Vec<ChangeAssessment>,
+}
+
+impl RankedSuggestion {
+    /// Returns whether it is clearly better than `other` for the worst harm in which they differ.
+    fn beats(&self, other: &RankedSuggestion) -> bool {
+        let mut pairs = self.assessments.iter().zip(&other.assessments);
+        let decisive = pairs.find(|(own, other)| own.beats(**other) || other.beats(**own));
+        decisive.is_some_and(|(own, other)| own.beats(*other))
+    }
+}
+
+/// The state of [`suggest`] after the baseline has run.
+struct ScenarioChangeSearch<'a> {
+    baseline: &'a ScenarioVariant,
+    pool: Pool,
+    /// The baseline's runs of the comparison's seeds.
+    runs: RunsBySeed,
+    harms: Vec<ScreenedHarm>,
+    /// The reason why a change is not ranked, by its label.
+    discarded: BTreeMap<String, String>,
+}
+
+/// Tries the changes that apply to `baseline`, and reports the promising ones, the best first.
+///
+/// Without `seeds` it uses 5 to 20, fewer for a scenario with more events.
+///
+/// # Errors
+/// If there are too few or too many seeds, the baseline cannot run or is not deterministic, or the
+/// model panics.
+pub fn suggest(
+    baseline: &ScenarioVariant,
+    seeds: Option<Seeds>,
+    threads: usize,
+) -> Result<CompareReport, Error> {
+    let pool = pool_for(std::slice::from_ref(baseline), threads);
+    let (seeds, runs) = run_baseline(baseline, seeds, &pool)?;
+
+    let following =
+        (0..seeds.count().min(MAX_SCREENED_SEEDS)).map(|offset| seeds.0.end.wrapping_add(offset));
+    let following = pool.map(following, |seed| Ok((seed, baseline.run(seed, false)?)))?;
+    let mut search = ScenarioChangeSearch {
+        baseline,
+        harms: screened_harms(&runs, &RunsBySeed::from_iter(following)),
+        pool,
+        runs,
+        discarded: BTreeMap::new(),
+    };
+
+    let finalists = search.finalists()?;
+    let mut ranked: Vec<RankedSuggestion> = Vec::new();
+    for finalist in &finalists {
+        if let Some(row) = search.confirm(finalist, finalists.len())? {
+            let beaten = ranked.iter().position(|other| row.beats(other));
+            ranked.insert(beaten.unwrap_or(ranked.len()), row);
+        }
+    }
+
+    let first_row = tally_variant(baseline, &search.runs).report(None, 0);
+    let rows = ranked.into_iter().map(|row| (row.scenario, row.summary));
+    let rows = std::iter::once(first_row).chain(rows);
+    Ok(assemble(&seeds, rows, Some(search.screening())))
+}
+
+/// Runs the unchanged scenario, and returns the seeds that it chose or was given.
+fn run_baseline(
+    baseline: &ScenarioVariant,
+    seeds: Option<Seeds>,
+    pool: &Pool,
+) -> Result<(Seeds, RunsBySeed), Error> {
+    // The `verified` seed runs twice, to check determinism.
+    let run = |range: std::ops::Range<u64>, verified: Option<u64>| {
+        pool.map(range, |seed| {
+            Ok((seed, baseline.run(seed, verified == Some(seed))?))
+        })
+    };
+
+    let initial = seeds.clone().unwrap_or(Seeds(0..MIN_SEEDS));
+    if !(MIN_SEEDS..=MAX_SEEDS).contains(&initial.count()) {
+        return Err(Error::Input(format!(
+            "--seeds {initial}: expected {MIN_SEEDS} to {MAX_SEEDS} seeds for --suggest, since \
+             fewer cannot tell an effect from noise"
+        )));
+    }
+
+    let mut runs = RunsBySeed::from_iter(run(initial.0.clone(), Some(initial.0.start))?);
+    // The number of events does not reflect the work of real servers or programs.
+    if seeds.is_some()
+        || baseline.behaviour.binaries().is_some()
+        || baseline.plan.programs().is_some()
+    {
+        return Ok((initial, runs));
+    }
+
+    let count = (BASELINE_EVENTS / runs[&0].0.events.max(1)).clamp(MIN_SEEDS, DEFAULT_MAX_SEEDS);
+    runs.extend(run(MIN_SEEDS..count, None)?);
+    Ok((Seeds(0..count), runs))
+}
+
+fn tally_variant<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> VariantTally<'a> {
+    let mut tally = VariantTally::new(variant);
+    for (seed, run) in runs {
+        tally.add(*seed, run);
+    }
+    tally
+}
+
+/// Returns the harms of the `compared` runs: lost writes, the commonest main finding, and the others.
+fn harms(compared: &RunsBySeed) -> Vec<TargetHarm> {
+    let mut counts = BTreeMap::<_, usize>::new();
+    for (report, _) in compared.values() {
+        if let Some(finding) = main_finding(report) {
+            *counts.entry(finding.check).or_default() += 1;
+        }
+    }
+    let commonest = counts.into_iter().max_by_key(|(_, runs)| *runs);
+
+    let mut harms = HARMS
+        .map(|measure| TargetHarm {
+            measure,
+            check: None,
+        })
+        .to_vec();
+    if let Some((check, _)) = commonest {
+        let main = TargetHarm::of_check(check);
+        harms.retain(|harm| harm.measure != main.measure);
+        harms.insert(usize::from(main.measure != HarmMeasure::LostWrites), main);
+    }
+    harms
+}
+
+/// Returns each harm that the runs show, with its worst seed. That is one of those `following` the
+/// `compared` ones, unless the harm is so rare that they lack most of it.
+fn screened_harms(compared: &RunsBySeed, following: &RunsBySeed) -> Vec<ScreenedHarm> {
+    let mut screened = Vec::new();
+    for harm in harms(compared) {
+        let worst = |runs: &RunsBySeed| {
+            let amounts = runs.iter().map(|(seed, run)| (harm.amount(&run.0), *seed));
+            amounts.max().unwrap_or_default()
+        };
+        let (amount, own_seed) = worst(compared);
+        let (other_amount, other_seed) = worst(following);
+
+        let is_noise = harm.check.is_none()
+            && harm.measure == HarmMeasure::Outage
+            && amount <= OUTAGE_NOISE.0 / 2;
+        if amount > 0 && !is_noise {
+            let is_rare = removes_most(amount, other_amount);
+            let seed = if is_rare { own_seed } else { other_seed };
+            screened.push(ScreenedHarm { harm, seed });
+        }
+    }
+    screened
+}
+
+impl ScenarioChangeSearch<'_> {
+    /// Returns the most promising changes: the best against each harm, and then the others.
+    fn finalists(&mut self) -> Result<Vec<CandidateChange>, Error> {
+        let plan = Arc::clone(&self.baseline.plan);
+        let first_seed = self.harms.first().map_or(0, |harm| harm.seed);
+        let mut reruns = Reruns::new(RunSpec::new(plan, self.baseline.behaviour, first_seed));
+
+        let mut proposed: Vec<(usize, CandidateChange)> = Vec::new();
+        for &ScreenedHarm { harm, seed } in &self.harms {
+            let mut experiment = ScenarioExperiment::new(&mut reruns, harm, vec![seed]);
+            experiment.tries_risky_changes = true;
+            let candidates = experiment.candidates(&[])?;
+            experiment.run_ahead(&candidates, &self.pool)?;
+
+            let proposals = propose(&mut experiment)?.into_iter();
+            let changes = proposals.filter_map(|found| CandidateChange::all_of(&found.changes));
+            proposed.extend(changes.enumerate());
+            for (label, problem) in experiment.screened {
+                let reason = problem.unwrap_or("no gain in screening".to_owned());
+                self.discarded.entry(label).or_insert(reason);
+            }
+        }
+        proposed.compact_sort_by_key(|(rank, _)| Reverse(*rank == 0));
+
+        let mut finalists: Vec<CandidateChange> = Vec::new();
+        for (_, change) in proposed {
+            if finalists.contains(&change) {
+                continue;
+            }
+            if finalists.len() < MAX_FINALISTS {
+                self.discarded.remove(&change.label);
+                finalists.push(change);
+            } else {
+                let reason = "a smaller gain in screening".to_owned();
+                self.discarded.insert(change.label, reason);
+            }
+        }
+        Ok(finalists)
+    }
+
+    /// Runs one of `finalists` changes on the comparison's seeds, or discards it.
+    fn confirm(
+        &mut self,
+        candidate: &CandidateChange,
+        finalists: usize,
+    ) -> Result<Option<RankedSuggestion>, Error> {
+        let changed = candidate.apply(&self.baseline.plan, self.baseline.behaviour);
+        let Some((plan, behaviour)) = changed else {
+            return Ok(None);
+        };
+        let variant = ScenarioVariant::new(candidate.label.clone(), plan, behaviour);
+
+        let seeds: Vec<u64> = self.runs.keys().copied().collect();
+        let results = self
+            .pool
+            .map(seeds, |seed| match variant.run(seed, false) {
+                // A real server may refuse a setting.
+                Err(RunError::Process(why)) => Ok(Err(format!("with seed {seed}, {why}"))),
+                result => Ok(Ok((seed, result?))),
+            })?;
+        let runs: RunsBySeed = match results.into_iter().collect() {
+            Ok(runs) => runs,
+            Err(reason) => {
+                self.discarded.insert(candidate.label.clone(), reason);
+                return Ok(None);
+            }
+        };
+
+        let before = tally_variant(self.baseline, &self.runs);
+        let (scenario, mut summary) =
+            tally_variant(&variant, &runs).report(Some(&before), finalists);
+        let assessments = self.assess(candidate, &runs);
+
+        let mut change = candidate.change.clone();
+        let gain = assessments.iter().find(|found| found.is_accepted());
+        change.recommended = gain.is_some();
+        if gain.is_some_and(|gain| gain.may_be_luck) {
+            change.description += " Too few of these seeds have its harm to rule out luck.";
+        }
+        summary.change = Some(change);
+        Ok(Some(RankedSuggestion {
+            scenario,
+            summary,
+            assessments,
+        }))
+    }
+
+    /// Assesses a change for each harm, from its `runs` of the comparison's seeds.
+    fn assess(&self, change: &CandidateChange, runs: &RunsBySeed) -> Vec<ChangeAssessment> {
+        // The screening has shown that the change does not prevent the failover.
+        let rerun = |(report, metrics): &(RunReport, RunMetrics)| Rerun {
+            report: Arc::new(report.clone()),
+            stale_reads: metrics.value(Metric::StaleReads),
+            has_promotion: false,
+        };
+        let pairs: Vec<(u64, RunPair)> = runs
+            .iter()
+            .map(|(seed, run)| {
+                let before = rerun(&self.runs[seed]);
+                let after = rerun(run);
+                (*seed, RunPair { before, after })
+            })
+            .collect();
+
+        let assess = |screened: &ScreenedHarm| {
+            let mut chosen = PairedRuns::default();
+            let mut fresh = PairedRuns::default();
+            for (seed, pair) in &pairs {
+                let runs = if *seed == screened.seed {
+                    &mut chosen
+                } else {
+                    &mut fresh
+                };
+                runs.0.push(pair.clone());
+            }
+            fresh.confirm(&chosen, screened.harm, change)
+        };
+        self.harms.iter().map(assess).collect()
+    }
+
+    fn screening(&self) -> SuggestionScreening {
+        let mut seeds: Vec<u64> = self.harms.iter().map(|harm| harm.seed).collect();
+        seeds.sort_unstable();
+        seeds.dedup();
+
+        let discarded = self.discarded.iter();
+        SuggestionScreening {
+            screening_seeds: seeds.iter().map(u64::to_string).collect(),
+            discarded: discarded
+                .map(|(label, reason)| DiscardedSuggestion {
+                    label: label.clone(),
+                    reason: reason.clone(),
+                })
+                .collect(),
+        }
+    }
+}

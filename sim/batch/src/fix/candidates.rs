@@ -1,0 +1,193 @@
+//! The changes that the diagnosis of one run proposes for a harm.
+
+use std::cmp::Reverse;
+
+use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
+use rebound_engine::{CompactSort, Duration};
+use rebound_sim::results::{Cause, CheckId, Finding, RunReport};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+
+use super::clients;
+use super::harm::{HarmMeasure, TargetHarm};
+use crate::advice::bounce::{BounceCause, last_resorts};
+use crate::advice::change::{CandidateChange, ChangeBasis};
+use crate::advice::client::ModelledRemedy;
+use crate::advice::redirects::RedirectRemedy;
+use crate::advice::release::ReleaseFix;
+use crate::advice::server::{HarmSymptoms, ServerChange};
+
+/// The errors with which servers refuse commands because of a setting.
+const REFUSALS: [(&str, &str); 2] = [
+    ("NOREPLICAS", "min-replicas-to-write"),
+    ("CLUSTERDOWN", "cluster-require-full-coverage"),
+];
+
+/// A run that had a harm.
+pub(super) struct DiagnosedRun<'a> {
+    pub plan: &'a Plan,
+    pub behaviour: &'a Behaviour,
+    pub report: &'a RunReport,
+    /// Its outages, the longest first.
+    pub outages: &'a [ExplainedOutage],
+    pub harm: TargetHarm,
+}
+
+impl DiagnosedRun<'_> {
+    /// Returns the changes that are worth a run: the diagnosed ones, the guesses and the last resorts.
+    pub fn candidates(&self) -> Vec<CandidateChange> {
+        let mut all = self.for_findings();
+        if self.harm.follows_outages() {
+            all.extend(self.for_long_phases());
+        }
+        all.extend(self.for_symptoms());
+
+        let of_clients = clients::candidate_changes(self.plan).into_iter();
+        all.extend(of_clients.map(|change| change.based_on(ChangeBasis::Guess)));
+        if self.harm.measure == HarmMeasure::Redirects || self.has_redirect_errors() {
+            all.extend(last_resorts(self.plan, self.longest_chain()));
+        }
+
+        let mut distinct: Vec<CandidateChange> = Vec::new();
+        for change in all {
+            if !distinct.contains(&change) {
+                distinct.push(change);
+            }
+        }
+        distinct
+    }
+
+    fn has_redirect_errors(&self) -> bool {
+        self.harm.follows_outages() && self.report.errors.contains_key("REDIRECT")
+    }
+
+    /// Returns the findings of the harm, and the bounces that can cause it.
+    fn findings(&self) -> impl Iterator<Item = &Finding> {
+        self.report.worst_first().into_iter().filter(|finding| {
+            let is_own = HarmMeasure::of(finding.check) == self.harm.measure;
+            is_own || (finding.check == CheckId::Bounce && self.harm.follows_outages())
+        })
+    }
+
+    /// Returns the longest time for which one command was redirected.
+    fn longest_chain(&self) -> Duration {
+        let length = |finding: &Finding| {
+            let (first, last) = finding.chain.first().zip(finding.chain.last())?;
+            Some(last.at_ns - first.at_ns)
+        };
+        Duration(self.findings().filter_map(length).max().unwrap_or(0))
+    }
+
+    fn server_changes(&self, is_wanted: impl Fn(ServerChange) -> bool) -> Vec<CandidateChange> {
+        ServerChange::applicable(self.plan, self.behaviour)
+            .into_iter()
+            .filter(|change| is_wanted(*change))
+            .filter_map(|change| CandidateChange::of_servers(change, self.plan))
+            .collect()
+    }
+
+    fn upgrade(&self, fix: ReleaseFix) -> Option<CandidateChange> {
+        CandidateChange::of_release_fix(fix, self.plan, self.behaviour)
+    }
+
+    /// Returns the changes that act on the causes of the findings.
+    fn for_findings(&self) -> Vec<CandidateChange> {
+        let mut changes = Vec::new();
+        let mut causes = Vec::new();
+
+        for finding in self.findings() {
+            let Some(data) = &finding.data else {
+                continue;
+            };
+            if causes.contains(&data.cause) {
+                continue;
+            }
+            causes.push(data.cause);
+
+            if let Some(cause) = BounceCause::of_finding(finding) {
+                changes.extend(cause.candidates(self.plan, self.behaviour));
+            }
+            if data.cause == Cause::Error("UNBLOCKED") {
+                changes.extend(self.upgrade(ReleaseFix::RedirectsBlockedClients));
+            }
+        }
+        changes
+    }
+
+    /// Returns the changes for the phases that take a fifth of the worst outage or more, the longest
+    /// first.
+    fn for_long_phases(&self) -> Vec<CandidateChange> {
+        let Some(outage) = self.outages.first() else {
+            return Vec::new();
+        };
+        let mut phases = outage.totals();
+        phases.retain(|(_, nanos, _)| *nanos >= outage.length_ns() / 5);
+        phases.compact_sort_by_key(|(_, nanos, _)| Reverse(*nanos));
+
+        let mut changes = Vec::new();
+        for (phase, ..) in phases {
+            if let Some(setting) = &phase.setting {
+                changes.extend(self.server_changes(|change| change.shortens(setting)));
+            }
+
+            // A client's wait can begin while the servers are down. Only its later part has a remedy.
+            let parts = outage.phases.iter().filter(|part| part.why == phase.why);
+            for part in parts.rev() {
+                if part.remedy == Some(ClientRemedy::ReconnectOnSelfRedirect) {
+                    changes.extend(RedirectRemedy::Reconnect.candidate(self.plan));
+                } else if let Some(remedy) = ModelledRemedy::of_phase(part) {
+                    changes.extend(clients::for_remedy(self.plan, remedy));
+                }
+            }
+        }
+        changes
+    }
+
+    /// Returns the changes on the servers' side that can act on the harm. A planned failover should
+    /// lose nothing, so its procedure comes before any setting.
+    fn for_symptoms(&self) -> Vec<CandidateChange> {
+        let symptoms = self.symptoms();
+        let is_procedure = |change| matches!(change, ServerChange::Procedure(_));
+
+        let mut changes =
+            self.server_changes(|change| is_procedure(change) && change.addresses(&symptoms));
+        changes.extend(
+            self.server_changes(|change| !is_procedure(change) && change.addresses(&symptoms)),
+        );
+
+        // The causes of a loss are among the symptoms, whereas any outage fits many settings.
+        if self.harm.measure != HarmMeasure::LostWrites {
+            for change in &mut changes {
+                change.basis = ChangeBasis::Guess;
+            }
+        }
+        changes
+    }
+
+    fn symptoms(&self) -> HarmSymptoms {
+        let report = self.report;
+        let mut symptoms = HarmSymptoms::default();
+
+        if self.harm.measure == HarmMeasure::LostWrites {
+            let causes = report.causes.get(CheckId::LostWrite.name());
+            for cause in causes.into_iter().flat_map(|causes| causes.keys()) {
+                let is_restart = cause == Cause::Restart.name();
+                symptoms.loses_in_restart |= is_restart;
+                symptoms.loses_in_failover |= !is_restart;
+            }
+            return symptoms;
+        }
+
+        symptoms.has_outage = HarmMeasure::Outage.amount(report) > 0;
+        symptoms.has_full_resync = report.resyncs.values().any(|node| node.full() > 0);
+        if let Some(outage) = self.outages.first() {
+            symptoms.add_outage(outage);
+        }
+        for (error, setting) in REFUSALS {
+            if report.errors.contains_key(error) {
+                symptoms.governing.insert(setting.to_owned());
+            }
+        }
+        symptoms
+    }
+}

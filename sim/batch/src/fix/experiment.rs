@@ -1,0 +1,230 @@
+//! The experiment that tests changes to one scenario, seed by seed.
+
+use std::collections::BTreeMap;
+
+use rebound_trial::features::oldest_version;
+
+use super::candidates::DiagnosedRun;
+use super::harm::{PairedRuns, TargetHarm};
+use super::reruns::{Rerun, Reruns};
+use crate::advice::change::{CandidateChange, ChangeBasis};
+use crate::advice::release::later_releases;
+use crate::advice::rule::{ChangeAssessment, ChangeEffect};
+use crate::advice::search::ChangeExperiment;
+use crate::error::Error;
+use crate::pool::Pool;
+
+/// The most seeds of a confirmation. They show a harm of one seed in twenty often enough.
+const MAX_SEEDS: u64 = 300;
+
+/// A confirmation ends once this many seeds have had the harm.
+const AMPLE_SEEDS: usize = 12;
+
+/// The most seeds of a screening.
+const MAX_SCREENING_SEEDS: usize = 4;
+
+/// The search for a change that ends one harm of a scenario.
+pub(crate) struct ScenarioExperiment<'a> {
+    reruns: &'a mut Reruns,
+    harm: TargetHarm,
+    /// The seeds that choose the changes. Each has the harm, and none counts towards a test.
+    screening_seeds: Vec<u64>,
+    /// The events that screenings leave for confirmations.
+    reserve: u64,
+    /// True if changes that [risk data](CandidateChange::risks_data) are tried.
+    pub tries_risky_changes: bool,
+    /// The reason why a screened change is not comparable, or `None`, by its label.
+    pub screened: BTreeMap<String, Option<String>>,
+    /// The runs of each confirmed change, by its label.
+    pub confirmed: BTreeMap<String, PairedRuns>,
+}
+
+impl<'a> ScenarioExperiment<'a> {
+    pub fn new(reruns: &'a mut Reruns, harm: TargetHarm, screening_seeds: Vec<u64>) -> Self {
+        ScenarioExperiment {
+            reserve: reruns.remaining() / 2,
+            reruns,
+            harm,
+            screening_seeds,
+            tries_risky_changes: false,
+            screened: BTreeMap::new(),
+            confirmed: BTreeMap::new(),
+        }
+    }
+
+    /// Screens `candidates` on several threads, so that the search finds their runs done.
+    pub fn run_ahead(&mut self, candidates: &[CandidateChange], pool: &Pool) -> Result<(), Error> {
+        self.reruns
+            .run_ahead(candidates, &self.screening_seeds, pool)
+    }
+
+    /// Returns the runs of the screening seeds, unless one is missing.
+    fn screening_runs(&mut self, changes: &[CandidateChange]) -> Result<Option<PairedRuns>, Error> {
+        let mut pairs = PairedRuns::default();
+        for &seed in &self.screening_seeds {
+            let Some(pair) = self.reruns.pair(changes, seed, self.reserve)? else {
+                return Ok(None);
+            };
+            pairs.0.push(pair);
+        }
+        Ok(Some(pairs))
+    }
+
+    /// Returns the changes for the run of `seed` with `applied`, if that still has the harm.
+    fn diagnose(
+        &mut self,
+        applied: &[CandidateChange],
+        seed: u64,
+    ) -> Result<Vec<CandidateChange>, Error> {
+        let rerun = self.reruns.run(applied, seed, self.reserve)?;
+        let rerun = rerun.filter(|rerun| self.harm.amount(&rerun.report) > 0);
+        let Some((rerun, case)) = rerun.zip(self.reruns.changed(applied, seed)) else {
+            return Ok(Vec::new());
+        };
+
+        let mut outages = Vec::new();
+        if self.harm.follows_outages() {
+            outages = self.reruns.outages(applied, seed, self.reserve)?;
+        }
+        let run = DiagnosedRun {
+            plan: &case.plan,
+            behaviour: case.behaviour,
+            report: &rerun.report,
+            outages: &outages,
+            harm: self.harm,
+        };
+        Ok(run.candidates())
+    }
+
+    /// Returns the nearest release that helps as much as the newest, if that helps at all.
+    fn helpful_release(&mut self) -> Result<Option<CandidateChange>, Error> {
+        let case = self.reruns.case.clone();
+        let upgrades: Vec<CandidateChange> =
+            later_releases(oldest_version(&case.plan, case.behaviour))
+                .map(|release| {
+                    CandidateChange::of_upgrade(&case.plan, case.behaviour, release, None)
+                })
+                .map(|upgrade| upgrade.based_on(ChangeBasis::Guess))
+                .collect();
+        let Some(newest) = upgrades.last() else {
+            return Ok(None);
+        };
+        let best = self.screen(std::slice::from_ref(newest))?;
+        let Some(best) = best.filter(|best| best.is_accepted()) else {
+            return Ok(None);
+        };
+
+        for upgrade in upgrades {
+            let assessment = self.screen(std::slice::from_ref(&upgrade))?;
+            if assessment.is_some_and(|assessment| !best.beats(assessment)) {
+                return Ok(Some(upgrade));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns whether a confirmation can end with `pairs`. While the budget is ample it goes on
+    /// after a significant gain, because further seeds may show that the gain is only partial.
+    fn is_settled(&self, pairs: &PairedRuns, initial_budget: u64) -> bool {
+        let harmed = pairs.0.iter();
+        let harmed = harmed.filter(|pair| self.harm.amount(&pair.before.report) > 0);
+        let is_budget_ample = self.reruns.remaining() > initial_budget / 4 * 3;
+
+        harmed.count() >= AMPLE_SEEDS || (!is_budget_ample && pairs.shows_gain(self.harm))
+    }
+}
+
+impl ChangeExperiment for ScenarioExperiment<'_> {
+    type Change = CandidateChange;
+
+    fn goal(&self) -> ChangeEffect {
+        ChangeEffect::Complete
+    }
+
+    fn candidates(&mut self, applied: &[CandidateChange]) -> Result<Vec<CandidateChange>, Error> {
+        let mut all: Vec<CandidateChange> = Vec::new();
+        for seed in self.screening_seeds.clone() {
+            for change in self.diagnose(applied, seed)? {
+                if !all.contains(&change) {
+                    all.push(change);
+                }
+            }
+        }
+
+        // A real binary cannot be upgraded.
+        if self.reruns.case.behaviour.binaries().is_some() {
+            all.retain(|change| !change.is_upgrade);
+        } else if !all.iter().chain(applied).any(|change| change.is_upgrade) {
+            all.extend(self.helpful_release()?);
+        }
+
+        all.retain(|change| {
+            change.is_simulated() && (self.tries_risky_changes || !change.risks_data)
+        });
+        all.sort_by_key(|change| self.is_last_resort(change));
+        Ok(all)
+    }
+
+    fn is_last_resort(&self, change: &CandidateChange) -> bool {
+        change.basis == ChangeBasis::LastResort
+    }
+
+    fn screen(&mut self, changes: &[CandidateChange]) -> Result<Option<ChangeAssessment>, Error> {
+        let pairs = self.screening_runs(changes)?;
+        let Some((pairs, change)) = pairs.zip(CandidateChange::all_of(changes)) else {
+            return Ok(None);
+        };
+
+        let mut seeds = self.screening_seeds.iter().zip(&pairs.0);
+        let problem = seeds.find_map(|(seed, pair)| {
+            let why = pair.why_incomparable()?;
+            Some(format!("with seed {seed}, {why}"))
+        });
+        let is_comparable = problem.is_none();
+        if changes.len() == 1 {
+            self.screened.insert(change.label.clone(), problem);
+        }
+        Ok(is_comparable.then(|| pairs.assess(self.harm, &change)))
+    }
+
+    fn confirm(&mut self, changes: &[CandidateChange]) -> Result<Option<ChangeAssessment>, Error> {
+        let screened = self.screening_runs(changes)?;
+        let Some((screened, change)) = screened.zip(CandidateChange::all_of(changes)) else {
+            return Ok(None);
+        };
+
+        // The seeds run in order, whatever they show. To take only those with the harm would favour
+        // any change that shifts the timing.
+        let initial_budget = self.reruns.remaining();
+        let mut fresh = PairedRuns::default();
+        let mut counterexample = None;
+        for seed in 0..MAX_SEEDS {
+            if self.screening_seeds.contains(&seed) {
+                continue;
+            }
+            let Some(pair) = self.reruns.pair(changes, seed, 0)? else {
+                break;
+            };
+
+            let is_harmed = |run: &Rerun| self.harm.amount(&run.report) > 0;
+            if is_harmed(&pair.before) && is_harmed(&pair.after) {
+                counterexample.get_or_insert(seed);
+            }
+            fresh.0.push(pair);
+            if self.is_settled(&fresh, initial_budget) {
+                break;
+            }
+        }
+
+        // A seed in which the harm remains may have another cause, for the next screening to diagnose.
+        if self.screening_seeds.len() < MAX_SCREENING_SEEDS {
+            self.screening_seeds.extend(counterexample);
+        }
+        self.reserve = self.reserve.min(self.reruns.remaining() / 2);
+
+        let assessment = fresh.confirm(&screened, self.harm, &change);
+        fresh.0.extend(screened.0);
+        self.confirmed.insert(change.label, fresh);
+        Ok(Some(assessment))
+    }
+}

@@ -1,0 +1,47 @@
+//! The section of a run's or a sweep's page that says what ends the main finding.
+
+use rebound_batch::advice::report::{FindingFix, SuggestedScenarioChange};
+
+use super::trial;
+use crate::render::html::{self, Markup, markup};
+use crate::render::text::fix::{command_heading, file_edits, paragraphs, steps};
+
+/// Renders the fix, with its instructions folded below it.
+pub fn section(fix: &FindingFix) -> Markup {
+    let mut body: Markup = paragraphs(fix).iter().map(|text| paragraph(text)).collect();
+    if let Some(command) = &fix.command {
+        let heading = command_heading(fix);
+        body.push(markup!("<p>{} {}</p>\n", heading, html::command(command)));
+    }
+
+    if let Some(change) = &fix.change {
+        let mut instructions: Markup = steps(change).iter().map(|text| paragraph(text)).collect();
+        instructions.push(edits(change));
+        instructions.push(trial::recipes(&change.recipes));
+        if instructions != Markup::default() {
+            body.push(markup!(
+                "<details>\n<summary>Instructions to follow</summary>\n{}</details>\n",
+                instructions
+            ));
+        }
+    }
+    html::section("Fix", &body)
+}
+
+fn paragraph(text: &str) -> Markup {
+    markup!("<p>{}</p>\n", html::prose(text))
+}
+
+/// Renders an instruction: a sentence, and any lines to copy.
+pub fn instruction((sentence, lines): (String, Vec<String>)) -> Markup {
+    let mut html = paragraph(&sentence);
+    if !lines.is_empty() {
+        let copied = html::command(&lines.join(" "));
+        html.push(markup!("<p class=\"instruction\">{}</p>\n", copied));
+    }
+    html
+}
+
+fn edits(change: &SuggestedScenarioChange) -> Markup {
+    file_edits(change).into_iter().map(instruction).collect()
+}
