@@ -84,13 +84,43 @@ fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
 }
 
 #[test]
-fn a_change_that_worsens_another_drill_is_not_recommended() {
-    let found = advice("sentinel-fast.conf --replicas 2 --drill partition");
-    let obstacle = found["obstacle"].to_string();
+fn a_change_that_worsens_another_drill_is_a_trade_off_with_its_cost() {
+    let remedy = advice("sentinel-fast.conf --replicas 2 --drill partition")["remedy"].take();
+    let costs = [&remedy["costs"], &remedy["costs_at_extremes"]];
 
-    assert_eq!(found["remedy"]["with"], "no change", "{found}");
-    assert!(obstacle.contains("min-replicas-to-write 1"), "{found}");
-    assert!(obstacle.contains("whereas it now"), "{found}");
+    assert!(
+        remedy["with"]
+            .to_string()
+            .contains("min-replicas-to-write 1"),
+        "{remedy}"
+    );
+    assert_eq!(remedy["is_trade_off"], true, "{remedy}");
+    assert!(costs.iter().any(|list| !list[0].is_null()), "{remedy}");
+}
+
+#[test]
+fn a_partial_gain_is_offered() {
+    let lab = lab();
+    let sentinel =
+        "sentinel monitor prod 10.0.0.1 6379 2\nsentinel down-after-milliseconds prod 5000";
+    lab.write("sentinel.conf", sentinel);
+    let (_, report) = table(
+        &lab,
+        "sentinel.conf --client go-redis --clients 1 --no-variations --seeds 1 --drill partition \
+         --max-lost-writes 0",
+    );
+
+    let advice = &report["advice"][0];
+    let lost = |harm: &Value| harm["lost_writes"].as_u64().unwrap();
+    let (before, after) = (lost(&advice["harm"]), lost(&advice["remedy"]["harm"]));
+    assert!(
+        advice["remedy"]["with"]
+            .to_string()
+            .contains("min-replicas-to-write"),
+        "{advice}"
+    );
+    assert!(before / 2 <= after && after < before, "{advice}");
+    assert_eq!(advice["remedy"]["is_partial"], true);
 }
 
 #[test]

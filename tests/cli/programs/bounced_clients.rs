@@ -27,3 +27,35 @@ fn a_program_agrees_with_its_events() {
     lab.write("app.sh", FOLLOWER);
     assert_eq!(assert_agrees_with_replay(&lab, "s.json -- bash app.sh"), 1);
 }
+
+#[test]
+fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run() {
+    let stall = json!({"clog": {"from": "a", "to": "b", "lasts": "400ms"}});
+    let lab = lab_with(json!([
+        {"at": "100ms", "do": {"command": {"node": "a", "run": ["FAILOVER TIMEOUT 5000"]}}},
+        {"when": {"node": "a", "failover_state": "failover-in-progress"}, "do": stall},
+    ]));
+    lab.write("app.sh", &FOLLOWER.replace("{1..10}", "{1..30}"));
+    let options = "s.json --behaviour 8.0.0-rc1";
+
+    let run = lab
+        .shell(&format!("rebound run {options} -- bash app.sh"))
+        .stdout;
+    assert!(
+        run.contains("fix  Upgrade to 8.0.1") && run.contains("Not run."),
+        "{run}"
+    );
+    let command = run
+        .lines()
+        .find(|line| line.contains("rebound sweep"))
+        .unwrap();
+    assert_eq!(
+        lab.shell(&command.replace("0..20", "0..2")).code,
+        0,
+        "{command}"
+    );
+
+    let line = format!("rebound test {options} --failover drill --max-time 0 -- bash app.sh");
+    let test = lab.shell(&line).stdout;
+    assert!(test.contains("remedy  Upgrade to 8.0.1"), "{test}");
+}

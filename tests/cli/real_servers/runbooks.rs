@@ -226,7 +226,12 @@ fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
             setting,
             json!({"config": {"cluster-replica-no-failover": true}}),
         ),
-        RequireNoReplica | Backlog { .. } | RebootDownAfter | PartialCoverage | AnyReplicaAge => {
+        RequireNoReplica
+        | Backlog { .. }
+        | RebootDownAfter
+        | PartialCoverage
+        | AnyReplicaAge
+        | MaxClients { .. } => {
             return None;
         }
     })
@@ -275,7 +280,12 @@ fn procedure_cases(procedure: HandOverProcedure) -> Vec<RunbookCase> {
         | ClassicBeforeStop
         | StandaloneBeforeStop
         | UnforcedClusterFailover
-        | ShutdownFailover => Vec::new(),
+        | ShutdownFailover
+        | FailoverWithTimeout
+        | FailoverForReplicaof
+        | RepointReplicas
+        | OrderedSetSlot
+        | AtomicMigration => Vec::new(),
     }
 }
 
@@ -373,6 +383,7 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
                 .map(|case| case.on_platform(json!({"timeline": [host_loss("a")]})))
                 .into()
         }
+        TopologyChange::DirectReplicas | TopologyChange::OwnAddresses => Vec::new(),
     }
 }
 

@@ -3,8 +3,8 @@
 use rebound_diagnosis::report::ClientRemedy;
 use rebound_engine::Duration;
 use rebound_sim::client::{
-    InitialTargetNode, RedirectConnectionMode, RedirectScope, RefreshPolicy, RetryTarget,
-    SelfRedirectAction,
+    DisconnectAction, ErrorAction, InitialTargetNode, RedirectConnectionMode, RedirectScope,
+    RefreshPolicy, RetryTarget, SelfRedirectAction,
 };
 use rebound_sim::scenario::{ClientGroup, Plan};
 
@@ -22,6 +22,7 @@ pub(crate) enum RedirectRemedy {
     RetryAtOwner,
     /// It waits for this time before it follows any redirect.
     Wait(Duration),
+    /// It finds the primary itself, and does not ask for redirects.
     AskForRoles,
     BackOff,
 }
@@ -103,8 +104,8 @@ impl RedirectRemedy {
                 &format!("Wait {time} before following a redirect, so that the nodes agree again.")
             }
             Self::AskForRoles => {
-                "Do not send CLIENT CAPA redirect. After READONLY or a lost connection, ask each \
-                 node for its ROLE every 100ms until one is the primary."
+                "After READONLY or a lost connection, ask each node for its ROLE every 100ms until \
+                 one is the primary. Do not send CLIENT CAPA redirect."
             }
             Self::BackOff => {
                 "Back off from 2ms to 500ms before returning to a node that has already redirected \
@@ -140,7 +141,8 @@ impl RedirectRemedy {
         let mut overrides = Vec::new();
         for group in plan.modelled_groups() {
             // A client without the capability gets no redirects outside a cluster.
-            if group.policy.capa || group.policy.cluster.is_some() {
+            let is_redirected = group.policy.capa || group.policy.cluster.is_some();
+            if is_redirected || self == Self::AskForRoles {
                 let settings = self.missing_settings(plan, group).into_iter();
                 overrides.extend(settings.map(|setting| format!("{}:{setting}", group.name)));
             }
@@ -194,9 +196,12 @@ impl RedirectRemedy {
             (Self::AskForRoles, None) if policy.sentinel.is_none() && !policy.readonly => {
                 let backoff = constant_backoff(Duration::millis(100));
                 let search = format!(r#"{{"rediscover":{{"attempts":100,"backoff":{backoff}}}}}"#);
-                add_if(true, "capa=false");
-                add_if(true, &format!("on_readonly={search}"));
-                add_if(true, &format!("on_disconnect={search}"));
+                let after_readonly = matches!(policy.on_readonly, ErrorAction::Rediscover { .. });
+                let after_loss =
+                    matches!(policy.on_disconnect, DisconnectAction::Rediscover { .. });
+                add_if(policy.capa, "capa=false");
+                add_if(!after_readonly, &format!("on_readonly={search}"));
+                add_if(!after_loss, &format!("on_disconnect={search}"));
             }
             (Self::BackOff, _) => add_if(
                 policy.bounce_guard.is_none(),

@@ -18,11 +18,12 @@ use super::variants::{
     VariantTally, assemble, pool_for,
 };
 use crate::advice::change::CandidateChange;
-use crate::advice::rule::{ChangeAssessment, OUTAGE_NOISE, removes_most};
+use crate::advice::rule::{ChangeAssessment, ChangeEffect, OUTAGE_NOISE, removes_most};
 use crate::advice::search::{ChangeExperiment, propose};
 use crate::error::{Error, RunError};
 use crate::fix::{
-    HarmMeasure, PairedRuns, Rerun, Reruns, RunPair, ScenarioExperiment, TargetHarm, main_finding,
+    ChangeScreening, HarmMeasure, PairedRuns, Rerun, Reruns, RunPair, ScenarioExperiment,
+    TargetHarm, main_finding,
 };
 use crate::pool::Pool;
 use crate::seeds::Seeds;
@@ -42,6 +43,8 @@ const MAX_SCREENED_SEEDS: u64 = 12;
 
 /// The most changes that run on all seeds.
 const MAX_FINALISTS: usize = 5;
+
+const SMALLER_GAIN: &str = "a smaller gain in screening";
 
 /// The harms to an application that no finding need show, the worst first.
 const HARMS: [HarmMeasure; 5] = [
@@ -238,8 +241,17 @@ impl ScenarioChangeSearch<'_> {
             let proposals = propose(&mut experiment)?.into_iter();
             let changes = proposals.filter_map(|found| CandidateChange::all_of(&found.changes));
             proposed.extend(changes.enumerate());
-            for (label, problem) in experiment.screened {
-                let reason = problem.unwrap_or("no gain in screening".to_owned());
+            for (label, screening) in experiment.screened {
+                let reason = match screening {
+                    ChangeScreening::Assessed(found) if found.effect == ChangeEffect::LosesMore => {
+                        "more lost writes in screening".to_owned()
+                    }
+                    ChangeScreening::Assessed(found) if found.is_accepted() => {
+                        SMALLER_GAIN.to_owned()
+                    }
+                    ChangeScreening::Assessed(_) => "no gain in screening".to_owned(),
+                    ChangeScreening::Incomparable(why) => why,
+                };
                 self.discarded.entry(label).or_insert(reason);
             }
         }
@@ -254,8 +266,7 @@ impl ScenarioChangeSearch<'_> {
                 self.discarded.remove(&change.label);
                 finalists.push(change);
             } else {
-                let reason = "a smaller gain in screening".to_owned();
-                self.discarded.insert(change.label, reason);
+                self.discarded.insert(change.label, SMALLER_GAIN.to_owned());
             }
         }
         Ok(finalists)

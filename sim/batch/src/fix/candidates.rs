@@ -46,6 +46,10 @@ impl DiagnosedRun<'_> {
         all.extend(of_clients.map(|change| change.based_on(ChangeBasis::Guess)));
         if self.harm.measure == HarmMeasure::Redirects || self.has_redirect_errors() {
             all.extend(last_resorts(self.plan, self.longest_chain()));
+        } else if self.harm.follows_outages() && self.plan.sentinel.is_none() {
+            // Nothing else tells a client of standalone servers where the primary is.
+            let search = RedirectRemedy::AskForRoles.candidate(self.plan);
+            all.extend(search.map(|change| change.based_on(ChangeBasis::LastResort)));
         }
 
         let mut distinct: Vec<CandidateChange> = Vec::new();

@@ -72,7 +72,8 @@ fn recipes(plan: &Plan) -> Vec<CandidateChange> {
     candidates
 }
 
-/// Returns the change that gives each group its library's client for Sentinel, if any group lacks it.
+/// Returns the change that gives each group a client for Sentinel, if any group lacks one. That is its
+/// library's, or else one that follows Sentinel's guidelines.
 fn connect_through_sentinel(plan: &Plan) -> Option<CandidateChange> {
     plan.sentinel.as_ref()?;
 
@@ -80,7 +81,7 @@ fn connect_through_sentinel(plan: &Plan) -> Option<CandidateChange> {
     for (index, group) in plan.modelled_groups().iter().enumerate() {
         if group.policy.sentinel.is_none()
             && let Some(current) = preset_name(plan, index)
-            && let Some(aware) = preset(&format!("{current}-sentinel"))
+            && let Some(aware) = preset(&format!("{current}-sentinel")).or(preset("sentinel-aware"))
         {
             overrides.push(format!("{}:preset={}", group.name, aware.name));
         }

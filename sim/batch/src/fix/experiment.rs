@@ -23,6 +23,14 @@ const AMPLE_SEEDS: usize = 12;
 /// The most seeds of a screening.
 const MAX_SCREENING_SEEDS: usize = 4;
 
+/// The result of screening one change.
+#[derive(Clone)]
+pub(crate) enum ChangeScreening {
+    Assessed(ChangeAssessment),
+    /// Its runs prove nothing, for this reason.
+    Incomparable(String),
+}
+
 /// The search for a change that ends one harm of a scenario.
 pub(crate) struct ScenarioExperiment<'a> {
     reruns: &'a mut Reruns,
@@ -33,8 +41,8 @@ pub(crate) struct ScenarioExperiment<'a> {
     reserve: u64,
     /// True if changes that [risk data](CandidateChange::risks_data) are tried.
     pub tries_risky_changes: bool,
-    /// The reason why a screened change is not comparable, or `None`, by its label.
-    pub screened: BTreeMap<String, Option<String>>,
+    /// The screening of each single change, by its label.
+    pub screened: BTreeMap<String, ChangeScreening>,
     /// The runs of each confirmed change, by its label.
     pub confirmed: BTreeMap<String, PairedRuns>,
 }
@@ -177,14 +185,20 @@ impl ChangeExperiment for ScenarioExperiment<'_> {
 
         let mut seeds = self.screening_seeds.iter().zip(&pairs.0);
         let problem = seeds.find_map(|(seed, pair)| {
-            let why = pair.why_incomparable()?;
+            let why = pair.why_incomparable(self.harm)?;
             Some(format!("with seed {seed}, {why}"))
         });
+        let assessment = pairs.assess(self.harm, &change);
         let is_comparable = problem.is_none();
+
         if changes.len() == 1 {
-            self.screened.insert(change.label.clone(), problem);
+            let screening = problem.map_or(
+                ChangeScreening::Assessed(assessment),
+                ChangeScreening::Incomparable,
+            );
+            self.screened.insert(change.label, screening);
         }
-        Ok(is_comparable.then(|| pairs.assess(self.harm, &change)))
+        Ok(is_comparable.then_some(assessment))
     }
 
     fn confirm(&mut self, changes: &[CandidateChange]) -> Result<Option<ChangeAssessment>, Error> {

@@ -130,7 +130,7 @@ pub(crate) struct RunPair {
 impl RunPair {
     /// Returns the reason why less harm in the changed run proves nothing: a run does less harm if it
     /// is cut short, has no failover, or serves few commands.
-    pub fn why_incomparable(&self) -> Option<String> {
+    pub fn why_incomparable(&self, harm: TargetHarm) -> Option<String> {
         let before = &self.before.report;
         let after = &self.after.report;
         let failed_before = |action: &str| {
@@ -152,15 +152,29 @@ impl RunPair {
             Some("no replica was promoted".to_owned())
         } else if after.commands.served < before.commands.served / 4 {
             Some("most commands were not served".to_owned())
+        } else if harm.measure != HarmMeasure::LostWrites && self.only_adds_errors() {
+            // To refuse writes is a way to keep them safe, but ends no other harm.
+            Some("commands failed instead, and no more were served".to_owned())
         } else {
             None
         }
     }
 
+    /// Returns whether a further twentieth of the commands fails, without a tenth more being served.
+    fn only_adds_errors(&self) -> bool {
+        let before = &self.before.report.commands;
+        let after = &self.after.report.commands;
+
+        let added = after
+            .failed
+            .saturating_sub(before.failed + before.unfinished);
+        added > before.issued / 20 && after.served <= before.served + before.served / 10
+    }
+
     fn amounts(&self, harm: TargetHarm) -> HarmAmounts {
         let before = harm.amount(&self.before.report);
         let mut after = harm.amount(&self.after.report);
-        if self.why_incomparable().is_some() {
+        if self.why_incomparable(harm).is_some() {
             after = after.max(before);
         }
 

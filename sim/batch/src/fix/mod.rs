@@ -18,13 +18,14 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, scenario_arguments};
 use rebound_view::count;
 
-pub(crate) use experiment::ScenarioExperiment;
+pub(crate) use experiment::{ChangeScreening, ScenarioExperiment};
 pub(crate) use harm::{HarmMeasure, PairedRuns, RunPair, TargetHarm};
 pub(crate) use reruns::{Rerun, Reruns};
 
 use crate::advice::change::{CandidateChange, ChangeBasis};
 use crate::advice::client::general_sentence;
 use crate::advice::report::{FindingFix, FixReruns, FixStatus};
+use crate::advice::rule::ChangeEffect;
 use crate::advice::search;
 use crate::error::Error;
 use crate::verify::RunSpec;
@@ -104,7 +105,11 @@ impl FlaggedRun<'_> {
 
             // More seeds can settle what these could not.
             let seeds = counts.seeds * if may_be_luck { 10 } else { 1 };
-            let outcome = words::outcome(pairs, finding.check, may_be_luck);
+            let mut outcome = words::outcome(pairs, finding.check, may_be_luck);
+            if let Some(label) = self.alternative(finding, &experiment, &found.changes) {
+                let seed = self.case.seed;
+                outcome += &format!(" Another change removed most of it in seed {seed}: {label}.");
+            }
             return Ok(FindingFix {
                 reruns: Some(counts),
                 ..self.offer(finding, change, status, outcome, seeds)
@@ -131,27 +136,50 @@ impl FlaggedRun<'_> {
         Ok(fix)
     }
 
-    fn without_reruns(&self, finding: &Finding, reason: &str) -> FindingFix {
-        match self.diagnosed(finding).into_iter().next() {
-            Some(change) => self.offer(finding, change, FixStatus::NotRun, reason.to_owned(), 0),
-            None => FindingFix {
-                command: self.suggest_command(),
-                ..none_found(finding, 0)
-            },
-        }
+    /// Returns the label of the most direct remedy, if that helps and is not among the `chosen` ones.
+    /// A user may be unable to make the others, as on a managed service.
+    fn alternative(
+        &self,
+        finding: &Finding,
+        experiment: &ScenarioExperiment<'_>,
+        chosen: &[CandidateChange],
+    ) -> Option<String> {
+        let direct = self.diagnosed(finding).into_iter().next()?;
+        let ChangeScreening::Assessed(assessment) = experiment.screened.get(&direct.label)? else {
+            return None;
+        };
+        let helps = assessment.effect >= ChangeEffect::Most && !assessment.has_price;
+        (helps && !chosen.contains(&direct)).then_some(direct.label)
     }
 
-    /// Returns the changes that the diagnosis alone justifies, the most direct first.
-    fn diagnosed(&self, finding: &Finding) -> Vec<CandidateChange> {
-        let plan = &self.case.plan;
+    fn without_reruns(&self, finding: &Finding, reason: &str) -> FindingFix {
+        if let Some(change) = self.diagnosed(finding).into_iter().next() {
+            return self.offer(finding, change, FixStatus::NotRun, reason.to_owned(), 0);
+        }
+
+        let mut fix = none_found(finding, 0);
+        let mut guesses = self.candidates(finding).into_iter();
+        if guesses.any(|guess| guess.is_simulated()) {
+            fix.command = self.suggest_command();
+        }
+        fix
+    }
+
+    fn candidates(&self, finding: &Finding) -> Vec<CandidateChange> {
         let run = DiagnosedRun {
-            plan,
+            plan: &self.case.plan,
             behaviour: self.case.behaviour,
             report: self.report,
             outages: self.outages,
             harm: TargetHarm::of_check(finding.check),
         };
-        let mut changes = run.candidates();
+        run.candidates()
+    }
+
+    /// Returns the changes that the diagnosis alone justifies, the most direct first.
+    fn diagnosed(&self, finding: &Finding) -> Vec<CandidateChange> {
+        let plan = &self.case.plan;
+        let mut changes = self.candidates(finding);
         changes.retain(|change| change.basis == ChangeBasis::Diagnosis && !change.risks_data);
 
         // The diagnosis also has remedies that no parameter of the model simulates.
@@ -237,7 +265,7 @@ fn can_rerun(plan: &Plan) -> bool {
 fn none_found(finding: &Finding, tried: usize) -> FindingFix {
     let check = finding.check.name();
     let outcome = if tried == 0 {
-        format!("The diagnosis of {check} names none.")
+        format!("None is known for {check}.")
     } else {
         let changes = count(tried as u64, "change");
         format!("None was found for {check} among {changes}.")
