@@ -168,7 +168,7 @@ fn dead_primary_of_two_replicas(draw: &mut Draw) -> Value {
     let mut scenario = standalone(draw, Some("old"), json!([{"at": "1s", "do": crash}]));
     scenario["config"] = json!({"persistence": "everything"});
     scenario["clients"][0]["library"] =
-        json!({"preset": draw.one_of(&LIBRARIES), "scope": "command"});
+        json!({"preset": draw.one_of(&LIBRARIES), "scope": "command", "reach": "warm"});
     arrive(&mut scenario, "new", "0s", "500ms");
     scenario
 }

@@ -234,7 +234,7 @@ impl ScenarioChangeSearch<'_> {
         let mut proposed: Vec<(usize, CandidateChange)> = Vec::new();
         for &ScreenedHarm { harm, seed } in &self.harms {
             let mut experiment = ScenarioExperiment::new(&mut reruns, harm, vec![seed]);
-            experiment.tries_risky_changes = true;
+            experiment.is_exhaustive = true;
             let candidates = experiment.candidates(&[])?;
             experiment.run_ahead(&candidates, &self.pool)?;
 

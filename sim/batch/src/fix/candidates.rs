@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
-use rebound_engine::{CompactSort, Duration};
+use rebound_engine::CompactSort;
 use rebound_sim::results::{Cause, CheckId, Finding, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 use super::clients;
-use super::harm::{HarmMeasure, TargetHarm};
+use super::harm::{HarmMeasure, TargetHarm, longest_bounce};
 use crate::advice::bounce::{BounceCause, last_resorts};
 use crate::advice::change::{CandidateChange, ChangeBasis};
 use crate::advice::client::ModelledRemedy;
@@ -45,7 +45,7 @@ impl DiagnosedRun<'_> {
         let of_clients = clients::candidate_changes(self.plan).into_iter();
         all.extend(of_clients.map(|change| change.based_on(ChangeBasis::Guess)));
         if self.harm.measure == HarmMeasure::Redirects || self.has_redirect_errors() {
-            all.extend(last_resorts(self.plan, self.longest_chain()));
+            all.extend(last_resorts(self.plan, longest_bounce(self.report)));
         } else if self.harm.follows_outages() && self.plan.sentinel.is_none() {
             // Nothing else tells a client of standalone servers where the primary is.
             let search = RedirectRemedy::AskForRoles.candidate(self.plan);
@@ -71,15 +71,6 @@ impl DiagnosedRun<'_> {
             let is_own = HarmMeasure::of(finding.check) == self.harm.measure;
             is_own || (finding.check == CheckId::Bounce && self.harm.follows_outages())
         })
-    }
-
-    /// Returns the longest time for which one command was redirected.
-    fn longest_chain(&self) -> Duration {
-        let length = |finding: &Finding| {
-            let (first, last) = finding.chain.first().zip(finding.chain.last())?;
-            Some(last.at_ns - first.at_ns)
-        };
-        Duration(self.findings().filter_map(length).max().unwrap_or(0))
     }
 
     fn server_changes(&self, is_wanted: impl Fn(ServerChange) -> bool) -> Vec<CandidateChange> {

@@ -39,8 +39,9 @@ pub(crate) struct ScenarioExperiment<'a> {
     screening_seeds: Vec<u64>,
     /// The events that screenings leave for confirmations.
     reserve: u64,
-    /// True if changes that [risk data](CandidateChange::risks_data) are tried.
-    pub tries_risky_changes: bool,
+    /// True if the changes are to be ranked. Those that [risk data](CandidateChange::risks_data) are
+    /// then tried, and so are guesses beside a diagnosed cure.
+    pub is_exhaustive: bool,
     /// The screening of each single change, by its label.
     pub screened: BTreeMap<String, ChangeScreening>,
     /// The runs of each confirmed change, by its label.
@@ -54,7 +55,7 @@ impl<'a> ScenarioExperiment<'a> {
             reruns,
             harm,
             screening_seeds,
-            tries_risky_changes: false,
+            is_exhaustive: false,
             screened: BTreeMap::new(),
             confirmed: BTreeMap::new(),
         }
@@ -167,14 +168,18 @@ impl ChangeExperiment for ScenarioExperiment<'_> {
         }
 
         all.retain(|change| {
-            change.is_simulated() && (self.tries_risky_changes || !change.risks_data)
+            change.is_simulated() && (self.is_exhaustive || !change.risks_data)
         });
-        all.sort_by_key(|change| self.is_last_resort(change));
+        all.sort_by_key(|change| (change.basis == ChangeBasis::LastResort, change.basis));
         Ok(all)
     }
 
     fn is_last_resort(&self, change: &CandidateChange) -> bool {
-        change.basis == ChangeBasis::LastResort
+        match change.basis {
+            ChangeBasis::Diagnosis => false,
+            ChangeBasis::Guess => !self.is_exhaustive,
+            ChangeBasis::LastResort => true,
+        }
     }
 
     fn screen(&mut self, changes: &[CandidateChange]) -> Result<Option<ChangeAssessment>, Error> {

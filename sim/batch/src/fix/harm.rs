@@ -1,5 +1,6 @@
 //! The harm that a search is to end, and its comparison in runs that are paired by their seed.
 
+use rebound_engine::Duration;
 use rebound_sim::results::{CheckId, JudgedExtent, ReadOrWrite, RunReport};
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
@@ -73,6 +74,15 @@ pub(super) fn longest_outage_ns(report: &RunReport, kind: ReadOrWrite) -> u64 {
         ReadOrWrite::Write => group.writes.longest_outage_ns,
     });
     outages.max().unwrap_or(0)
+}
+
+/// Returns the longest time for which one of the reported commands was bounced.
+pub(super) fn longest_bounce(report: &RunReport) -> Duration {
+    let lengths = report.findings.iter().filter_map(|finding| {
+        let (first, last) = finding.chain.first().zip(finding.chain.last())?;
+        Some(last.at_ns - first.at_ns)
+    });
+    Duration(lengths.max().unwrap_or(0))
 }
 
 /// The harm that one search is to end.

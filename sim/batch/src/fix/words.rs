@@ -7,7 +7,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::{CheckId, ReadOrWrite};
 use rebound_view::{count, grouped, short_span};
 
-use super::harm::{HarmMeasure, PairedRuns, TargetHarm, count_findings, longest_outage_ns};
+use super::harm::{HarmMeasure, PairedRuns, TargetHarm, count_findings, longest_bounce, longest_outage_ns};
 use super::reruns::Rerun;
 use crate::advice::report::FixReruns;
 
@@ -100,7 +100,9 @@ fn waits(pairs: &PairedRuns, check: CheckId) -> Vec<String> {
         remaining = Some(format!("{wait} instead."));
     }
 
-    if grown.is_empty() && check == CheckId::Bounce {
+    // Only a bounce that took time can have turned into a wait.
+    let [bounced_ns, _] = flagged.maxima(|run| longest_bounce(&run.report).0);
+    if grown.is_empty() && check == CheckId::Bounce && bounced_ns >= NOTABLE_WAIT.0 {
         grown.extend(remaining);
     }
     grown
