@@ -3,7 +3,8 @@
 use clap::Args;
 use rebound_batch::RootCauseReport;
 use rebound_batch::cause::{
-    RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, differ_significantly,
+    PacketLossAblation, RandomChoiceAblation, ReproductionRatePoint, RootCauseAnalysis,
+    RootCauseInterval, differ_significantly,
 };
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
@@ -11,7 +12,7 @@ use rebound_sim::results::CheckId;
 use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::text::format::{instant, row, story_lines, wrap};
+use crate::render::text::format::{count, instant, row, story_lines, wrap};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 
@@ -29,8 +30,8 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
-    let report = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
-    out.report(&report, |_| text(&report))?;
+    let analysis = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
+    out.report(&analysis, |_| text(&analysis))?;
     Ok(Exit::Clean)
 }
 
@@ -38,7 +39,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 ///
 /// # Errors
 /// If the run has no finding, or the model panics.
-pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseReport, Failure> {
+pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseAnalysis, Failure> {
     analyse(case, None, rebound_batch::available_threads(), out)
 }
 
@@ -47,12 +48,15 @@ fn analyse(
     check: Option<CheckId>,
     threads: usize,
     out: &Output,
-) -> Result<RootCauseReport, Failure> {
+) -> Result<RootCauseAnalysis, Failure> {
     session::reject(case, "root cause analysis")?;
-    Ok(out.with_spinner(&case.title(), || rebound_batch::cause(case, check, threads))?)
+    Ok(out.with_spinner(&case.title(), || {
+        rebound_batch::cause::analyse(case, check, threads)
+    })?)
 }
 
-fn text(report: &RootCauseReport) -> String {
+fn text(analysis: &RootCauseAnalysis) -> String {
+    let report = &analysis.report;
     let mut text = format!(
         "{} under {}, seed {}: root cause of {}\n",
         report.scenario, report.behaviour, report.seed, report.same
@@ -69,6 +73,9 @@ fn text(report: &RootCauseReport) -> String {
         let heading = "random choices, each reset to its default";
         text.push_str(&describe_choices(heading, &report.choices));
     }
+    if let Some(losses) = &analysis.losses {
+        text.push_str(&describe_losses(losses));
+    }
     if !report.steps.is_empty() {
         text.push_str("\nsteps, each removed in turn\n");
         for step in &report.steps {
@@ -76,6 +83,25 @@ fn text(report: &RootCauseReport) -> String {
         }
     }
     text
+}
+
+/// Names the decisive losses, and says what remains of the finding without them and without any.
+fn describe_losses(losses: &PacketLossAblation) -> String {
+    let lost = count(losses.lost_packets, "lost packet");
+    let mut text = format!("\n{lost}, removed in groups\n");
+    for loss in &losses.decisive {
+        let when = loss.at_ns.map(|at| format!("at {}, ", instant(at)));
+        let line = format!("{}{}: DECISIVE", when.unwrap_or_default(), loss.words);
+        text.push_str(&wrap(&line, "  "));
+    }
+
+    let effect = losses.describe_effect().unwrap_or_else(|| {
+        let with_all = losses.with_all.describe();
+        format!("no few of them were found to decide the {with_all}")
+    });
+    text.push_str(&wrap(&effect, "  "));
+    let without_any = losses.without_any.describe();
+    text + &wrap(&format!("without any of them, it has {without_any}"), "  ")
 }
 
 /// Describes the time from which every continuation reproduces the finding.

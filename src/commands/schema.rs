@@ -6,7 +6,7 @@ use rebound_batch::benchmark::BenchmarkReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::suite::{OnRequestReport, TestReport};
-use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
+use rebound_batch::{BisectReport, MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
 use rebound_sim::results::RecordedRandomChoices;
@@ -115,7 +115,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Bisect => out.json(&schema_for!(BisectReport)),
         SchemaName::Explore => out.json(&schema_for!(ExploreReport)),
         SchemaName::Mutate => out.json(&schema_for!(MutateReport)),
-        SchemaName::Cause => out.json(&schema_for!(RootCauseReport)),
+        SchemaName::Cause => out.json(&schema_for!(rebound_batch::cause::RootCauseAnalysis)),
         SchemaName::Shrink => out.json(&schema_for!(ShrinkReport)),
         SchemaName::Schedule => out.json(&schema_for!(RecordedRandomChoices)),
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),

@@ -10,6 +10,7 @@ mod charts;
 mod commands;
 mod comparisons;
 mod conform;
+mod deciding_facts;
 mod deployments;
 mod diagrams;
 mod drawn;
@@ -29,6 +30,7 @@ mod library;
 mod listed;
 #[cfg(target_os = "linux")]
 mod live_servers;
+mod lost_packets;
 mod manual;
 mod mistakes;
 mod mutants;

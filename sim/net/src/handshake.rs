@@ -6,6 +6,7 @@
 use crate::connection::{
     Connection, HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState,
 };
+use crate::losses::LostPacket;
 use crate::network::Network;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
@@ -74,6 +75,21 @@ impl<M: Copy> Network<M> {
         } else {
             let arrives_at = connection.handshake.arrives_at;
             sched.schedule(arrives_at, NetEvent::SynArrives(id).into());
+        }
+
+        let packets = [
+            (Direction::Forward, LostPacket::Syn(retransmission), syn),
+            (
+                Direction::Backward,
+                LostPacket::SynAck(retransmission),
+                answer,
+            ),
+        ];
+        for (direction, packet, drawn) in packets {
+            if drawn.losses > 0 {
+                let side = direction.sender();
+                self.log_loss(sched.now(), at, index as usize, side, packet, drawn.losses);
+            }
         }
         id
     }

@@ -20,6 +20,7 @@ mod connection;
 mod faults;
 mod handshake;
 mod keepalive;
+mod losses;
 mod network;
 mod path;
 mod prefetch;
@@ -34,6 +35,8 @@ mod types;
 
 #[doc(hidden)]
 pub use compat::*;
+#[doc(hidden)]
+pub use losses::{LostPacket, PacketLoss};
 pub use network::Network;
 pub use trace::{OutgoingMessage, TcpEvent};
 #[doc(hidden)]

@@ -16,6 +16,7 @@
 use std::collections::BTreeMap;
 
 use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState, TimeLimitedEnd};
+use crate::losses::PacketLoss;
 use crate::path::{NONE, PathTable};
 use crate::types::{
     CloseReason, ConnId, ConnectionSide, Direction, HostId, LatencyLossProfile, MoreArrivalsHint,
@@ -47,6 +48,9 @@ pub struct Network<M> {
     pub(super) parcels: u64,
     /// The ends that have limits of their own, by slot and side.
     pub(super) time_limits: BTreeMap<(usize, usize), TimeLimitedEnd>,
+    /// `true` if lost packets are added to `losses`.
+    pub(super) logs_losses: bool,
+    pub(super) losses: Vec<PacketLoss<M>>,
 }
 
 impl<M: Copy> Network<M> {
@@ -77,6 +81,8 @@ impl<M: Copy> Network<M> {
             in_flight: 0,
             parcels: 0,
             time_limits: BTreeMap::new(),
+            logs_losses: false,
+            losses: Vec::new(),
         }
     }
 
@@ -130,6 +136,8 @@ impl<M: Copy> Network<M> {
             in_flight,
             parcels: _,
             time_limits,
+            logs_losses,
+            losses,
         } = self;
 
         for connection in &mut connections[..*used_slots as usize] {
@@ -145,6 +153,8 @@ impl<M: Copy> Network<M> {
 
         items.clear();
         time_limits.clear();
+        *logs_losses = false;
+        losses.clear();
         *used_slots = 0;
         free.clear();
         paths.heal();

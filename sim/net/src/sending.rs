@@ -1,6 +1,7 @@
 //! The send path: coalesces writes into TCP segments, and samples their latency and loss.
 
 use crate::connection::{NagleDecision, NagleState, SegmentTiming, TcpItemPayload, TcpState};
+use crate::losses::LostPacket;
 use crate::network::Network;
 use crate::types::{ConnId, ConnectionSide, NetEvent};
 use rebound_engine::{Scheduler, Time};
@@ -52,6 +53,10 @@ impl<M: Copy> Network<M> {
             TcpItemPayload::Message(*message)
         }) {
             sched.schedule(due, NetEvent::Arrives(conn, side.other()).into());
+        }
+        if drawn.losses > 0 {
+            let packet = LostPacket::Message(*message);
+            self.log_loss(sched.now(), at, index, side, packet, drawn.losses);
         }
         if timing.is_late(self.timers.retries_limit) {
             self.arm_retries(sched, index, side, at);
@@ -129,6 +134,7 @@ impl<M: Copy> Network<M> {
         }
 
         // Only a new segment draws a latency and losses.
+        let mut losses = 0;
         let (mut timing, joined) = match placement {
             NagleDecision::With(timing) => (timing, true),
             NagleDecision::At(first_at) => {
@@ -136,6 +142,7 @@ impl<M: Copy> Network<M> {
                 let drawn = self
                     .paths
                     .draw(path, direction, pipe.route(), &mut sched.chooser);
+                losses = drawn.losses;
                 let mut timing = SegmentTiming::new(first_at, drawn, &self.timers);
                 timing.sent_at = at;
                 if pipe.cut {
@@ -158,6 +165,9 @@ impl<M: Copy> Network<M> {
         self.in_flight += 1;
         if let Some(due) = pipe.push(&mut self.items, timing, || content) {
             sched.schedule(due, NetEvent::Arrives(id, side.other()).into());
+        }
+        if losses > 0 {
+            self.log_loss(sched.now(), at, index, side, content.into(), losses);
         }
 
         let connection = &mut self.connections[index];

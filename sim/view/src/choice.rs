@@ -15,6 +15,15 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
     match name.what.as_str() {
         "forward-delay" => format!("the {nth} segment from {from} to {to}{part} takes {answer}"),
         "backward-delay" => format!("the {nth} segment from {to} to {from}{part} takes {answer}"),
+        // The first segment in each direction belongs to the handshake.
+        "forward-losses" if name.number == 1 => {
+            let times = format_times(answer);
+            format!("the SYN from {from} to {to}{part} is lost {times}")
+        }
+        "backward-losses" if name.number == 1 => {
+            let times = format_times(answer);
+            format!("the SYN-ACK from {to} to {from}{part} is lost {times}")
+        }
         "forward-losses" => {
             format!(
                 "the {nth} segment from {from} to {to}{part} is lost {}",

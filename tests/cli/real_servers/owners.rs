@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::server;
+use super::{Workspace, server};
+use crate::deciding_facts::{assert_refused_at_maxclients, assert_stalled, input};
 use crate::equivalence::{EquivalentRewrite, assert_exit_code, command, stale_client};
 
 #[test]
@@ -46,4 +47,24 @@ fn a_refused_pause_does_not_excuse_a_client() {
         &["client", "--server", server.to_str().unwrap()],
         1,
     );
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_real_server_owns_its_stalled_failover() {
+    let arguments = format!(
+        "run {} --seed 54 --fail-on servers,client",
+        input("far-long")
+    );
+    let workspace = Workspace::new();
+    let ended = workspace.run(&format!("{arguments} --format json"), &server("9.1.0"));
+    assert_eq!(ended.status.code(), Some(1));
+    assert_stalled(&serde_json::from_slice(&ended.stdout).unwrap());
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_real_server_owns_its_refusal_at_maxclients() {
+    let arguments = format!("run {}", input("full"));
+    assert_refused_at_maxclients(&Workspace::new().json(&arguments, &server("9.1.0")));
 }

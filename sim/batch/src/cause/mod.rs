@@ -4,9 +4,11 @@
 //! The run is replayed up to an instant, then continued several times with fresh random choices.
 //! The share of continuations that reproduce the finding is a curve over virtual time, and a jump
 //! in it marks a decisive choice. Each choice in a jump is then reset to its default, and each
-//! timeline step removed, one at a time, to see whether the finding survives.
+//! timeline step removed, one at a time, to see whether the finding survives. Lost packets are also
+//! removed in groups, to see which of them decide the extent of the harm.
 
 mod curve;
+mod losses;
 mod report;
 mod variations;
 
@@ -19,6 +21,9 @@ pub use report::{
     RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, RootCauseReport,
     TimelineStepAblation, differ_significantly,
 };
+
+#[doc(hidden)]
+pub use report::{DecisiveLoss, FindingExtent, PacketLossAblation, RootCauseAnalysis};
 
 use crate::error::Error;
 use crate::shrink::{describe_step, select_finding};
@@ -43,6 +48,19 @@ pub fn cause(
     check: Option<CheckId>,
     threads: usize,
 ) -> Result<RootCauseReport, Error> {
+    Ok(analyse(case, check, threads)?.report)
+}
+
+/// Like [`cause`], with the results that a [`RootCauseReport`] has no field for.
+///
+/// # Errors
+/// If the run has no such finding, or the model panics.
+#[doc(hidden)]
+pub fn analyse(
+    case: &RunSpec,
+    check: Option<CheckId>,
+    threads: usize,
+) -> Result<RootCauseAnalysis, Error> {
     let case = &case.unrecorded();
     let given = case.given_choices().cloned();
     let (report, decided) = run_recorded(case, given.as_ref())?;
@@ -72,7 +90,9 @@ pub fn cause(
         None => Vec::new(),
     };
 
-    Ok(RootCauseReport {
+    let losses = losses::ablate_losses(&variations, &report, finding, &decided)?;
+
+    let report = RootCauseReport {
         schema: RootCauseReport::SCHEMA.to_owned(),
         scenario: report.scenario.clone(),
         behaviour: report.behaviour.clone(),
@@ -84,7 +104,8 @@ pub fn cause(
         turns: turns.collect::<Result<_, _>>()?,
         choices,
         steps: ablate_steps(&variations, &decided)?,
-    })
+    };
+    Ok(RootCauseAnalysis { report, losses })
 }
 
 /// Ablates the choices of a jump, and attaches the story lines that lead up to it.
@@ -111,8 +132,7 @@ fn ablate_choices<'d>(
 ) -> Result<Vec<RandomChoiceAblation>, Error> {
     let resets = choices
         .clone()
-        .cloned()
-        .map(RootCauseExperiment::ResetChoice)
+        .map(|choice| RootCauseExperiment::ResetChoices(vec![choice.clone()]))
         .collect();
     let survives = variations.try_all(resets)?;
     let tried = choices
@@ -141,7 +161,10 @@ fn ablate_steps(
         .filter(|choice| choice.name.what == "happens");
     let drawn = drawn.map(|choice| {
         let words = describe_choice(&choice.name, choice.answer);
-        (words, RootCauseExperiment::ResetChoice(choice.clone()))
+        (
+            words,
+            RootCauseExperiment::ResetChoices(vec![choice.clone()]),
+        )
     });
     let (words, left_out): (Vec<String>, Vec<RootCauseExperiment>) = steps.chain(drawn).unzip();
     let survives = variations.try_all(left_out)?;

@@ -1,12 +1,126 @@
 //! The report of a root-cause analysis.
 
-use rebound_engine::ChoiceValue;
+use rebound_diagnosis::words::count;
+use rebound_engine::{ChoiceValue, CompactSort};
 use rebound_sim::results::FindingSignature;
 use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The root cause of a finding: `rebound cause --format json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "CauseReport", deny_unknown_fields)]
+#[non_exhaustive]
+pub struct RootCauseAnalysis {
+    /// The results for single choices and steps.
+    #[serde(flatten)]
+    pub report: RootCauseReport,
+    /// The effect of the run's lost packets. Missing if it has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub losses: Option<PacketLossAblation>,
+}
+
+/// The effect of removing lost packets from a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct PacketLossAblation {
+    /// The number of packets that the run loses.
+    pub lost_packets: u64,
+    /// The extent of the finding in the run itself.
+    pub with_all: FindingExtent,
+    /// Its extent if none of those packets is lost.
+    pub without_any: FindingExtent,
+    /// A few losses without which the extent is at most half. Empty if the search found none.
+    pub decisive: Vec<DecisiveLoss>,
+    /// Its extent without the decisive losses. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_decisive: Option<FindingExtent>,
+}
+
+/// The size of the harm that has one check and one cause.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct FindingExtent {
+    /// The number of findings.
+    pub findings: u64,
+    /// The number of clients that they affect. It is zero for checks of nodes.
+    pub clients: u64,
+}
+
+/// A lost packet that decides the extent of a finding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DecisiveLoss {
+    /// The name of the random choice.
+    pub choice: String,
+    /// The send time, in nanoseconds of virtual time. Null if the run follows a schedule.
+    pub at_ns: Option<u64>,
+    /// A description of the packet.
+    pub words: String,
+}
+
+impl FindingExtent {
+    /// Describes the extent as a noun phrase.
+    pub fn describe(self) -> String {
+        let findings = count(self.findings, "finding");
+        match (self.findings, self.clients) {
+            (0, _) => "no finding".to_owned(),
+            (_, 0) => findings,
+            (_, clients) => format!("{findings} of {}", count(clients, "client")),
+        }
+    }
+}
+
+impl PacketLossAblation {
+    /// Says what remains of the finding without the decisive losses, if there are any.
+    pub fn describe_effect(&self) -> Option<String> {
+        let remaining = self.without_decisive?;
+        let pronoun = if self.decisive.len() == 1 {
+            "it"
+        } else {
+            "them"
+        };
+        Some(format!(
+            "without {pronoun}, the run has {} instead of {}",
+            remaining.describe(),
+            self.with_all.describe()
+        ))
+    }
+}
+
+impl RootCauseAnalysis {
+    /// Returns a story line for each decisive interval and loss, in order of time.
+    pub fn marks(&self) -> Vec<StoryLine> {
+        let mut marks = self.report.marks();
+        if let Some(losses) = &self.losses
+            && let Some(effect) = losses.describe_effect()
+        {
+            marks.extend(losses.decisive.iter().map(|loss| {
+                let words = format!("DECIDES: {}; {effect}", loss.words);
+                mark_at(loss.at_ns.unwrap_or(0), words)
+            }));
+        }
+        marks.compact_sort_by_key(|mark| mark.at_ns);
+        marks
+    }
+}
+
+fn mark_at(at_ns: u64, words: String) -> StoryLine {
+    StoryLine {
+        at_ns,
+        kind: StoryKind::Cause,
+        who: "chance".to_owned(),
+        other: None,
+        command: None,
+        bounce: false,
+        words,
+    }
+}
+
+/// The random choices and the steps that a finding depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "CauseReport")]
@@ -110,22 +224,15 @@ impl RootCauseReport {
             } else {
                 format!(": {}", decisive.join("; "))
             };
-            StoryLine {
-                at_ns: turn.from_ns,
-                kind: StoryKind::Cause,
-                who: "chance".to_owned(),
-                other: None,
-                command: None,
-                bounce: false,
-                words: format!(
-                    "DECIDES: of {} random continuations, {} reproduce {} before this point and \
+            let words = format!(
+                "DECIDES: of {} random continuations, {} reproduce {} before this point and \
                      {} after it{what}",
-                    self.futures,
-                    turn.before,
-                    self.same.check.name(),
-                    turn.after
-                ),
-            }
+                self.futures,
+                turn.before,
+                self.same.check.name(),
+                turn.after
+            );
+            mark_at(turn.from_ns, words)
         };
         self.turns.iter().map(mark).collect()
     }

@@ -18,8 +18,8 @@ pub(super) enum RootCauseExperiment {
     Seed(u64),
     /// The random continuation with this number, from this instant.
     Continuation(Time, u64),
-    /// One choice is reset to its default.
-    ResetChoice(RecordedChoice),
+    /// These choices are reset to their defaults.
+    ResetChoices(Vec<RecordedChoice>),
     /// The timeline step with this index is removed.
     WithoutStep(usize),
 }
@@ -45,20 +45,33 @@ impl RootCauseRerunner<'_> {
         Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
     }
 
+    /// Runs one variation and returns its report.
+    pub(super) fn report_of(&self, variation: RootCauseExperiment) -> Result<RunReport, Error> {
+        let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.behaviour);
+        let run = |runner: &mut ScenarioRunner, variation| Ok(self.run(runner, &variation));
+        let reports = Pool::new(1, ResultOrder::OfJobs).run_all(vec![variation], runner, run);
+        reports.map(|mut reports| reports.remove(0))
+    }
+
     fn run(&self, runner: &mut ScenarioRunner, variation: &RootCauseExperiment) -> RunReport {
         match variation {
             RootCauseExperiment::Seed(seed) => runner.run(*seed, &mut NoTrace),
             RootCauseExperiment::Continuation(at, number) => {
                 runner.run_reseeded(self.case.seed, (*at, *number), &mut NoTrace)
             }
-            RootCauseExperiment::ResetChoice(choice) => match &self.given_schedule {
+            RootCauseExperiment::ResetChoices(choices) => match &self.given_schedule {
                 None => {
-                    let calm = [(choice.name.clone(), choice.calm)].into_iter().collect();
+                    let calm = choices
+                        .iter()
+                        .map(|it| (it.name.clone(), it.calm))
+                        .collect();
                     runner.follow_or(self.case.seed, &calm, ReplayFallback::Seeded, &mut NoTrace)
                 }
                 Some(given) => {
                     let mut others = given.clone();
-                    others.choices.remove(&choice.name);
+                    for choice in choices {
+                        others.choices.remove(&choice.name);
+                    }
                     runner.follow(self.case.seed, &others, &mut NoTrace)
                 }
             },

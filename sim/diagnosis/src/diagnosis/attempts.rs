@@ -13,7 +13,7 @@ use rebound_server::valkey::{ErrorKind, NodeId, Reply};
 
 use super::redirects::{FollowedRedirects, RedirectLeg};
 use crate::state::recording::{ClientChange, OpenCommand};
-use crate::state::traffic::{IssuedCommand, PeerConnection, TrafficEvent};
+use crate::state::traffic::{IssuedCommand, PeerConnection, TrafficEvent, is_refusal};
 
 /// The way in which an attempt failed.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -300,6 +300,12 @@ impl<'a> AttemptScan<'a> {
             TrafficEvent::Sent(over, Some(command)) => self.on_sent(at, over, command),
             TrafficEvent::Replied {
                 over,
+                command: None,
+                reply,
+                ..
+            } if is_refusal(reply) => self.on_refusal(at, over),
+            TrafficEvent::Replied {
+                over,
                 command,
                 reply,
                 sent_at,
@@ -344,24 +350,38 @@ impl<'a> AttemptScan<'a> {
         self.fail(at, AttemptFailure::Refused(peer), None);
     }
 
+    /// Records that a node is at `maxclients`. That, and not the close that follows, fails the
+    /// commands on the connection.
+    fn on_refusal(&mut self, at: Time, refused: PeerConnection) {
+        self.settle(at, refused.id);
+        self.end_waits_on(at, refused.id);
+        if self.is_in_shard(refused.peer) {
+            let failure = AttemptFailure::Rejected(refused.peer, ErrorKind::MaxClients);
+            self.fail(at, failure, None);
+        }
+    }
+
     fn on_closed(&mut self, at: Time, closed: PeerConnection) {
         self.settle(at, closed.id);
-        let mut commands = std::mem::take(&mut self.commands);
-        let mut is_failure =
+        let is_first_failure =
             self.is_external && self.found.failed.is_empty() && self.is_in_shard(closed.peer);
+        if self.end_waits_on(at, closed.id) || is_first_failure {
+            self.fail(at, AttemptFailure::Disconnected(closed.peer), None);
+        }
+    }
+
+    /// Ends the attempts that are in flight on `conn`, and returns whether there were any.
+    fn end_waits_on(&mut self, at: Time, conn: ConnId) -> bool {
+        let mut commands = std::mem::take(&mut self.commands);
+        let mut has_ended_any = false;
         for progress in commands.values_mut() {
-            if progress
-                .in_flight
-                .is_some_and(|(over, _)| over.id == closed.id)
-            {
+            if progress.in_flight.is_some_and(|(over, _)| over.id == conn) {
                 self.end_wait(at, progress);
-                is_failure = true;
+                has_ended_any = true;
             }
         }
         self.commands = commands;
-        if is_failure {
-            self.fail(at, AttemptFailure::Disconnected(closed.peer), None);
-        }
+        has_ended_any
     }
 
     /// Ends the attempt that is in flight, and returns its connection and its send time.

@@ -102,7 +102,7 @@ fn phase_of_servers(obstacle: &ServerObstacle) -> FailoverPhase {
         }
         ClusterDown(_, Uncovered(Some(owner))) => phase_of_servers(owner),
         ClusterDown(_, Uncovered(None)) => FailoverPhase::Propagation,
-        Paused(..) | HandOver(..) => FailoverPhase::HandOver,
+        Paused(..) | HandOver(..) | HandOverRetransmission(..) => FailoverPhase::HandOver,
         Unavailable(_, Stopped | CutOff, _)
         | ClusterDown(_, LostVolume | Minority)
         | TooFewReplicas(_)

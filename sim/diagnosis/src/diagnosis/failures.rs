@@ -46,12 +46,17 @@ impl AttemptFailure {
         }
     }
 
-    /// Classifies it, if it is an error reply.
-    pub(super) fn kind(&self) -> Option<FailureKind> {
+    /// Returns the error, if it is an error reply.
+    pub(crate) fn error(&self) -> Option<ErrorKind> {
         let AttemptFailure::Rejected(_, error) = *self else {
             return None;
         };
-        FailureKind::of(CommandOutcome::Error(error), None)
+        Some(error)
+    }
+
+    /// Classifies it, if it is an error reply.
+    pub(super) fn kind(&self) -> Option<FailureKind> {
+        FailureKind::of(CommandOutcome::Error(self.error()?), None)
     }
 
     pub(crate) fn is_dial(&self) -> bool {
@@ -170,6 +175,10 @@ impl<'a> ClientView<'a> {
                     evidence,
                     reason,
                 })
+            }
+            // The client needs the node, if only to be redirected, and cannot get past its limit.
+            (AttemptFailure::Rejected(_, ErrorKind::MaxClients), _) => {
+                Obstacle::Rejected(failure.clone(), total)
             }
             // In a cluster, a node of any role can report that nobody serves the slot.
             (AttemptFailure::Rejected(..), _)

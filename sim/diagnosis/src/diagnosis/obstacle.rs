@@ -60,7 +60,7 @@ pub(crate) enum Obstacle {
 
 impl Obstacle {
     pub(crate) fn is_of_servers(&self) -> bool {
-        matches!(self, Obstacle::Servers(_))
+        matches!(self, Obstacle::Servers(_) | Obstacle::Rejected(..))
     }
 
     /// Sets the number of failed attempts that it quotes.

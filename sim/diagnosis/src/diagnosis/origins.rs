@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_scenario::results::{CheckId, Finding, RunReport};
+use rebound_scenario::results::{Cause, CheckId, Finding, RunReport};
 use rebound_server::sentinel::{InstanceId, SentinelEvent, SentinelId};
 use rebound_server::valkey::{Addr, NodeId};
 
@@ -12,6 +12,7 @@ use super::sentinel::SentinelRefusal;
 use super::servers::ServerObstacle;
 use crate::state::recording::OutageRecorder;
 use crate::state::refusals::{LoggedComplaint, Refusals, SyncAttempts};
+use crate::state::retransmissions::HandOverRecord;
 use crate::state::{DeploymentState, ProcessState, ReplicaOfSender};
 
 /// A bad state that lasts until the end of the run.
@@ -41,6 +42,8 @@ pub(crate) enum OriginFact {
     /// The replica's attempts to sync with the second node, of which some were rejected.
     RejectedSyncs(NodeId, NodeId, SyncAttempts),
     Complaint(LoggedComplaint),
+    /// A hand-over that lost packets have prolonged.
+    SlowHandOver(HandOverRecord),
 }
 
 /// The reason why no Sentinel sends `REPLICAOF` to a node.
@@ -81,6 +84,9 @@ pub(crate) fn find(
     report: &RunReport,
     outages: &[DiagnosedOutage],
 ) -> Option<(Option<FinalBadState>, Vec<OriginFact>)> {
+    if let Some(fact) = slow_hand_over(recorder, finding) {
+        return Some((None, vec![fact]));
+    }
     if !is_about_state(finding) {
         return None;
     }
@@ -113,6 +119,17 @@ pub(crate) fn find(
     }
     let final_state = if bad.is_final { summary } else { None };
     Some((final_state, facts))
+}
+
+/// Returns the hand-over in which a command has bounced, if packets of that were lost.
+fn slow_hand_over(recorder: &OutageRecorder<'_>, finding: &Finding) -> Option<OriginFact> {
+    let data = finding.data.as_ref()?;
+    let (since, until) = data.period.filter(|_| data.cause == Cause::HandOver)?;
+    let hand_over = recorder.hand_overs.iter().find(|hand_over| {
+        let overlaps = hand_over.period.start <= until && since <= hand_over.period.end;
+        overlaps && !hand_over.losses.is_empty()
+    })?;
+    Some(OriginFact::SlowHandOver(hand_over.clone()))
 }
 
 type SummaryAndFacts = (Option<FinalBadState>, [Option<OriginFact>; 3]);

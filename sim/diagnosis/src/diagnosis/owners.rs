@@ -1,9 +1,12 @@
 //! The owner of a finding or of a part of an outage.
 //!
 //! Most follow from one question: could a correct client have been served then? If it could, the
-//! client is responsible. If not, the scenario is, unless the deployment never recovers.
+//! client is responsible. If not, the scenario is, provided that `proof` finds a fault or a command
+//! that accounts for it.
 //!
 //! The rules read only what has happened, never the scenario's steps. The first that applies decides.
+
+mod proof;
 
 use std::ops::Range;
 
@@ -11,21 +14,16 @@ use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckClass, CheckId, Owner};
 use rebound_server::sentinel::InstanceId;
-use rebound_server::valkey::{CommandKind, HashSlot, NodeId};
+use rebound_server::valkey::{CommandKind, ErrorKind, HashSlot, NodeId};
 
+use super::attempts::AttemptFailure;
 use super::findings::RedirectLoopDiagnosis;
 use super::obstacle::{ClientActivity, DeliveryProblem, Obstacle, PathProblem};
-use super::redirects::LegReason;
-use super::servers::ServerObstacle;
+use super::redirects::{DiagnosedLeg, LegReason};
+use super::servers::{ServerObstacle, WritePause};
 pub use crate::events::FailureKind;
+pub use crate::state::impositions::{DEMOTION_TIME, ELECTION_TIME};
 use crate::state::service::{Demand, InlineList, REACTION_TIME, Route, ServiceHistory};
-
-/// The time that an election may take once a failure has been detected.
-pub const ELECTION_TIME: Duration = Duration::secs(5);
-
-/// The time in which Sentinel demotes a returning primary: one `INFO` period, and four periods of
-/// hello messages (`sentinelRefreshInstanceInfo`, 9.1, sentinel.c).
-pub const DEMOTION_TIME: Duration = Duration::secs(18);
 
 /// The ways in which correct servers lose an acknowledged write, because they replicate and persist
 /// it asynchronously. `WAIT` does not keep a replica without the write from being promoted.
@@ -133,6 +131,15 @@ impl ServiceHistory {
     /// Returns the owner of an error. A client may learn of a change only by failing, so `noticed`
     /// keeps the time of its first failure since the last change.
     pub fn owner_of_error(&self, request: &UnservedRequest, noticed: &mut Option<Time>) -> Owner {
+        let presumed = self.presumed_owner_of_error(request, noticed);
+        self.proven_owner(presumed, request.demand, &request.period)
+    }
+
+    fn presumed_owner_of_error(
+        &self,
+        request: &UnservedRequest,
+        noticed: &mut Option<Time>,
+    ) -> Owner {
         let demand = request.demand;
         let Range { start, end } = request.period;
         // An earlier failure counts only if the serving nodes have not changed since.
@@ -176,6 +183,11 @@ impl ServiceHistory {
 
     /// Returns the owner of a period in which a client was not served at all.
     pub fn owner_of_wait(&self, request: &UnservedRequest, has_ended: bool) -> Owner {
+        let presumed = self.presumed_owner_of_wait(request, has_ended);
+        self.proven_owner(presumed, request.demand, &request.period)
+    }
+
+    fn presumed_owner_of_wait(&self, request: &UnservedRequest, has_ended: bool) -> Owner {
         let demand = request.demand;
         let plan = &self.state.plan;
         let spans = self.spans(demand, request.period.clone());
@@ -245,12 +257,15 @@ impl ServiceHistory {
                     .steady_servers(demand, since..time)
                     .is_some_and(|servers| !servers.contains(&node))
         };
-        if client.zip(node).is_some_and(ignored_switch) {
+        if cause == Cause::RedirectInMulti {
+            // `EXEC` must not report success without its commands (Valkey PR 895).
+            Owner::Servers
+        } else if client.zip(node).is_some_and(ignored_switch) {
             Owner::Client
         } else if cause == Cause::OtherShard {
             // Two shards accepted writes for one slot.
             self.owner_of_slot_maps(None)
-        } else if ASYNCHRONOUS_LOSSES.contains(&cause) {
+        } else if ASYNCHRONOUS_LOSSES.contains(&cause) && self.impositions.can_lose_writes {
             Owner::Scenario
         } else {
             // Asynchronous replication does not explain it, and nothing proves a defect.
@@ -273,6 +288,17 @@ impl ServiceHistory {
     /// Returns the owner of a redirect chain. `is_mishandled` says that the client did not go where
     /// a redirect led, or went there without `ASKING`.
     pub fn owner_of_chain(
+        &self,
+        why: &RedirectLoopDiagnosis<'_>,
+        demand: Demand,
+        period: Range<Time>,
+        is_mishandled: bool,
+    ) -> Owner {
+        let presumed = self.presumed_owner_of_chain(why, demand, period.clone(), is_mishandled);
+        self.proven_owner(presumed, demand, &period)
+    }
+
+    fn presumed_owner_of_chain(
         &self,
         why: &RedirectLoopDiagnosis<'_>,
         demand: Demand,
@@ -379,7 +405,7 @@ impl ServiceHistory {
         if is_overdue && members.any(|(id, _)| self.state.is_running(id)) {
             Owner::Servers
         } else {
-            Owner::Scenario
+            self.owner_of_state(period)
         }
     }
 
@@ -404,28 +430,34 @@ impl ServiceHistory {
         period: Range<Time>,
         has_ended: bool,
     ) -> Vec<(Range<Time>, Owner)> {
-        let spans = self.spans(demand, period).into_iter();
-        spans
-            .map(|(span, servers)| {
-                let owner = if !servers.is_empty() {
-                    Owner::Client
-                } else if has_ended {
-                    Owner::Scenario
-                } else {
-                    self.owner_of_gap(demand, span.clone())
-                };
-                (span, owner)
-            })
-            .collect()
+        let mut owned = Vec::new();
+        for (span, servers) in self.spans(demand, period) {
+            let presumed = if !servers.is_empty() {
+                Owner::Client
+            } else if has_ended {
+                Owner::Scenario
+            } else {
+                self.owner_of_gap(demand, span.clone())
+            };
+
+            if presumed == Owner::Scenario {
+                owned.extend(self.owners_of_downtime(demand, span));
+            } else {
+                owned.push((span, presumed));
+            }
+        }
+        owned
     }
 
-    /// Refines the owner of a span with the obstacle that the client's traffic shows. The trace
-    /// lacks the text of an error that the model does not have, so `other_errors` classifies those.
+    /// Refines the owner of a span that lasts until `end` with the obstacle that the client's traffic
+    /// shows. The trace lacks the text of an error that the model does not have, so `other_errors`
+    /// classifies those.
     pub(super) fn owner_of_phase(
         &self,
         demand: Demand,
         obstacle: &Obstacle,
         of_span: Owner,
+        end: Time,
         other_errors: Option<FailureKind>,
     ) -> Owner {
         let is_cluster = self.state.plan.cluster.is_some();
@@ -438,6 +470,8 @@ impl ServiceHistory {
             {
                 Owner::Client
             }
+            // The redirect was right, and the client did not go where the name led.
+            Obstacle::Loop(_, legs) if legs.iter().any(DiagnosedLeg::misses_target) => of_span,
             // The client followed every redirect, so the slot maps contradict each other.
             Obstacle::Loop(..) if is_cluster => self.owner_of_slot_maps(None),
             // No fault forces Sentinel to make a primary its own replica.
@@ -452,10 +486,19 @@ impl ServiceHistory {
             {
                 self.owner_of_roles()
             }
+            // The replica has every write, so nothing keeps a correct primary waiting.
+            Obstacle::Servers(ServerObstacle::Paused(_, WritePause::StalledFailover(_))) => {
+                Owner::Servers
+            }
             // While nobody serves, the conduct of the client makes no difference.
             _ if of_span != Owner::Client => of_span,
             // Any other node would have served it.
             Obstacle::Servers(_) if is_cluster && demand.route == Route::AnyNode => Owner::Client,
+            Obstacle::Servers(ServerObstacle::TooFewReplicas(_)) => self.owner_of_refusal(end),
+            // No fault or command needs a limit that is too low for the clients.
+            Obstacle::Rejected(AttemptFailure::Rejected(_, ErrorKind::MaxClients), _) => {
+                Owner::Servers
+            }
             // The traffic shows an obstacle that any client would have met.
             Obstacle::Servers(_)
             | Obstacle::Lookup(..)
@@ -472,7 +515,7 @@ impl ServiceHistory {
                 .filter(|kind| *kind != FailureKind::Unrecognized)
                 .or(other_errors)
             {
-                Some(FailureKind::Refused) => Owner::Scenario,
+                Some(FailureKind::Refused) => self.owner_of_refusal(end),
                 Some(FailureKind::Rejected) => Owner::Client,
                 _ => Owner::Unknown,
             },

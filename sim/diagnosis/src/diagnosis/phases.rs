@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::attempts::{AttemptFailure, Attempts, FailureCount, ReplyWait};
 use super::detection::FailureTimers;
+use super::failover_delays;
 use super::knowledge::answer_expiries;
 use super::obstacle::{ClientActivity, Obstacle, OutagePhaseCause};
 use super::subscribers::silence_of;
@@ -288,6 +289,7 @@ fn assign_owners(
                 demand,
                 obstacle,
                 *owner,
+                part.end,
                 recorder.clients[&outage.client].other_errors,
             );
             match owned.last_mut() {
@@ -348,6 +350,7 @@ fn replay_instants(
     times.extend(recorder.annotations.iter().map(|(at, ..)| *at));
     times.extend(answer_expiries(recorder, outage));
     times.extend(timers.instants());
+    times.extend(failover_delays::instants(recorder));
     if let Some(silence) = silence_of(recorder.plan, outage) {
         for (period, _) in &silence.subscriptions {
             times.extend([period.start, period.end]);
@@ -419,6 +422,7 @@ fn obstacle_segments(
             Err(obstacle) => {
                 let mut obstacle = obstacle.clone();
                 timers.refine(&mut obstacle, state, now);
+                failover_delays::refine(recorder, &mut obstacle, now);
                 Some(Obstacle::Servers(obstacle))
             }
             Ok(nodes) => {

@@ -106,6 +106,14 @@ pub(crate) struct DiagnosedLeg {
     pub(crate) detour: Option<(NameArrival, NameTarget)>,
 }
 
+impl DiagnosedLeg {
+    /// Returns whether the client arrived at a node to which the name no longer led.
+    pub(crate) fn misses_target(&self) -> bool {
+        let detour = self.detour.as_ref();
+        detour.is_some_and(|(arrival, target)| !target.nodes.contains(&arrival.node))
+    }
+}
+
 impl DeploymentState {
     pub(super) fn diagnose_loop(&self, legs: &[RedirectLeg]) -> Vec<DiagnosedLeg> {
         let diagnose = |(previous, leg): (&RedirectLeg, &RedirectLeg)| DiagnosedLeg {

@@ -7,6 +7,7 @@ use rebound_server::valkey::{Addr, FailoverState, Gate, NodeId};
 use super::cluster::{ClusterDownReason, ClusterStage};
 use super::sentinel::{SentinelRefusal, SentinelStage};
 use crate::events::FaultKind;
+use crate::state::retransmissions::HandOverLoss;
 use crate::state::{DeploymentState, FailureFlag, ProcessState};
 
 /// The reason why a node, or a whole shard, cannot serve a request.
@@ -19,6 +20,8 @@ pub(crate) enum ServerObstacle {
     TooFewReplicas(NodeId),
     /// The node has demoted itself for `FAILOVER`, and its target is still a replica.
     HandOver(NodeId, Addr),
+    /// The hand-over of this node waits for TCP to retransmit a packet.
+    HandOverRetransmission(NodeId, Box<HandOverLoss>),
     ReplicationCycle(Vec<NodeId>),
     /// The last primary is a replica of this address.
     Demoted(NodeId, Addr),
@@ -52,6 +55,8 @@ pub(crate) enum FailoverStage {
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(crate) enum WritePause {
     Failover(Option<Addr>),
+    /// This replica has every write, and `FAILOVER` waits only because of replication PINGs.
+    StalledFailover(NodeId),
     ManualFailover(NodeId),
     Shutdown,
     ClientPause,

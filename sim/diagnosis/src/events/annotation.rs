@@ -1,11 +1,11 @@
 //! The internal kind of trace event. Unlike the released [`Event`](super::Event), it can grow.
 
 use rebound_engine::{Duration, Time};
-use rebound_net::HostId;
+use rebound_net::{HostId, PacketLoss};
 use rebound_scenario::scenario::DiskFault;
 use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::{Addr, NodeId};
+use rebound_server::valkey::{Addr, Message, NodeId};
 
 /// A fact about one host. The code that first meets the fact parses it, and nothing else does.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,6 +31,13 @@ pub enum Annotation {
     Degraded(HostId, Time),
     /// A real cluster node has flagged this peer, whose reply it has awaited since this time.
     UnansweredPing(NodeId, Time),
+    /// The network loses a packet of this host. Only a sink that wants records receives this.
+    PacketLost(PacketLoss<Message>),
+    /// This replica has acknowledged every write, but `FAILOVER` keeps waiting for it, because the
+    /// primary has replicated a PING since.
+    OutdatedAck(NodeId),
+    /// The node has closed a new connection of this host, because it had reached `maxclients`.
+    RefusedConnection(HostId),
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

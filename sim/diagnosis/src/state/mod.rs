@@ -7,8 +7,10 @@
 mod client;
 #[doc(hidden)]
 mod cluster;
+pub(crate) mod denials;
 mod elections;
 mod health;
+pub(crate) mod impositions;
 mod node;
 mod pauses;
 #[doc(hidden)]
@@ -16,9 +18,11 @@ mod reconfiguration;
 #[doc(hidden)]
 pub mod recording;
 pub(crate) mod refusals;
+pub(crate) mod retransmissions;
 mod sentinel;
 #[doc(hidden)]
 pub mod service;
+pub(crate) mod stalls;
 pub(crate) mod traffic;
 mod update;
 

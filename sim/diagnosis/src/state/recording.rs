@@ -16,6 +16,7 @@ use rebound_server::valkey::{
 
 use super::node::closed_gate;
 use super::refusals::Refusals;
+use super::retransmissions::HandOverHistory;
 use super::service::{Demand, ServiceHistory};
 use super::traffic::{IssuedCommand, TrafficDecoder, TrafficEvent, observing_host};
 use super::{ClientKnowledge, DeploymentState};
@@ -104,6 +105,7 @@ pub struct OutageRecorder<'a> {
     pub(crate) clients: BTreeMap<ClientId, ClientHistory>,
     pub(crate) refusals: Refusals,
     pub(crate) service: ServiceHistory,
+    pub(crate) hand_overs: HandOverHistory,
     pub(crate) annotations: Vec<(Time, HostId, Annotation)>,
     /// By node: the gate that has stopped the last write of any client.
     write_gates: Vec<Option<Gate>>,
@@ -161,6 +163,7 @@ impl<'a> OutageRecorder<'a> {
             clients,
             refusals: Refusals::default(),
             service: ServiceHistory::new(plan),
+            hand_overs: HandOverHistory::default(),
             annotations: Vec::new(),
             write_gates: vec![None; plan.nodes.len()],
             redirects: BTreeMap::new(),
@@ -315,10 +318,17 @@ impl Sink for OutageRecorder<'_> {
     }
 
     fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        if let Annotation::PacketLost(loss) = *annotation {
+            return self.hand_overs.on_loss(&self.service.state, loss);
+        }
+
         self.service.annotate(at, host, annotation);
         if host.0 < self.plan.servers() {
             self.refusals.annotate(at, host, annotation);
-            if !matches!(annotation, Annotation::Complaint { .. }) {
+            if !matches!(
+                annotation,
+                Annotation::Complaint { .. } | Annotation::RefusedConnection(_)
+            ) {
                 self.annotations.push((at, host, annotation.clone()));
             }
         } else if let Some(history) = self.history_at(host)
@@ -332,6 +342,7 @@ impl Sink for OutageRecorder<'_> {
     fn record(&mut self, record: &Record) {
         self.refusals.observe(self.plan, record);
         self.service.observe(record);
+        self.hand_overs.observe(&self.service.state, record);
 
         let is_kept = match record.event {
             Event::Net(event) => self.record_net(record.at, event),

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
-use rebound_client::ClientId;
+use rebound_client::{ClientId, CommandOutcome};
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
@@ -15,15 +15,19 @@ use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::intervention::Intervention;
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{
-    Addr, ClusterHealth, CommandKind, FailoverState, HashSlot, NodeId, ProcessEvent, ServerEvent,
+    Addr, ClusterHealth, CommandKind, ErrorKind, FailoverState, GateVerdict, HashSlot, NodeId,
+    ProcessEvent, ServerEvent,
 };
 use smallvec::{SmallVec, smallvec};
 
+use super::denials::{Denial, DenialHistory};
 use super::elections::ElectionHistory;
+use super::impositions::Impositions;
 use super::pauses::PauseHistory;
 use super::reconfiguration::REPLY_DELAY;
+use super::stalls::StallHistory;
 use super::{DeploymentState, ProcessState};
-use crate::events::{Annotation, Event, FaultKind, Record};
+use crate::events::{Annotation, Event, FailureKind, FaultKind, Record};
 
 /// The time that a correct client may take to act on a change. It covers one backoff and one
 /// refresh of the topology: the default backoff of ioredis, for example, grows to two seconds.
@@ -147,6 +151,9 @@ pub struct ServiceHistory {
     pub last_fault_at: Time,
     pub(crate) has_node_died: bool,
     pub(crate) elections: ElectionHistory,
+    pub(crate) impositions: Impositions,
+    pub(crate) stalls: StallHistory,
+    pub(crate) denials: DenialHistory,
 }
 
 impl ServiceHistory {
@@ -168,6 +175,9 @@ impl ServiceHistory {
             last_fault_at: Time::ZERO,
             has_node_died: false,
             elections: ElectionHistory::default(),
+            impositions: Impositions::new(plan),
+            stalls: StallHistory::default(),
+            denials: DenialHistory::default(),
         };
 
         for id in plan.sentinels() {
@@ -189,9 +199,18 @@ impl ServiceHistory {
     pub fn observe(&mut self, record: &Record) {
         let now = record.at;
         self.elections.observe(&self.state, record);
+        self.impositions.observe(&self.state, record);
         self.disturb_if(matches!(record.event, Event::Fault { .. }), now);
 
         match record.event {
+            Event::Node(
+                id,
+                ServerEvent::Gate {
+                    peer,
+                    verdict: GateVerdict::Rejected(_, error),
+                    ..
+                },
+            ) => self.on_rejection(now, id, peer, error),
             Event::Net(_) | Event::Client(..) | Event::Node(_, ServerEvent::Gate { .. }) => {}
             // A fault on the path between two hosts.
             Event::Fault { kind, of, from, to } if from != to => {
@@ -241,8 +260,13 @@ impl ServiceHistory {
     /// Applies an annotation that affects whether a client can be served.
     pub fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.disturb_if(matches!(annotation, Annotation::DiskFaultBegins(_)), now);
+        self.impositions.annotate(now, annotation);
 
-        if let Annotation::Intervention(intervention) = *annotation {
+        if let Annotation::OutdatedAck(replica) = *annotation {
+            self.on_outdated_ack(now, host, replica);
+        } else if let Annotation::RefusedConnection(peer) = *annotation {
+            self.on_refused_connection(now, host, peer);
+        } else if let Annotation::Intervention(intervention) = *annotation {
             self.state.annotate(now, host, annotation);
             self.on_intervention(now, host, intervention);
         } else if let Annotation::Degraded(to, until) = *annotation {
@@ -295,6 +319,52 @@ impl ServiceHistory {
             until = until.max(end);
         }
         self.interruptions.insert((host, since), until);
+    }
+
+    /// Records a refusal by a node that otherwise seems to serve. The state of any other node
+    /// already explains its errors.
+    fn on_rejection(&mut self, at: Time, by: NodeId, peer: HostId, error: ErrorKind) {
+        let node = self.node(by, at);
+        let seems_to_serve = node.primary_since.is_some() && node.answers && !node.is_cluster_down;
+        let kind = FailureKind::of(CommandOutcome::Error(error), None);
+        if seems_to_serve && kind == Some(FailureKind::Refused) {
+            let denial = Denial {
+                at,
+                by,
+                peer,
+                error,
+            };
+            self.denials.add(denial, false);
+        }
+    }
+
+    fn on_refused_connection(&mut self, at: Time, host: HostId, peer: HostId) {
+        let plan = &self.state.plan;
+        let Some(by) = plan.node_at(host) else {
+            return;
+        };
+        let is_of_hand_over = plan
+            .node_at(peer)
+            .is_some_and(|id| self.state.node(id).failover == FailoverState::InProgress);
+        let error = ErrorKind::MaxClients;
+        let denial = Denial {
+            at,
+            by,
+            peer,
+            error,
+        };
+        self.denials.add(denial, is_of_hand_over);
+    }
+
+    fn on_outdated_ack(&mut self, now: Time, host: HostId, replica: NodeId) {
+        let Some(primary) = self.state.plan.node_at(host) else {
+            return;
+        };
+        // `FAILOVER TO` does not wait for the other replicas.
+        let target = self.state.node(primary).target;
+        if target.is_none_or(|target| self.state.resolve(target) == Some(replica)) {
+            self.stalls.on_outdated_ack(now, primary, replica);
+        }
     }
 
     fn on_intervention(&mut self, now: Time, host: HostId, intervention: Intervention) {
@@ -364,6 +434,10 @@ impl ServiceHistory {
         };
 
         self.members.entry(node.shard).or_default().insert(id);
+        self.impositions.update_node(&self.state, now, id);
+        if node.failover != FailoverState::WaitForSync {
+            self.stalls.on_wait_ended(now, id);
+        }
         if !node.up {
             self.pauses[usize::from(id.0)].end(now);
         }
@@ -387,6 +461,7 @@ impl ServiceHistory {
                 .filter(is_usable)
                 .and_then(|node| self.state.plan.addresses.node(Addr(node.0))),
         };
+        self.impositions.update_sentinel(now, id, service.answers);
         let before = self.sentinels[usize::from(id.0)].at(now);
         self.disturb_if(before.answers && service != before, now);
         self.sentinels[usize::from(id.0)].set(now, service, &mut self.changes);
@@ -420,6 +495,22 @@ impl ServiceHistory {
     fn is_interrupted(&self, host: HostId, time: Time) -> bool {
         let mut begun = self.interruptions.range((host, Time::ZERO)..=(host, time));
         begun.next_back().is_some_and(|(_, until)| time < *until)
+    }
+
+    /// Returns whether replies show that some node refused all clients.
+    pub(crate) fn is_any_node_refusing(&self, time: Time) -> bool {
+        let first_client = (HostId(self.state.plan.servers()), Time::ZERO);
+        let mut of_nodes = self.interruptions.range(..first_client);
+        of_nodes.any(|((_, since), until)| (*since..*until).contains(&time))
+    }
+
+    /// Returns whether a name, a lookup or a redirect loop keeps a client from the primary.
+    pub(crate) fn is_misdirected(&self, client: ClientId, time: Time) -> bool {
+        let plan = &self.state.plan;
+        let is_primary = |id| self.node(id, time).primary_since.is_some();
+        let name = self.names.get(&plan.start_of(client));
+        self.is_interrupted(plan.client_host(client), time)
+            || name.is_some_and(|name| !name.at(time).is_some_and(is_primary))
     }
 
     fn is_degraded(&self, path: (HostId, HostId), time: Time) -> bool {

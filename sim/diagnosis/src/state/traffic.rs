@@ -7,7 +7,7 @@ use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_scenario::results::ReadOrWrite;
-use rebound_server::valkey::{CommandKind, Message, NodeId, Reply, Request, RequestTag};
+use rebound_server::valkey::{CommandKind, ErrorKind, Message, NodeId, Reply, Request, RequestTag};
 
 /// A command of the application. Resends keep its number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -75,6 +75,11 @@ pub(crate) fn observing_host(event: &TcpEvent<Message>) -> HostId {
     }
 }
 
+/// Returns whether a reply is the error that a node sends unasked, beyond `maxclients`.
+pub(crate) fn is_refusal(reply: Reply) -> bool {
+    reply == Reply::Error(ErrorKind::MaxClients)
+}
+
 impl TrafficDecoder {
     fn connection(&self, id: ConnId, peer: HostId) -> PeerConnection {
         let ConnectionHistory {
@@ -129,7 +134,7 @@ impl TrafficDecoder {
                 message: Message::Reply { tag, reply },
                 sent_at,
                 ..
-            } if tag != RequestTag::PUSHED => TrafficEvent::Replied {
+            } if tag != RequestTag::PUSHED || is_refusal(reply) => TrafficEvent::Replied {
                 over: self.connection(conn, from),
                 command: self.command(tag),
                 reply,

@@ -34,6 +34,9 @@ impl Wording<'_> {
             | Annotation::Intervention(_)
             | Annotation::Degraded(..)
             | Annotation::UnansweredPing(..)
+            | Annotation::PacketLost(_)
+            | Annotation::OutdatedAck(_)
+            | Annotation::RefusedConnection(_)
             | Annotation::WaitsToShutDown
             | Annotation::Complaint { .. } => return None,
         })

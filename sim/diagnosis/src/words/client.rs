@@ -6,10 +6,10 @@ use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::QuotedName;
 use rebound_server::valkey::{Addr, NodeId};
 
+use super::delays::{error_name, setting_behind};
 use super::phrases::{count, short_span, times};
 use super::{PhaseClause, Wording, clause, only_if};
 use crate::diagnosis::attempts::{AttemptFailure, FailureCount};
-use crate::diagnosis::failures::error_code;
 use crate::diagnosis::knowledge::{KnowledgeSource, StaleKnowledge};
 use crate::diagnosis::obstacle::{
     ClientActivity, DeliveryProblem, HoldReason, LookupProblem, Obstacle, PathProblem, StaleTarget,
@@ -27,7 +27,10 @@ impl Wording<'_> {
     pub(crate) fn obstacle(self, name: &str, obstacle: &Obstacle) -> PhaseClause {
         match obstacle {
             Obstacle::Servers(obstacle) => self.server_obstacle(obstacle),
-            Obstacle::Rejected(failure, total) => clause!("{}", self.failure(failure, total.all)),
+            Obstacle::Rejected(failure, total) => PhaseClause {
+                text: self.failure(failure, total.all),
+                setting: failure.error().and_then(setting_behind),
+            },
             Obstacle::Loop(commands, legs) => {
                 let reasons: Vec<_> = legs.iter().map(|leg| self.leg(name, leg)).collect();
                 let reuses = |leg: &DiagnosedLeg| leg.detour.iter().any(|(end, _)| end.is_reused);
@@ -83,7 +86,7 @@ impl Wording<'_> {
             Refused(_) => "refused the connection".to_owned(),
             NotAccepted(_) | Unanswered(_) => return "did not answer".to_owned(),
             Disconnected(_) => "disconnected".to_owned(),
-            Rejected(_, error) => format!("answered {}", error_code(*error)),
+            Rejected(_, error) => format!("answered {}", error_name(*error)),
             Redirected(leg) => format!("answered {} {}", leg.code, self.0.names().host_at(leg.to)),
             Looped(_) => "a redirect loop".to_owned(),
             Unsent => "a command failed".to_owned(),
@@ -149,7 +152,7 @@ impl Wording<'_> {
             FailedHandshake(host, error) => clause!(
                 "{} had answered a handshake or query of {name} with {}",
                 self.host(host),
-                error_code(error)
+                error_name(error)
             ),
             OnlyHandshakes => {
                 clause!("{name} was only setting up connections or asking about the servers")

@@ -2,6 +2,7 @@
 
 mod annotations;
 mod client;
+mod delays;
 mod findings;
 mod origins;
 mod phrases;
@@ -12,7 +13,7 @@ use rebound_scenario::scenario::{Plan, QuotedName};
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::{Addr, NodeId};
 
-pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span};
+pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span, times};
 use crate::state::{RoleLogEntry, RoleTransition};
 
 /// Words the facts of a run, with the names of its plan.

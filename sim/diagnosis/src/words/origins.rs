@@ -80,6 +80,7 @@ impl Wording<'_> {
                 times(links)
             ),
             RejectedSyncs(replica, primary, attempts) => self.syncs(replica, primary, attempts),
+            SlowHandOver(ref hand_over) => self.slow_hand_over(hand_over),
             Complaint(ref logged) => {
                 let line = truncate(logged.line.trim_end_matches('.'), MAX_QUOTED);
                 format!("{} logged \"{line}\".", self.host(logged.host))

@@ -17,7 +17,7 @@ pub fn short_span(nanos: u64) -> String {
 }
 
 /// Formats a number of occurrences.
-pub(super) fn times(number: u64) -> String {
+pub fn times(number: u64) -> String {
     match number {
         1 => "once".to_owned(),
         2 => "twice".to_owned(),

@@ -27,6 +27,11 @@ impl Wording<'_> {
                 .after(&self.node(id))
                 .governed_by("min-replicas-to-write"),
             HandOver(old, new) => clause!("{}", self.hand_over(old, &names.listener(new))),
+            HandOverRetransmission(old, ref lost) => clause!(
+                "{} had demoted itself, and its hand-over waited for a retransmission: {} was lost",
+                self.node(old),
+                self.lost_packet(&lost.loss)
+            ),
             ReplicationCycle(ref nodes) => no_primary(match nodes[..] {
                 [only] => format!("{} replicated itself", self.node(only)),
                 _ => format!("{} replicated each other", self.nodes(nodes)),
@@ -91,6 +96,12 @@ impl Wording<'_> {
                 });
                 clause!("for FAILOVER until {target} acknowledged its offset")
             }
+            WritePause::StalledFailover(replica) => clause!(
+                "for FAILOVER although {} had every write: replication PINGs kept the offset ahead \
+                 of its ACKs",
+                self.node(replica)
+            )
+            .governed_by("FAILOVER TIMEOUT"),
             WritePause::ManualFailover(id) => {
                 clause!("for the manual failover of {}", self.node(id))
                     .governed_by("cluster-manual-failover-timeout")

@@ -138,7 +138,7 @@ impl BounceCheck {
                 RawFinding::of_command(cause, at, (client, chain.command, chain.kind), why);
             found.chain = self.describe(&chain.hops);
             let first = &chain.hops[0];
-            found.about_node(first.from).during(first.at, at)
+            state.with_deciding_fact(found.about_node(first.from).during(first.at, at))
         });
     }
 

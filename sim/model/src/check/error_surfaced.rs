@@ -8,8 +8,10 @@ use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::check::observed::{ObservedRun, SurfacedError, waited_until};
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_diagnosis::diagnosis::deciding::DecidingFact;
 use rebound_diagnosis::diagnosis::owners::FailureKind;
 use rebound_diagnosis::state::service::Demand;
+use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
@@ -29,6 +31,8 @@ struct ErrorCount {
     first: (Time, (ClientId, u32, CommandKind)),
     /// The node that sent the first one, if it was a reply.
     node: Option<NodeId>,
+    /// The stall or the refusal behind the first one.
+    fact: Option<DecidingFact>,
     last_at: Time,
     is_stand_in: bool,
 }
@@ -93,6 +97,7 @@ impl Check for ErrorSurfacedCheck {
                     .without_command_if(kind.is_stand_in)
                     .about_node(kind.node)
                     .during(at, kind.last_at)
+                    .with_details(kind.fact.as_ref().map(DecidingFact::detail))
             });
         }
     }
@@ -125,13 +130,17 @@ impl ErrorSurfacedCheck {
             Owner::Client | Owner::Scenario | Owner::Servers | Owner::Unknown => "",
         };
 
-        match kind.count {
+        let summary = match kind.count {
             1 => format!("The only {which}{noun}: {}.", kind.description),
             count => format!(
                 "The first of {} {which}{noun}s: {}.",
                 grouped(count),
                 kind.description
             ),
+        };
+        match &kind.fact {
+            Some(fact) => format!("{summary} {}", Wording(&self.plan).deciding_fact(fact)),
+            None => summary,
         }
     }
 
@@ -191,6 +200,7 @@ impl ErrorSurfacedCheck {
         } else {
             request.node
         };
+        let host = self.plan.client_host(error.command.0);
         self.kinds.push(ErrorCount {
             code,
             wire_code: Some(wire_code.to_owned()),
@@ -199,6 +209,7 @@ impl ErrorSurfacedCheck {
             count: 1,
             first: (at, error.command),
             node,
+            fact: state.service.deciding_fact(Some(host), &wait.period),
             last_at: at,
             is_stand_in: error.is_stand_in,
         });

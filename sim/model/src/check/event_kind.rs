@@ -11,8 +11,12 @@ use rebound_server::valkey::{Gate, GateVerdict, Message, ProcessEvent, ServerEve
 pub(crate) enum EventKind {
     /// A message arrived.
     Delivered,
-    /// A node admitted, postponed, redirected or rejected a request, except with `READONLY`.
+    /// A node admitted or postponed a request.
     Gate,
+    /// A node redirected a request.
+    RedirectGate,
+    /// A node rejected a request, except with `READONLY`.
+    ErrorGate,
     /// A replica rejected a request with `READONLY`.
     ReadOnlyGate,
     /// A connection attempt began.
@@ -67,11 +71,12 @@ impl EventKind {
     #[inline(always)]
     pub(crate) fn of_node(event: &ServerEvent) -> EventKind {
         match event {
-            ServerEvent::Gate {
-                verdict: GateVerdict::Rejected(Gate::ReadOnlyReplica, _),
-                ..
-            } => EventKind::ReadOnlyGate,
-            ServerEvent::Gate { .. } => EventKind::Gate,
+            ServerEvent::Gate { verdict, .. } => match verdict {
+                GateVerdict::Passed | GateVerdict::Postponed(_) => EventKind::Gate,
+                GateVerdict::Redirected(..) => EventKind::RedirectGate,
+                GateVerdict::Rejected(Gate::ReadOnlyReplica, _) => EventKind::ReadOnlyGate,
+                GateVerdict::Rejected(..) => EventKind::ErrorGate,
+            },
             ServerEvent::Role { .. } | ServerEvent::Failover { .. } | ServerEvent::Cluster(_) => {
                 EventKind::Nodes
             }
@@ -102,14 +107,14 @@ impl EventKind {
 
 /// A bit set of [`EventKind`]s.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub(super) struct EventKinds(u16);
+pub(super) struct EventKinds(u32);
 
 impl EventKinds {
     pub(super) const fn of(kinds: &[EventKind]) -> EventKinds {
         let mut bits = 0;
         let mut index = 0;
         while index < kinds.len() {
-            bits |= 1 << kinds[index] as u16;
+            bits |= 1 << kinds[index] as u32;
             index += 1;
         }
         EventKinds(bits)
@@ -121,6 +126,6 @@ impl EventKinds {
 
     #[inline]
     pub(super) const fn has(self, kind: EventKind) -> bool {
-        self.0 & 1 << kind as u16 != 0
+        self.0 & 1 << kind as u32 != 0
     }
 }

@@ -8,12 +8,14 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::observed::ObservedRun;
+use super::transactions;
 use super::write_provenance::LostWriteAnalysis;
-use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
+use super::{Cause, Check, CheckState, DetailedFinding, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::inspection::OpaqueWrite;
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
 use rebound_engine::{PackedRows, Time, memory};
+use rebound_scenario::results::FindingDetail;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, CommandKind, NodeId, StoredValue, WriteId};
 
@@ -203,10 +205,13 @@ impl LostWriteCheck {
     ) {
         let (client, number, _) = acknowledged.command;
         let recording = self.plan.visit.as_ref();
+        let emptied_by = provenance.state.transactions.emptied_by(client, number);
+        let emptied_by = emptied_by.filter(|_| provenance.was_never_stored());
         let cause =
             match recording.and_then(|recording| recording.is_confirmed_by_wait(client, number)) {
                 Some(true) => Cause::ConfirmedByWait,
                 Some(false) => Cause::UnconfirmedByWait,
+                None if emptied_by.is_some() => Cause::RedirectInMulti,
                 None => provenance.cause(),
             };
 
@@ -216,9 +221,29 @@ impl LostWriteCheck {
         *findings.lost_writes_by_group.entry(group).or_default() += 1;
 
         let owner = provenance.owner(cause, Some(client));
-        findings.add_owned(cause, owner, || {
-            self.build_finding(cause, acknowledged, lost, provenance)
+        findings.add_owned(cause, owner, || match emptied_by {
+            Some(node) => self.emptied_transaction(acknowledged, node),
+            None => self
+                .build_finding(cause, acknowledged, lost, provenance)
+                .into(),
         });
+    }
+
+    /// Builds the finding for a transaction that `node` has acknowledged without its commands.
+    fn emptied_transaction(
+        &self,
+        acknowledged: &AcknowledgedCommand,
+        node: NodeId,
+    ) -> DetailedFinding {
+        let at = acknowledged.at;
+        let why = format!(
+            "{} acknowledged the command, and the reply reached the client at {at}. {}",
+            self.plan.quoted_node(node),
+            transactions::describe(&self.plan, node)
+        );
+        RawFinding::of_command(Cause::RedirectInMulti, at, acknowledged.command, why)
+            .about_node(node)
+            .with_details([FindingDetail::RedirectInMulti])
     }
 
     /// Counts and reports a write that `node` acknowledged, and that belongs to no client's command.

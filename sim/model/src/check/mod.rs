@@ -41,6 +41,7 @@ mod stuck_client;
 #[cfg(test)]
 mod testing;
 mod thundering_herd;
+mod transactions;
 mod two_in_one_epoch;
 mod two_primaries;
 mod undone_migration;
@@ -83,6 +84,7 @@ use self::stale_read::StaleReadCheck;
 use self::stale_redirect::StaleRedirectCheck;
 use self::stuck_client::StuckClientCheck;
 use self::thundering_herd::ThunderingHerdCheck;
+use self::transactions::RedirectedTransactions;
 use self::two_in_one_epoch::DuplicateConfigEpochCheck;
 use self::two_primaries::TwoPrimariesCheck;
 use self::undone_migration::UndoneMigrationCheck;
@@ -441,6 +443,7 @@ struct CheckState {
     primaries: PrimaryTracker,
     role_log: RoleLog,
     chains: RedirectChains,
+    transactions: RedirectedTransactions,
     failovers: FailoverLog,
     /// By node. The entries stay empty if the source of the events cannot inspect its nodes.
     inspections: Vec<InspectedNodeState>,
@@ -453,6 +456,7 @@ impl CheckState {
         EventKind::Nodes,
         EventKind::Control,
         EventKind::Process,
+        EventKind::ErrorGate,
         EventKind::Hop,
         EventKind::Ended,
     ]);
@@ -471,6 +475,7 @@ impl CheckState {
             primaries: PrimaryTracker::new(plan),
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
+            transactions: RedirectedTransactions::default(),
             failovers: FailoverLog::new(plan),
             moves: Vec::new(),
             inspections: vec![InspectedNodeState::default(); plan.nodes.len()],
@@ -497,7 +502,7 @@ impl CheckState {
     fn observe(&mut self, now: Time, event: &Event, kind: EventKind) {
         if matches!(
             kind,
-            EventKind::Nodes | EventKind::Process | EventKind::Control
+            EventKind::Nodes | EventKind::Process | EventKind::Control | EventKind::ErrorGate
         ) {
             self.service.observe(&Record {
                 at: now,
@@ -517,13 +522,19 @@ impl CheckState {
             }
             EventKind::Process => self.role_log.observe(now, event),
             EventKind::Control => self.failovers.observe(now, event, &self.primaries),
-            EventKind::Hop => self.chains.observe(now, event),
+            EventKind::RedirectGate => self.transactions.on_redirect(&self.plan, event),
+            EventKind::Hop => {
+                self.chains.observe(now, event);
+                self.transactions.on_progress(event);
+            }
             EventKind::Ended => {
                 self.chains.observe(now, event);
+                self.transactions.on_progress(event);
                 self.observe_outcome(now, event);
             }
             EventKind::Delivered
             | EventKind::Gate
+            | EventKind::ErrorGate
             | EventKind::ReadOnlyGate
             | EventKind::Dialled
             | EventKind::Issued
@@ -540,6 +551,7 @@ impl CheckState {
         self.primaries = PrimaryTracker::new(plan);
         self.role_log = RoleLog::default();
         self.chains.reset();
+        self.transactions = RedirectedTransactions::default();
         self.moves.clear();
         self.inspections.fill_with(InspectedNodeState::default);
         self.failovers = FailoverLog::new(plan);
@@ -568,6 +580,9 @@ macro_rules! checks {
             /// the events cannot support.
             pub fn new(plan: &Arc<Plan>, judged: impl Fn(CheckId) -> bool) -> Checks {
                 let mut wanted = CheckState::SUBSCRIPTIONS;
+                if RedirectedTransactions::can_occur(plan) {
+                    wanted = wanted.union(EventKinds::of(&[EventKind::RedirectGate]));
+                }
                 $(
                     let enabled = plan.is_check_enabled(CheckId::$Id)
                         && judged(CheckId::$Id)

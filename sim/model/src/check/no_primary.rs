@@ -97,7 +97,7 @@ impl Check for NoPrimaryCheck {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
                 let affected: Vec<&PrimaryOutage> =
                     idle.iter().copied().filter(is_affected).collect();
-                self.shard_finding(cause, outage, &affected, state)
+                state.with_deciding_fact(self.shard_finding(cause, outage, &affected, state))
             });
         }
 
@@ -123,9 +123,8 @@ impl PrimaryOutage {
         if self.is_self_inflicted && state.service.are_roles_automatic() {
             return Owner::Servers;
         }
-        // The deployment has recovered, and its settings decide how long that takes.
         if !self.lasts_until_end {
-            return Owner::Scenario;
+            return state.service.owner_of_state(self.since..self.until);
         }
         state
             .service

@@ -118,7 +118,7 @@ impl Check for OrphanedReplicaCheck {
                 } else {
                     Owner::Servers
                 };
-                findings.add_owned(found.cause, owner, || found);
+                findings.add_owned(found.cause, owner, || state.with_deciding_fact(found));
             }
         }
     }

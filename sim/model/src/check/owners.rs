@@ -6,13 +6,14 @@ use rebound_client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
 use rebound_diagnosis::events::Annotation;
 use rebound_diagnosis::state::service::Demand;
+use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, HashSlot};
 
 use super::chains::RedirectChain;
-use super::{CheckState, Checks, Findings};
+use super::{CheckState, Checks, DetailedFinding, Findings, RawFinding};
 use crate::check::observed::{Attribution, ObservedRun};
 use crate::trace::Event;
 
@@ -60,6 +61,23 @@ impl CheckState {
             cluster.initial_owner(slot)
         });
         Demand::new(client, kind, shard)
+    }
+
+    /// Adds the stall or the refusal that has decided a finding about an unserved client or node.
+    pub(super) fn with_deciding_fact(&self, mut found: RawFinding) -> DetailedFinding {
+        let client = found.command.map(|(client, ..)| client).or(found.client);
+        let host = match client {
+            Some(client) => Some(self.plan.client_host(client)),
+            None => found.node.map(|node| self.plan.node_host(node)),
+        };
+        let (since, until) = found.period;
+        let Some(fact) = self.service.deciding_fact(host, &(since..until)) else {
+            return found.into();
+        };
+
+        found.why.push(' ');
+        found.why += &Wording(&self.plan).deciding_fact(&fact);
+        found.with_details([fact.detail()])
     }
 
     /// Describes the command that `event` ends, if that has failed.

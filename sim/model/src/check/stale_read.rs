@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::stale_values::{DetectedStaleRead, StaleReadDetector};
+use super::transactions;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
+use rebound_scenario::results::{FindingDetail, Owner};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
     CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, StoredValue,
@@ -22,7 +24,6 @@ pub(super) struct StaleReadCheck {
 impl Check for StaleReadCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
         EventKind::Gate,
-        EventKind::ReadOnlyGate,
         EventKind::Issued,
         EventKind::Element,
         EventKind::Ended,
@@ -46,9 +47,9 @@ impl Check for StaleReadCheck {
     }
 
     #[inline]
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Client(..) = event {
-            self.feed_detector(now, event, findings)
+            self.feed_detector(now, event, state, findings)
         } else {
             self.on_gate_event(event)
         }
@@ -75,7 +76,13 @@ impl StaleReadCheck {
     }
 
     /// Passes an event to the detector, and reports a stale read.
-    fn feed_detector(&mut self, now: Time, event: &Event, findings: &mut Findings) {
+    fn feed_detector(
+        &mut self,
+        now: Time,
+        event: &Event,
+        state: &CheckState,
+        findings: &mut Findings,
+    ) {
         if let Some(stale) = self.detector.observe(now, event) {
             let cause = match self.server_status(&stale).map(|status| status.role) {
                 Some(Role::Replica) => Cause::FromReplica,
@@ -83,10 +90,24 @@ impl StaleReadCheck {
                 None => Cause::FromNode,
             };
             findings.mark_affected(cause, stale.command.0);
-            findings.add(cause, || {
-                let why = self.describe(&stale);
-                RawFinding::of_command(cause, now, stale.command, why)
-            });
+            let found = |why| RawFinding::of_command(cause, now, stale.command, why);
+
+            // The read is stale because a write that was acknowledged has never been executed.
+            let emptied_by = self
+                .detector
+                .write_record(stale.overwritten_by)
+                .and_then(|write| {
+                    let (client, number, _) = write.command;
+                    state.transactions.emptied_by(client, number)
+                });
+            match emptied_by {
+                Some(node) => findings.add_owned(cause, Owner::Servers, || {
+                    let reason = transactions::describe(&self.plan, node);
+                    found(format!("{} {reason}", self.describe(&stale)))
+                        .with_details([FindingDetail::RedirectInMulti])
+                }),
+                None => findings.add(cause, || found(self.describe(&stale))),
+            }
         }
     }
 

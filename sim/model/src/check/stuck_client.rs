@@ -62,7 +62,8 @@ impl StuckClientCheck {
                 format!("took {took}")
             };
             let why = format!("The command {wait}{late}; {} is allowed.", self.within);
-            RawFinding::of_command(Cause::EndedLate, now, command, why).during(issued_at, until)
+            let found = RawFinding::of_command(Cause::EndedLate, now, command, why);
+            state.with_deciding_fact(found.during(issued_at, until))
         });
     }
 }
@@ -108,7 +109,8 @@ impl Check for StuckClientCheck {
                     unfinished.reason,
                     self.describe_dead_nodes(state)
                 );
-                RawFinding::of_command(cause, ending.at, unfinished.command, why).during(unfinished.issued_at, ending.at)
+                let found = RawFinding::of_command(cause, ending.at, unfinished.command, why);
+                state.with_deciding_fact(found.during(unfinished.issued_at, ending.at))
             });
         }
     }
@@ -187,9 +189,11 @@ impl StuckClientCheck {
                 state.service.owner_of_wait(&wait, stall.has_ended),
                 || {
                     let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
-                    RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
-                        .without_command_if(stall.is_stand_in)
-                        .during(stall.since, stall.until)
+                    let found =
+                        RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
+                            .without_command_if(stall.is_stand_in)
+                            .during(stall.since, stall.until);
+                    state.with_deciding_fact(found)
                 },
             );
         }

@@ -17,7 +17,12 @@ pub(super) struct ThunderingHerdCheck {
 }
 
 impl Check for ThunderingHerdCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Gate, EventKind::ReadOnlyGate]);
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[
+        EventKind::Gate,
+        EventKind::RedirectGate,
+        EventKind::ErrorGate,
+        EventKind::ReadOnlyGate,
+    ]);
 
     fn new(plan: &Arc<Plan>) -> ThunderingHerdCheck {
         ThunderingHerdCheck {

@@ -127,7 +127,8 @@ impl TwoPrimariesCheck {
                 NodeRoleOrDown::Primary => format!("{name} stopped accepting writes"),
             }
         });
-        self.judge(now, &overlap, &until, Owner::Scenario, findings);
+        let owner = state.service.owner_of_state(overlap.since..now);
+        self.judge(now, &overlap, &until, owner, findings);
     }
 
     /// Records that `shard` has several `primaries`.

@@ -58,6 +58,14 @@ impl LostWriteAnalysis<'_> {
         }
     }
 
+    /// Returns whether no node has ever had the write.
+    pub(super) fn was_never_stored(&self) -> bool {
+        self.ending.nodes.iter().all(|node| {
+            let mut dropped = node.dropped.iter();
+            !node.data.has(self.write) && !dropped.any(|writes| writes.has(self.write))
+        })
+    }
+
     /// Returns the owner of the loss. `client` is the writer, if it is an application.
     pub(super) fn owner(&self, cause: Cause, client: Option<ClientId>) -> Owner {
         let has_write = |id: NodeId, at: Time| {

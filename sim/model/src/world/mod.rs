@@ -269,6 +269,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             ScheduledEvent::ControlTick => self.tick_controller(sched),
             ScheduledEvent::Boot(node) => self.boot(node, true, sched),
         }
+        self.report_losses();
     }
 
     fn enter(&mut self, phase: PostFaultPhase, sched: &mut Scheduler) {
@@ -280,6 +281,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
                 }
             }
         }
+        self.report_losses();
     }
 
     fn settled(&self) -> bool {
@@ -325,6 +327,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
             Some((conn, at)) => self.answer_half_close(conn, at, sched),
             None => self.run_external_turn(None, sched),
         }
+        self.report_losses();
     }
 
     fn backlog(&self) -> u64 {

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use rebound_client::{ClientId, ConnSlot, PendingCommandInfo};
 use rebound_engine::Time;
-use rebound_net::{ConnId, HostId, TcpEvent};
+use rebound_net::{ConnId, HostId, LostPacket, PacketLoss, TcpEvent};
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
     ExternalRequestId, Message, NodeId, Request, RequestTag, ServerEvent,
@@ -141,6 +141,24 @@ impl TracePlayback<'_> {
         }
     }
 
+    fn play_loss(&mut self, mut loss: PacketLoss<Message>) {
+        // A loss must not change the order of the records, so it counts as no client's output.
+        self.advance(loss.logged_at, None);
+        let ends = [&mut loss.from, &mut loss.to];
+        if let LostPacket::Message(message) = &mut loss.packet {
+            self.attribute_message(loss.conn, ends, message);
+        } else {
+            self.attribute(|| self.owners.get(&loss.conn).copied(), ends);
+        }
+        self.sink
+            .annotate(loss.logged_at, loss.from, &Annotation::PacketLost(loss));
+    }
+
+    fn pass_annotation(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.sink.annotate(at, host, annotation);
+        self.recorder.checks.annotate(at, host, annotation);
+    }
+
     fn attribute_server_event(&self, event: &mut ServerEvent) {
         if let ServerEvent::Gate { peer, number, .. } = event
             && *peer >= self.first_machine
@@ -197,11 +215,21 @@ impl Sink for TracePlayback<'_> {
     }
 
     fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        if let Annotation::PacketLost(loss) = *annotation {
+            return self.play_loss(loss);
+        }
+
         self.advance(at, Some(host));
-        // A machine's resolver serves all of its clients.
-        for host in self.hosts_of(host).map(HostId) {
-            self.sink.annotate(at, host, annotation);
-            self.recorder.checks.annotate(at, host, annotation);
+        if let Annotation::RefusedConnection(machine) = *annotation {
+            // The node would have refused any client of the machine.
+            for peer in self.hosts_of(machine).map(HostId) {
+                self.pass_annotation(at, host, &Annotation::RefusedConnection(peer));
+            }
+        } else {
+            // A machine's resolver serves all of its clients.
+            for host in self.hosts_of(host).map(HostId) {
+                self.pass_annotation(at, host, annotation);
+            }
         }
     }
 

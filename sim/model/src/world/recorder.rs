@@ -171,6 +171,26 @@ impl TraceRecorder {
 }
 
 impl ActiveRun<'_> {
+    /// Passes the packets that the latest event has lost to the sink. The checks do not get them,
+    /// because the network logs none in a sweep.
+    #[inline(always)]
+    pub(super) fn report_losses(&mut self) {
+        if self.state.net.has_losses() {
+            self.annotate_losses();
+        }
+    }
+
+    #[cold]
+    fn annotate_losses(&mut self) {
+        for loss in self.state.net.take_losses() {
+            // Views expect a server at one end of each connection.
+            if loss.from.min(loss.to).0 < self.state.plan.servers() {
+                self.sink
+                    .annotate(loss.logged_at, loss.from, &Annotation::PacketLost(loss));
+            }
+        }
+    }
+
     /// Passes an annotation to the sink. Its line, if it has one, goes to the log and the hash.
     pub(super) fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
         self.sink.annotate(now, host, annotation);

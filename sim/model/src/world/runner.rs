@@ -361,8 +361,12 @@ impl ScenarioRunner {
         if let Some(progress) = run.progress {
             progress.start(limits.load_until);
         }
+        if run.sink.wants_records() {
+            run.state.net.log_losses();
+        }
         run.begin_real(seed, &mut self.sched)?;
         run.begin(&mut self.sched);
+        run.report_losses();
         let stop = self.sched.run(&mut run, &limits);
         run.finish_real(&mut self.sched)?;
         Ok(stop)

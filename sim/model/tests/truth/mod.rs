@@ -5,6 +5,7 @@
 
 mod applications;
 mod claims;
+mod deciding;
 mod elections;
 mod failovers;
 mod seen;

@@ -9,13 +9,20 @@ use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::scenario::{DisplayNames, Plan};
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{
-    ClusterEvent, ClusterHealth, FailoverEnd, Message, NodeId, Role, ServerEvent,
+    ClusterEvent, ClusterHealth, ErrorKind, FailoverEnd, Message, NodeId, ReplOp, Reply, Role,
+    ServerEvent,
 };
 
 /// The records of a run that findings refer to.
 pub struct Seen {
     pub plan: Arc<Plan>,
     records: Vec<(Time, Event)>,
+    /// The errors that clients have received: the send time, the sender, the client and the error.
+    pub errors: Vec<(Time, HostId, HostId, ErrorKind)>,
+    /// The PINGs of replication streams: the send time and the sender.
+    pub pings: Vec<(Time, HostId)>,
+    /// The senders and receivers of the empty replies to `EXEC`, with the command's number.
+    pub empty_arrays: Vec<(HostId, HostId, Option<u32>)>,
     /// The time at which the run ended.
     pub end: Time,
 }
@@ -24,7 +31,22 @@ impl Sink for Seen {
     fn record(&mut self, record: &Record) {
         self.end = record.at;
         let tells = match record.event {
-            Event::Net(TcpEvent::Delivered { message, .. }) => {
+            Event::Net(TcpEvent::Delivered {
+                from,
+                to,
+                message,
+                sent_at,
+                ..
+            }) => {
+                if let Message::Reply { reply, .. } = message {
+                    if let Reply::Error(error) = reply {
+                        self.errors.push((sent_at, from, to, error));
+                    } else if reply == Reply::Array(0) {
+                        self.empty_arrays.push((from, to, message.number()));
+                    }
+                } else if matches!(message, Message::Stream(entry) if entry.op == ReplOp::Ping) {
+                    self.pings.push((sent_at, from));
+                }
                 matches!(message, Message::Snapshot(_))
             }
             Event::Net(TcpEvent::Dialled { .. }) => true,
@@ -65,6 +87,9 @@ impl Seen {
         Seen {
             plan,
             records: Vec::new(),
+            errors: Vec::new(),
+            pings: Vec::new(),
+            empty_arrays: Vec::new(),
             end: Time::ZERO,
         }
     }

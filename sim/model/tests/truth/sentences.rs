@@ -14,6 +14,7 @@ use regex::Regex;
 
 use crate::truth::applications;
 use crate::truth::claims::Claim;
+use crate::truth::deciding;
 use crate::truth::elections;
 use crate::truth::failovers;
 use crate::truth::seen::{Seen, Standing};
@@ -618,6 +619,7 @@ const SENTENCES: &[Sentence] = &[
 
 fn all() -> impl Iterator<Item = &'static Sentence> {
     let others = applications::SENTENCES.iter().chain(elections::SENTENCES);
+    let others = others.chain(deciding::SENTENCES);
     failovers::SENTENCES.iter().chain(others).chain(SENTENCES)
 }
 

@@ -353,6 +353,8 @@ pub enum Cause {
     MisleadingReply,
     /// A resent script wrote again, and the run does not show whether that changed the data.
     UnseenEffect,
+    /// A node redirected the commands of a transaction, and let its `EXEC` succeed without them.
+    RedirectInMulti,
 }
 
 impl From<StallReason> for Cause {
@@ -418,6 +420,7 @@ impl Cause {
             | Cause::ConfirmedByWait
             | Cause::UnconfirmedByWait
             | Cause::NeverExecuted
+            | Cause::RedirectInMulti
             | Cause::Unseen => CheckId::LostWrite,
             Cause::NotAPrimary | Cause::DifferentPrimaries => CheckId::SentinelDisagreement,
             Cause::EffectAgain | Cause::NoEffect | Cause::MisleadingReply | Cause::UnseenEffect => {

@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use rebound_server::valkey::{ErrorKind, NodeId};
+
 /// A fact about a finding that is more specific than its cause. Audits recognize known hazards by it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum FindingDetail {
@@ -36,6 +38,12 @@ pub enum FindingDetail {
     OffsetZero,
     /// The Sentinel had earlier marked another primary as objectively down.
     EarlierOdown,
+    /// Replication PINGs kept a `FAILOVER` without `TIMEOUT` waiting.
+    StalledFailover,
+    /// This node refused the client, or a node, with this error.
+    Refusal(NodeId, ErrorKind),
+    /// A node redirected the commands of a transaction, and let its `EXEC` succeed without them.
+    RedirectInMulti,
 }
 
 impl FindingDetail {

@@ -27,14 +27,14 @@ use super::{CheckId, Finding, RunReport, RunSeverity, SeedSeverity, StepReport, 
 #[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum Owner {
-    /// A server has a defect, or the deployment does not recover.
+    /// A server has a defect, or the deployment refuses clients or does not recover.
     Servers,
     /// A correct client would have avoided it.
     Client,
     /// The run does not show who is responsible.
     #[default]
     Unknown,
-    /// The faults and commands make it unavoidable, with these servers and settings.
+    /// A fault or a command makes it unavoidable for that long, with these servers and settings.
     Scenario,
 }
 

@@ -11,14 +11,14 @@ use crate::format;
 use crate::run::{
     ChangedHost, ConnectAttemptId, RunState, SentMessageId, TrackedCommand, TrackedNodeState,
 };
-use crate::story::{Story, StoryFilter, StoryKind};
+use crate::story::{Story, StoryFilter, StoryKind, describe_loss, packet_name};
 use rebound_engine::{Duration, Time};
-use rebound_net::{CloseReason, ConnectFailure, HostId, TcpEvent};
+use rebound_net::{CloseReason, ConnectFailure, HostId, LostPacket, PacketLoss, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::sentinel::{InstanceId, SentinelEvent, SentinelId};
-use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record, Sink, TraceLevel};
+use rebound_sim::trace::{Annotation, Event, FaultKind, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{
     Behaviour, ClusterEvent, GateVerdict, LinkState, Message, NodeId, Reply, Role, ServerEvent,
 };
@@ -489,6 +489,12 @@ impl Sink for DiagramBuilder {
         }
     }
 
+    fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        if let Annotation::PacketLost(loss) = annotation {
+            self.add_loss(loss);
+        }
+    }
+
     fn record(&mut self, record: &Record) {
         self.order += 1;
         // This is read before the record is applied, to recognize a link's first time up.
@@ -551,6 +557,41 @@ struct EventDescription {
 }
 
 impl DiagramBuilder {
+    /// Adds a broken arrow for a lost packet. The arrow of its message ends when the retransmission
+    /// arrives.
+    fn add_loss(&mut self, loss: &PacketLoss<Message>) {
+        let is_summarized = |host| {
+            let summaries = self.summaries.as_ref();
+            summaries.is_some_and(|summaries| summaries.grouper.is_outside(&self.run, host))
+        };
+        if !self.filter.selects_loss(&self.run, loss)
+            || is_summarized(loss.from)
+            || is_summarized(loss.to)
+        {
+            return;
+        }
+
+        let names = self.run.names().shortened();
+        let client = (self.run.client_at(loss.from)).or(self.run.client_at(loss.to));
+        let mut number = None;
+        let (label, style) = if let LostPacket::Message(message) = loss.packet {
+            number = client.and(message.number());
+            labels::message_label(names, message, number, client.is_none())
+        } else {
+            (packet_name(names, loss.packet), ArrowStyle::Connect)
+        };
+        let sender = self.run.host_name(loss.from);
+        let detail = format!("{sender} {}", describe_loss(&self.run, loss));
+
+        self.order += 1;
+        let of = client.map(|client| DiagramEntryClient { client, number });
+        let hosts = (loss.from, loss.to);
+        let index = self.push_arrow(hosts, loss.sent_at, of, u32::MAX, (label, detail, style));
+        if let Some(arrow) = self.arrow_mut(index) {
+            arrow.fate = ArrowOutcome::Lost;
+        }
+    }
+
     fn add_sentinel_note(
         &mut self,
         by: SentinelId,

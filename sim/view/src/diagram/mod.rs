@@ -127,7 +127,8 @@ impl Arrow {
 pub enum ArrowOutcome {
     /// The message arrived at this time.
     Arrived(Time),
-    /// The message was lost with its connection or its receiver.
+    /// The message was lost with its connection or its receiver, or the network lost this
+    /// transmission of it.
     Lost,
     /// The message was still in flight when the run ended.
     UnderWay,

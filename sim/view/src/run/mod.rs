@@ -29,7 +29,7 @@ use std::sync::{Arc, OnceLock};
 use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
 use network::TrackedNetworkState;
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, TcpEvent};
+use rebound_net::{ConnId, HostId, PacketLoss, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::scenario::{DisplayNames, HostRole, Plan};
 use rebound_sim::trace::{Event, FaultKind, OutgoingMessage, Record};
@@ -85,6 +85,8 @@ pub(crate) struct LinksToEarlierRecords {
     pub arrived_message: Option<SentMessageId>,
     /// For the start or end of a connection attempt: the attempt.
     pub dial: Option<ConnectAttemptId>,
+    /// For a delivery or an established connection: `true` if its first packet was lost.
+    pub is_retransmission: bool,
     /// For a closed connection or a dead process: the number of messages lost.
     lost_messages: usize,
     /// For a reply: the record number of the gate decision that produced it.
@@ -207,6 +209,11 @@ impl RunState {
         is_tracked.then(|| self.network.send(sending))
     }
 
+    /// Tracks a lost packet, so that the record of its retransmission can say so.
+    pub(crate) fn on_loss(&mut self, loss: &PacketLoss<Message>) {
+        self.network.on_loss(loss);
+    }
+
     /// Applies the run's next record.
     pub fn observe(&mut self, record: &Record) {
         self.at = record.at;
@@ -255,6 +262,7 @@ impl RunState {
                 }
             }
             TcpEvent::Connected { conn, from, .. } => {
+                self.links.is_retransmission = self.network.take_lost_handshake(conn);
                 if let Some(connection) = self.network.connect(conn, from) {
                     self.links.dial = Some(connection.dial);
                     if let Some(client) = self.client_mut_at(from) {
@@ -278,8 +286,11 @@ impl RunState {
                 from,
                 to,
                 message,
-                ..
-            } => self.on_delivered(conn, (from, to), message),
+                sent_at,
+            } => {
+                self.links.is_retransmission = self.network.take_lost_segment(conn, from, sent_at);
+                self.on_delivered(conn, (from, to), message);
+            }
         }
     }
 

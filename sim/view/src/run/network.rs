@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use rebound_engine::CompactSort;
-use rebound_net::{ConnId, HostId};
+use rebound_engine::{CompactSort, Time};
+use rebound_net::{ConnId, HostId, LostPacket, PacketLoss};
 use rebound_sim::trace::OutgoingMessage;
 use rebound_sim::valkey::Message;
 
@@ -45,6 +45,10 @@ pub(crate) struct TrackedNetworkState {
     /// Directions whose receiver has seen the connection close, or has died.
     closed_directions: BTreeSet<OneWayConnection>,
     lost: Vec<SentMessage>,
+    /// The connections whose handshake waits for a retransmission.
+    lost_handshakes: BTreeSet<ConnId>,
+    /// The segments that wait for one, each with its send time.
+    lost_segments: BTreeSet<(OneWayConnection, Time)>,
 }
 
 impl TrackedNetworkState {
@@ -154,6 +158,30 @@ impl TrackedNetworkState {
             self.in_flight.remove(&(conn, from));
         }
         Some(flight)
+    }
+
+    /// Remembers a lost packet until its retransmission arrives.
+    pub(super) fn on_loss(&mut self, loss: &PacketLoss<Message>) {
+        match loss.packet {
+            LostPacket::Syn(_) | LostPacket::SynAck(_) => {
+                self.lost_handshakes.insert(loss.conn);
+            }
+            LostPacket::Message(_) => {
+                self.lost_segments
+                    .insert(((loss.conn, loss.from), loss.sent_at));
+            }
+            LostPacket::Fin | LostPacket::Reset => {}
+        }
+    }
+
+    /// Returns whether a connection that is now established has lost a packet of its handshake.
+    pub(super) fn take_lost_handshake(&mut self, conn: ConnId) -> bool {
+        self.lost_handshakes.remove(&conn)
+    }
+
+    /// Returns whether a message that has now arrived begins a segment that was lost.
+    pub(super) fn take_lost_segment(&mut self, conn: ConnId, from: HostId, sent_at: Time) -> bool {
+        self.lost_segments.remove(&((conn, from), sent_at))
     }
 
     /// Returns the `count` most recently lost messages.

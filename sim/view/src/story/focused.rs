@@ -8,10 +8,10 @@ use super::{Story, StoryFilter, StoryLine, is_handshake};
 use crate::focus::ClusterFocus;
 use crate::run::RunState;
 use rebound_engine::Time;
-use rebound_net::{HostId, TcpEvent};
+use rebound_net::{HostId, PacketLoss, TcpEvent};
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, Record};
-use rebound_sim::valkey::Role;
+use rebound_sim::valkey::{Message, Role};
 
 /// The most lines that wait for a summary before them. Beyond it, that summary's group is ended.
 const MAX_WAITING_LINES: usize = 10_000;
@@ -91,6 +91,22 @@ impl<T: Copy> FocusedNarrator<T> {
             let lines = self.story.render_log(run, (at, host), text, &self.filter);
             self.enqueue(lines, tag);
             self.emit_complete(run, at, emit);
+        }
+    }
+
+    /// Takes a lost packet. Those between nodes outside the focus are left out.
+    pub(super) fn render_loss(
+        &mut self,
+        run: &RunState,
+        loss: &PacketLoss<Message>,
+        tag: T,
+        emit: impl FnMut(&StoryLine, T),
+    ) {
+        let is_outside = |host| (self.grouper.as_ref()).is_some_and(|it| it.is_outside(run, host));
+        if !(is_outside(loss.from) && is_outside(loss.to)) {
+            let lines = self.story.render_loss(run, loss, &self.filter);
+            self.enqueue(lines, tag);
+            self.emit_complete(run, loss.logged_at, emit);
         }
     }
 

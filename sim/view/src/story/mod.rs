@@ -7,6 +7,7 @@ mod bystanders;
 mod client;
 mod cluster;
 mod focused;
+mod losses;
 mod phrases;
 mod process;
 mod sentences;
@@ -22,6 +23,7 @@ use crate::format::DescriptionBuffer;
 use crate::run::RunState;
 pub(crate) use bystanders::{EventGroupId, EventGrouper, EventGroupingDecision};
 pub use focused::FocusedNarrator;
+pub(crate) use losses::{describe_loss, packet_name};
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
@@ -61,7 +63,7 @@ pub enum StoryKind {
     Handshake,
     /// The operator's commands, and Sentinel's observations and decisions.
     Operator,
-    /// Faults.
+    /// Faults and lost packets.
     Fault,
     /// Applications' commands, redirects and outcomes.
     Command,

@@ -57,7 +57,12 @@ impl EventSentenceWriter<'_> {
             TcpEvent::Dialled { from, to, .. } => {
                 append!(text, "dials ", host(to), self.stall_remark(from, at))
             }
-            TcpEvent::Connected { to, .. } => append!(text, "is connected to ", host(to)),
+            TcpEvent::Connected { to, .. } => {
+                append!(text, "is connected to ", host(to));
+                if self.run.links.is_retransmission {
+                    append!(text, " after a retransmission of its SYN");
+                }
+            }
             TcpEvent::ConnectFailed { to, why, .. } => {
                 let why = format::connect_failure(why);
                 append!(text, "cannot connect to ", host(to), ": ", why);
@@ -81,6 +86,9 @@ impl EventSentenceWriter<'_> {
                 let lag = at.since(sent_at);
                 if !self.condensed || lag >= SLOW {
                     append!(text, ", sent ", lag, " earlier");
+                }
+                if self.run.links.is_retransmission {
+                    append!(text, ", retransmitted after a lost packet");
                 }
             }
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Record, Sink};
+use rebound_sim::trace::{Annotation, Record, Sink};
 use rebound_sim::valkey::Behaviour;
 
 use super::{FocusedNarrator, StoryFilter, StoryLine};
@@ -15,7 +15,8 @@ use crate::run::RunState;
 /// The destination of a [`NarratingSink`]'s lines. A `Vec` collects them.
 pub trait StoryLineOutput {
     /// Takes the next line. `trigger` is the record that made it due, which for a deferred line is
-    /// a later one than it describes, and for a summary its first event. It is `None` for server logs and at the end of the run.
+    /// a later one than it describes, and for a summary its first event. It is `None`
+    /// for server logs, for lost packets and at the end of the run.
     fn line(&mut self, line: &StoryLine, trigger: Option<&Record>);
 
     /// Returns `true` if further records need not be rendered.
@@ -87,6 +88,14 @@ impl<L: StoryLineOutput> Sink for NarratingSink<L> {
             self.run.observe(record);
             let emit = emit_to(&mut self.output);
             self.story.render(&self.run, (record, Some(*record)), emit);
+        }
+    }
+
+    fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        if let Annotation::PacketLost(loss) = annotation {
+            self.run.on_loss(loss);
+            let emit = emit_to(&mut self.output);
+            self.story.render_loss(&self.run, loss, None, emit);
         }
     }
 

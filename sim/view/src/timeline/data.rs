@@ -33,7 +33,7 @@ pub struct Timeline {
     pub states: ColumnarHostStates,
     /// The state intervals of nodes and Sentinels.
     pub bands: Vec<TimelineStateBand>,
-    /// Messages that never arrived.
+    /// Messages that never arrived, and packets whose first transmission was lost.
     pub undelivered: Vec<UndeliveredMessage>,
     /// The findings, most important first.
     pub findings: Vec<TimelineFindingMarker>,
@@ -330,8 +330,7 @@ pub struct UndeliveredMessage {
     pub to: u32,
     /// The message class.
     pub class: TimelineEventClass,
-    /// `true` if the message was lost with its connection, `false` if it was in flight when the run
-    /// ended.
+    /// `true` if the message was lost, `false` if it was in flight when the run ended.
     pub lost: bool,
     /// The index of the description in the [`TextTemplateTable`]. It has no placeholders.
     pub text: u32,

@@ -31,12 +31,12 @@ use crate::story::{
 use bands::StateBandTracker;
 use lanes::TimelineLaneLayout;
 use rebound_engine::Time;
-use rebound_net::{HostId, TcpEvent};
+use rebound_net::{HostId, LostPacket, PacketLoss, TcpEvent};
 use rebound_sim::check::PrimaryTracker;
 use rebound_sim::client::{ClientEvent, ClientId, CommandOutcome};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
-use rebound_sim::trace::{Event, OutgoingMessage, Record, Sink, TraceLevel};
+use rebound_sim::trace::{Annotation, Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, Reply, ServerEvent};
 
 use sentinel::TrackedSentinelState;
@@ -64,6 +64,8 @@ pub struct TimelineBuilder {
     summaries: Vec<(EventGroupId, usize)>,
     /// The lanes of nodes whose latest change is not recorded yet.
     stale_lanes: Vec<u32>,
+    /// The lost packets. They are not events, so they get no rows and no numbers.
+    lost_packets: Vec<UndeliveredMessage>,
 }
 
 impl TimelineBuilder {
@@ -101,6 +103,7 @@ impl TimelineBuilder {
             records: Vec::new(),
             grouper: focus.map(|focus| EventGrouper::new(focus.clone(), false)),
             summaries: Vec::new(),
+            lost_packets: Vec::new(),
             stale_lanes: (0..lanes.shown_nodes.len() as u32)
                 .chain(lanes.other_nodes)
                 .collect(),
@@ -128,7 +131,7 @@ impl TimelineBuilder {
                 !grouper.hides_message(&self.run, [sending.from, sending.to], &sending.message)
             });
         }
-        let undelivered = undelivered
+        let mut undelivered: Vec<UndeliveredMessage> = undelivered
             .into_iter()
             .filter(|(sending, _)| window.contains(sending.at))
             .map(|(sending, lost)| {
@@ -145,6 +148,7 @@ impl TimelineBuilder {
                 }
             })
             .collect();
+        undelivered.append(&mut self.lost_packets);
 
         let findings = report.worst_first().into_iter().map(|finding| {
             let client = finding.client_id();
@@ -311,6 +315,35 @@ impl TimelineBuilder {
         }
     }
 
+    /// Adds a broken arrow for a lost packet, if the rows reach that far.
+    fn add_loss(&mut self, loss: &PacketLoss<Message>) {
+        let from = self.lane_of(loss.from);
+        let to = self.lane_of(loss.to);
+        if !self.window.contains(loss.sent_at) || !self.keeps_states(loss.sent_at) || from == to {
+            return;
+        }
+
+        let mut class = TimelineEventClass::Handshake;
+        if let LostPacket::Message(message) = loss.packet {
+            let hides =
+                |it: &EventGrouper| it.hides_message(&self.run, [loss.from, loss.to], &message);
+            if self.grouper.as_ref().is_some_and(hides) {
+                return;
+            }
+            class = self.event_class(loss.from, loss.to, message);
+        }
+
+        self.run.on_loss(loss);
+        self.lost_packets.push(UndeliveredMessage {
+            at: loss.sent_at.nanos(),
+            from,
+            to,
+            class,
+            lost: true,
+            text: self.texts.intern(&story::describe_loss(&self.run, loss)),
+        });
+    }
+
     /// Adds a row for a record in the window.
     fn add(&mut self, record: &Record, placement: EventGroupingDecision) {
         let line = story::render_line(&self.run, record);
@@ -466,6 +499,12 @@ impl Sink for TimelineBuilder {
 
     fn sent(&mut self, sending: &OutgoingMessage) {
         self.run.on_sent(sending);
+    }
+
+    fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
+        if let Annotation::PacketLost(loss) = annotation {
+            self.add_loss(loss);
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Executes a run and collects the data for its HTML report.
 
-use rebound_batch::RootCauseReport;
 use rebound_batch::audit::recognize_hazard;
+use rebound_batch::cause::RootCauseAnalysis;
 use rebound_batch::explain::RunExplanation;
 use rebound_engine::Time;
 use rebound_net::HostId;
@@ -9,7 +9,7 @@ use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunExtensions, RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
-    ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
+    Annotation, ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
 };
 use rebound_view::chart::RunChart;
 use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
@@ -31,7 +31,7 @@ pub struct RunPageData {
     /// The parts that need the scenario, or the reason that they are missing.
     pub details: Result<RunPageDetails, String>,
     /// The root cause analysis, if it was requested.
-    pub cause: Option<RootCauseReport>,
+    pub cause: Option<RootCauseAnalysis>,
 }
 
 impl RunPageData {
@@ -244,6 +244,10 @@ impl Sink for RunPageCollector<'_> {
 
     fn sent(&mut self, sending: &OutgoingMessage) {
         self.builder.sent(sending);
+    }
+
+    fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+        self.builder.annotate(at, host, annotation);
     }
 
     fn log(&mut self, at: Time, host: HostId, line: &str) {

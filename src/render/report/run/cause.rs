@@ -1,6 +1,6 @@
 //! The root cause section of a run's page.
 
-use rebound_batch::RootCauseReport;
+use rebound_batch::cause::RootCauseAnalysis;
 
 use super::timeline_fragment;
 use crate::render::html::{self, Markup, markup};
@@ -8,7 +8,8 @@ use crate::render::text::format::{count, instant};
 
 /// Renders the turning points, linked to the timeline, and the steps without which the finding
 /// disappears.
-pub fn section(cause: &RootCauseReport) -> Markup {
+pub fn section(analysis: &RootCauseAnalysis) -> Markup {
+    let cause = &analysis.report;
     let mut html = markup!(
         "<section>\n<h2 id=\"cause\">Cause of {}</h2>\n",
         cause.same.to_string()
@@ -24,7 +25,7 @@ pub fn section(cause: &RootCauseReport) -> Markup {
         ));
     }
 
-    let turns = cause.marks().into_iter().map(|mark| {
+    let turns = analysis.marks().into_iter().map(|mark| {
         let link = timeline_fragment(mark.at_ns, None);
         let at = instant(mark.at_ns);
         markup!(

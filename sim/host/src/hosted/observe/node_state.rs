@@ -55,6 +55,8 @@ pub(super) struct NodeStateTracker {
     health: Option<ClusterHealth>,
     failover_target: Option<Addr>,
     failover_reason: Option<FailoverEnd>,
+    /// The offset at which `FAILOVER` has paused writes, while it waits for a replica.
+    paused_offset: Option<u64>,
     in_manual_failover: bool,
     syncing_replica: Option<NodeId>,
     /// The replicas in a dual-channel resync that have yet to send `PSYNC` on the main channel.
@@ -83,6 +85,10 @@ impl NodeStateTracker {
         self.has_reworded_resyncs = old.has_reworded_resyncs;
         self.has_reworded_migrations = old.has_reworded_migrations;
         old.status
+    }
+
+    pub(super) fn paused_offset(&self) -> Option<u64> {
+        self.paused_offset
     }
 
     pub(super) fn lagging_replicas(&self) -> u32 {
@@ -281,6 +287,7 @@ impl NodeStateTracker {
         if state == before {
             return;
         }
+        self.paused_offset = (state == FailoverState::WaitForSync).then_some(now.offset);
 
         // If the target has already caught up, both steps happen within one turn.
         if before == FailoverState::NoFailover && state == FailoverState::InProgress {

@@ -88,6 +88,11 @@ impl ProcessObserver {
         self.state.replication_status()
     }
 
+    /// Returns the offset at which `FAILOVER` has paused writes, while it waits for a replica.
+    pub(crate) fn paused_offset(&self) -> Option<u64> {
+        self.state.paused_offset()
+    }
+
     pub(crate) fn is_primary(&self) -> bool {
         self.state.is_primary()
     }

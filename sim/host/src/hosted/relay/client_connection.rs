@@ -18,7 +18,8 @@ use rebound_sim::valkey::{
 
 use super::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::translation::{
-    can_write, is_refusal, parse_push, to_repl_op, translate, translate_failover_error, verdict,
+    begins_with_refusal, can_write, is_refusal, parse_push, to_repl_op, translate,
+    translate_failover_error, verdict,
 };
 use crate::reply::Resp;
 use crate::resp::RespDecoder;
@@ -186,6 +187,10 @@ impl ServerSideClientConnection {
         replies: &mut DecodedReplyBatch,
         context: &mut Context<'_>,
     ) -> Result<usize, String> {
+        if begins_with_refusal(bytes) {
+            let refusal = Annotation::RefusedConnection(self.client);
+            context.effects.push(Effect::Annotate(refusal));
+        }
         if self.is_external(plan) {
             return Ok(self.send_to_real_client(plan, bytes, replies, context));
         }

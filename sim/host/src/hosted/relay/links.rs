@@ -23,8 +23,10 @@ use rustix::io::Errno;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::atomicity::TransactionFraming;
+use super::failover_pings::FailoverPings;
 use super::sentinel_refusals::first_refusal;
 use super::stream_arrivals::StreamArrivals;
+use super::translation::begins_with_refusal;
 
 use crate::hosted::launch::{RealServers, is_script_socket, owning_server};
 use crate::hosted::observe::{Observers, ReplIdAndShardMap};
@@ -58,6 +60,8 @@ struct PeerConnectionEnd {
     stream: StreamArrivals,
     /// On a primary's end: the transactions in the stream that it has sent.
     framing: TransactionFraming,
+    /// On a primary's end: the PINGs that it has sent while `FAILOVER` waits.
+    pings: FailoverPings,
     /// On the end that has accepted a Sentinel's connection: the last refusal that was noted.
     last_refusal: Option<String>,
 }
@@ -280,6 +284,15 @@ impl PeerLinks {
         )))
     }
 
+    /// Returns an annotation if `bytes` refuse another server's connection for `maxclients`.
+    fn note_refused_connection(&self, socket: FileId, bytes: &[u8]) -> Option<Effect> {
+        if !begins_with_refusal(bytes) {
+            return None;
+        }
+        let origin = self.ends.get(&self.peer_of(socket)?)?.origin?;
+        Some(Effect::Annotate(Annotation::RefusedConnection(origin)))
+    }
+
     /// Sends what a server has written, with or without `TCP_NODELAY`.
     pub(crate) fn send(
         &mut self,
@@ -297,6 +310,15 @@ impl PeerLinks {
             != FailoverState::NoFailover;
         if let Some(refusal) = self.note_refusal(servers, socket, bytes) {
             effects.push(refusal);
+        }
+        if let Some(refusal) = self.note_refused_connection(socket, bytes) {
+            effects.push(refusal);
+        }
+        if let Some(paused_at) = observers[owning_server(socket)].paused_offset()
+            && self.feeds_replica(socket)
+            && let Some(link) = self.ends.get_mut(&socket)
+        {
+            link.pings.on_sent(paused_at, bytes);
         }
 
         for (index, segment) in bytes.chunks(SEGMENT_BYTES).enumerate() {
@@ -390,6 +412,15 @@ impl PeerLinks {
         if bytes.is_empty() {
             servers.with_files(socket, |files| files.end_input(socket));
             return None;
+        }
+
+        if let Some(paused_at) = observers[owning_server(socket)].paused_offset()
+            && link.pings.is_outdated_ack(paused_at, &bytes)
+            && let Some(replica) = link
+                .peer
+                .and_then(|peer| servers[owning_server(peer)].node())
+        {
+            effects.push(Effect::Annotate(Annotation::OutdatedAck(replica)));
         }
 
         // Note when a linked replica receives each part of its replication stream.

@@ -8,6 +8,7 @@ mod atomicity;
 mod blocked_pops;
 mod client_connection;
 mod clients;
+mod failover_pings;
 mod links;
 mod operator;
 mod replies;

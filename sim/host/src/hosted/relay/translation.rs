@@ -156,6 +156,11 @@ pub(super) fn is_refusal(frame: &Resp) -> bool {
     matches!(frame, Resp::Error(error) if error.starts_with("ERR max number of clients"))
 }
 
+/// Like [`is_refusal`], for the bytes that a server has written.
+pub(super) fn begins_with_refusal(bytes: &[u8]) -> bool {
+    bytes.starts_with(b"-ERR max number of clients")
+}
+
 /// Returns the push that a subscriber has been sent, if the frame is one.
 pub(super) fn parse_push(
     plan: &Plan,

@@ -2,6 +2,7 @@
 //! targets.
 
 use super::{ModelledServer, ServerHandle};
+use crate::trace::Annotation;
 use crate::world::dispatch::ReceivingEndpoint;
 use crate::world::process::{HostOwner, SocketOwner};
 use crate::world::{ActiveRun, Scheduler, set_slot};
@@ -149,6 +150,12 @@ impl SocketOwner for ServerHandle {
             run.node_mut(self.0).life.alive,
             "nothing reaches a dead process"
         );
+        if let Message::Request(request) = message
+            && let Command::ReplConfAck(offset) = request.command
+        {
+            run.examine_ack(self.0, end.conn, offset.bytes(), sched.now());
+        }
+
         let model = run.modelled_server(self.0);
         if let Some(awaited) = model.receive(end.side, end.cookie, message, sched.now()) {
             run.fire_trigger(Trigger::Receives(self.0, awaited), sched);
@@ -192,10 +199,24 @@ impl SocketOwner for ServerHandle {
 }
 
 impl ActiveRun<'_> {
+    /// Annotates an ACK that would have ended the wait of `FAILOVER`, but for replication PINGs.
+    #[inline(never)]
+    fn examine_ack(&mut self, id: NodeId, conn: ConnId, offset: u64, now: Time) {
+        let server = &self.modelled_server(id).server;
+        if !server.is_ack_outdated_by_pings(offset) {
+            return;
+        }
+        let (peer, host, _) = self.state.net.receiver(conn, ConnectionSide::Acceptor);
+        if let Some(replica) = self.state.plan.node_at(peer) {
+            self.annotate(now, host, &Annotation::OutdatedAck(replica));
+        }
+    }
+
     /// Closes a connection beyond `maxclients` (`acceptCommonHandler`, 8.0.1, networking.c:1403).
     fn reject_connection(&mut self, conn: ConnId, sched: &mut Scheduler) {
         let now = sched.now();
-        let peer = self.state.net.host(conn, ConnectionSide::Initiator);
+        let (peer, host, _) = self.state.net.receiver(conn, ConnectionSide::Acceptor);
+        self.annotate(now, host, &Annotation::RefusedConnection(peer));
         if matches!(self.state.owner_of(peer), HostOwner::Client(_)) {
             let message = Message::Reply {
                 tag: RequestTag::PUSHED,

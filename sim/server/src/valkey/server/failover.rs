@@ -8,7 +8,7 @@ use super::{EventLoopTurn, Server};
 use crate::valkey::pause::PausePurpose;
 use crate::valkey::{
     Addr, DemotionTiming, ErrorKind, FailoverEnd, FailoverState, FailoverTargetRedirectRule,
-    InjectedDefect, Reply,
+    InjectedDefect, ReplOp, Reply,
 };
 use rebound_engine::{Duration, Time};
 
@@ -42,6 +42,22 @@ impl Server {
     pub fn awaits_psync_failover_reply(&self) -> bool {
         self.failover.state == FailoverState::InProgress
             && self.link.repl_state == ReplState::ReceivePsync
+    }
+
+    /// Returns whether `FAILOVER` would keep waiting after an ACK of `offset` only because of the
+    /// PINGs that it does not suppress (`replicationCron`, 8.0.1, replication.c:4551).
+    #[doc(hidden)]
+    pub fn is_ack_outdated_by_pings(&self, offset: u64) -> bool {
+        let sends_pings =
+            self.failover.state == FailoverState::WaitForSync && self.failover.end.is_none();
+        if !sends_pings || offset >= self.offset || !self.backlog.covers(offset) {
+            return false;
+        }
+
+        let mut are_all_pings = true;
+        self.backlog
+            .for_each_after(offset, |entry| are_all_pings &= entry.op == ReplOp::Ping);
+        are_all_pings
     }
 
     /// `failoverCommand` (8.0.1, replication.c:4825): the checks in their order, then the pause

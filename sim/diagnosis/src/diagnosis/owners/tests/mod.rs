@@ -1,5 +1,7 @@
 //! A table for each owner function, with a row for each of its rules. Times are in seconds.
 
+mod proof;
+
 use std::sync::Arc;
 
 use rebound_net::HostId;
@@ -376,12 +378,15 @@ fn owners_of_phases() {
         (&cluster, unavailable(), Client, Client),
         (&automatic, unavailable(), Client, Scenario),
         (&cluster, Obstacle::Unknown(A, Vec::new()), Client, Unknown),
-        (&cluster, error(ErrorKind::MaxClients), Client, Scenario),
+        (&cluster, error(ErrorKind::MaxClients), Client, Servers),
+        (&automatic, error(ErrorKind::MaxClients), Client, Servers),
+        (&cluster, error(ErrorKind::NoReplicas), Client, Servers),
+        (&automatic, error(ErrorKind::NoReplicas), Client, Scenario),
         (&cluster, error(ErrorKind::ExecAbort), Client, Client),
         (&cluster, error(ErrorKind::Other), Client, Unknown),
         (&cluster, idle(), Client, Client),
     ] {
-        let found = history.owner_of_phase(demand, &obstacle, of_span, None);
+        let found = history.owner_of_phase(demand, &obstacle, of_span, at(20), None);
         assert_eq!(found, owner, "{obstacle:?}");
     }
 }

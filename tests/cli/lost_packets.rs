@@ -1,0 +1,104 @@
+//! Lost packets in `replay`, diagrams, `run` and `cause`. The truth is the run's recorded schedule.
+
+use serde_json::Value;
+
+use crate::commands::assert_valid;
+use crate::deciding_facts::{input, unwrapped};
+use crate::program::Lab;
+
+/// The answer to the SYN of the hand-over.
+const DECISIVE: &str = "old>new backward-losses 1.1";
+
+fn run(lab: &Lab, command: &str, options: &[&str]) -> String {
+    let lossy = input("lossy");
+    let ended = lab.run(&[&[command, &lossy, "--seed", "62"], options].concat());
+    assert_eq!(ended.stderr, "");
+    ended.stdout
+}
+
+#[test]
+fn a_replay_shows_every_lost_packet_in_order() {
+    let lab = Lab::empty();
+    run(&lab, "run", &["--record", "schedule.json", "--quiet"]);
+    let recorded = lab.read("schedule.json").matches("ward-losses ").count();
+    assert!(recorded > 100, "{recorded}");
+
+    let story = run(&lab, "replay", &["--all", "--format", "json"]);
+    let lines: Vec<Value> = story.lines().map(|line| line.parse().unwrap()).collect();
+    assert!(lines.is_sorted_by_key(|line| line["at_ns"].as_u64()));
+    let count = |part: &str| {
+        let words = lines.iter().map(|line| line["words"].as_str().unwrap());
+        words.filter(|words| words.contains(part)).count()
+    };
+    assert_eq!(count("PACKET LOST"), recorded);
+    assert!((recorded / 2..recorded).contains(&count("retransmitted after a lost packet")));
+}
+
+#[test]
+fn every_view_shows_the_loss_that_delays_the_hand_over() {
+    let lab = Lab::empty();
+    let story = unwrapped(&run(&lab, "replay", &[]));
+    let line = "new PACKET LOST once on its way to `old`: SYN-ACK; the SYN that gets through is \
+                retransmitted 1s later";
+    assert!(story.contains(line), "{story}");
+
+    let diagram = run(&lab, "replay", &["--format", "mermaid"]);
+    assert!(diagram.contains("SYN-ACK (lost)"), "{diagram}");
+
+    let why = "The network lost the SYN-ACK from `new` to `old` once, which delayed it by 1s.";
+    let text = unwrapped(&run(&lab, "run", &[]));
+    assert!(text.contains(why), "{text}");
+    assert!(
+        text.contains("1s `old` had demoted itself, and its hand-over waited for a retransmission")
+    );
+
+    run(
+        &lab,
+        "report",
+        &["--out", "page.html", "--from", "3s", "--until", "5s"],
+    );
+    let page = lab.read("page.html");
+    assert!(page.contains("The network lost the SYN-ACK") && page.contains("SYN-ACK lost"));
+}
+
+#[test]
+#[ignore = "slow: continues a run of a hundred clients several hundred times"]
+fn cause_names_the_loss_without_which_few_clients_bounce() {
+    let lab = Lab::empty();
+    let cause: Value = run(&lab, "cause", &["--format", "json"]).parse().unwrap();
+    assert_valid(&lab, "cause", &cause);
+    let losses = &cause["losses"];
+    assert_eq!(losses["decisive"].as_array().unwrap().len(), 1, "{losses}");
+    assert_eq!(losses["decisive"][0]["choice"], DECISIVE);
+    assert_eq!(losses["with_all"]["clients"], 29);
+    assert!(losses["without_decisive"]["clients"].as_u64() < Some(5));
+}
+
+#[test]
+fn cause_finds_two_losses_that_decide_only_together() {
+    let lab = Lab::empty();
+    let scenario = serde_json::json!({
+        "name": "s",
+        "version": "8.0.0-rc1",
+        "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
+        "network": {"latency": "2ms", "loss": "1%"},
+        "clients": [{"name": "app", "library": "valkey-go", "arrive": "1500ms",
+                     "workload": {"commands": 1, "mix": {"get": 1}}}],
+        "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TIMEOUT 5000"]}}}],
+        "choices": {DECISIVE: 2, "old>new forward-losses 1.1": 2, "app/0>old forward-losses 1.2": 1},
+    });
+    lab.write("s.json", &scenario.to_string());
+    let (_, cause) = lab.json(&["cause", "s.json", "--seed", "1"]);
+    assert_valid(&lab, "cause", &cause);
+    let decisive = cause["losses"]["decisive"].as_array().unwrap();
+    let mut choices: Vec<_> = decisive
+        .iter()
+        .map(|loss| loss["choice"].as_str())
+        .collect();
+    choices.sort_unstable();
+    assert_eq!(
+        choices,
+        [Some(DECISIVE), Some("old>new forward-losses 1.1")]
+    );
+    assert_eq!(cause["losses"]["without_decisive"]["findings"], 0);
+}
