@@ -196,9 +196,16 @@ fn a_rare_split_vote_gets_a_third_sentinel_and_an_earlier_retry() {
         "phases": {"faults_until": "140s", "load_until": "150s"},
     });
 
+    let changes = suggested_changes(fields, "196..206");
     assert_eq!(
-        best_change(fields, "196..206")["overrides"],
-        json!(["failover-timeout=10000", "sentinel:count=3", "quorum=2"])
+        changes[0]["overrides"],
+        json!(["sentinel:count=3", "quorum=2"])
+    );
+    assert_eq!(changes[1]["overrides"], json!(["failover-timeout=10000"]));
+    assert!(
+        changes[..2]
+            .iter()
+            .all(|change| change["recommended"] == true)
     );
 }
 

@@ -241,7 +241,7 @@ impl ClientRemedy {
             .iter()
             .filter(|outage| finding.client.as_ref() == Some(&outage.client))
             .flat_map(|outage| &outage.phases)
-            .any(|phase| phase.remedy == Some(ReconnectOnSelfRedirect));
+            .any(|phase| phase.cause == OutagePhaseCause::RedirectLoop);
         let proven = match (finding.check, data.cause) {
             (_, Cause::EffectAgain) => Some(MakeIdempotent),
             (_, Cause::MisleadingReply) => Some(RepeatFirstReply),
@@ -250,9 +250,8 @@ impl ClientRemedy {
             (_, Cause::OwnName) => Some(ReconnectOnSelfRedirect),
             // A client owns any other bounce only if it mishandled a redirect.
             (CheckId::Bounce, _) => Some(FollowRedirects),
-            // A client that gave up in a loop has followed each redirect.
-            (_, Cause::Error("REDIRECT")) if has_looped => Some(ReconnectOnSelfRedirect),
-            (_, Cause::Error("REDIRECT")) => Some(FollowRedirects),
+            // A client that gave up in a loop has followed each redirect, so its outage decides.
+            (_, Cause::Error("REDIRECT")) if !has_looped => Some(FollowRedirects),
             // A client owns a lost write only if it ignored a switch.
             (CheckId::LostWrite, cause) if cause != Cause::NeverExecuted => {
                 plan.sentinel.as_ref().map(|_| AskSentinelAgain)

@@ -106,7 +106,7 @@ fn a_partial_gain_is_offered() {
     lab.write("sentinel.conf", sentinel);
     let (_, report) = table(
         &lab,
-        "sentinel.conf --client go-redis --clients 1 --no-variations --seeds 1 --drill partition \
+        "sentinel.conf --client go-redis --clients 1 --seeds 1 --drill partition \
          --max-lost-writes 0",
     );
 

@@ -35,7 +35,7 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
         {"at": "100ms", "do": {"command": {"node": "a", "run": ["FAILOVER TIMEOUT 5000"]}}},
         {"when": {"node": "a", "failover_state": "failover-in-progress"}, "do": stall},
     ]));
-    lab.write("app.sh", &FOLLOWER.replace("{1..10}", "{1..30}"));
+    lab.write("app.sh", &FOLLOWER.replace("SET k $n", "GET k"));
     let options = "s.json --behaviour 8.0.0-rc1";
 
     let run = lab

@@ -1,7 +1,7 @@
 //! The remedies for each cause of a bounce.
 
 use rebound_engine::Duration;
-use rebound_sim::results::{Cause, Finding};
+use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -43,15 +43,11 @@ enum BounceRemedy {
 }
 
 impl BounceCause {
-    pub fn of_finding(finding: &Finding) -> Option<BounceCause> {
-        Self::of(finding.data.as_ref()?.cause)
-    }
-
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "the others belong to other checks, as a test verifies"
     )]
-    fn of(cause: Cause) -> Option<BounceCause> {
+    pub fn of(cause: Cause) -> Option<BounceCause> {
         Some(match cause {
             Cause::HandOver => Self::HandOver,
             Cause::MutualReplicas => Self::MutualReplicas,

@@ -3,6 +3,7 @@
 //! - [`client`] chooses the remedy for each cause of a program's failure.
 //! - [`recipe`] has the tested source files that apply those remedies in each library.
 //! - [`server`] has the changes to a deployment, with the steps that apply them.
+//! - `finding` chooses the changes for one finding.
 //! - `bounce` has the remedies for each cause of a bounce, from the changes of clients in `redirects`
 //!   and the fixes of later releases in `release`.
 //! - [`search`] finds a change by experiment, and [`rule`] decides whether it is offered.
@@ -10,6 +11,7 @@
 pub(crate) mod bounce;
 pub(crate) mod change;
 pub mod client;
+pub(crate) mod finding;
 pub mod recipe;
 pub(crate) mod redirects;
 pub(crate) mod release;

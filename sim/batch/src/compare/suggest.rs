@@ -186,18 +186,34 @@ fn harms(compared: &RunsBySeed) -> Vec<TargetHarm> {
     }
     let commonest = counts.into_iter().max_by_key(|(_, runs)| *runs);
 
-    let mut harms = HARMS
-        .map(|measure| TargetHarm {
-            measure,
-            check: None,
-        })
-        .to_vec();
+    let mut harms = HARMS.map(TargetHarm::of_measure).to_vec();
     if let Some((check, _)) = commonest {
         let main = TargetHarm::of_check(check);
         harms.retain(|harm| harm.measure != main.measure);
         harms.insert(usize::from(main.measure != HarmMeasure::LostWrites), main);
     }
+
+    // A change that shortens every outage a little may avoid a rare one only by luck, so that one is
+    // a harm of its own.
+    let is_outage = |harm: &TargetHarm| harm.measure == HarmMeasure::Outage;
+    if let Some(index) = harms.iter().position(is_outage) {
+        harms.insert(index, rare_outage(compared));
+    }
     harms
+}
+
+/// Returns the harm of the outages that are over twice as long as the usual one.
+fn rare_outage(compared: &RunsBySeed) -> TargetHarm {
+    let lengths = compared
+        .values()
+        .map(|(report, _)| HarmMeasure::Outage.amount(report));
+    let mut lengths: Vec<u64> = lengths.collect();
+    lengths.sort_unstable();
+
+    TargetHarm {
+        tolerated: 2 * (lengths[lengths.len() / 2] + OUTAGE_NOISE.0),
+        ..TargetHarm::of_measure(HarmMeasure::Outage)
+    }
 }
 
 /// Returns each harm that the runs show, with its worst seed. That is one of those `following` the

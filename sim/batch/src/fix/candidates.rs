@@ -10,11 +10,11 @@ use rebound_sim::valkey::Behaviour;
 
 use super::clients;
 use super::harm::{HarmMeasure, TargetHarm, longest_bounce};
-use crate::advice::bounce::{BounceCause, last_resorts};
+use crate::advice::bounce::last_resorts;
 use crate::advice::change::{CandidateChange, ChangeBasis};
 use crate::advice::client::ModelledRemedy;
+use crate::advice::finding;
 use crate::advice::redirects::RedirectRemedy;
-use crate::advice::release::ReleaseFix;
 use crate::advice::server::{HarmSymptoms, ServerChange};
 
 /// The errors with which servers refuse commands because of a setting.
@@ -81,32 +81,11 @@ impl DiagnosedRun<'_> {
             .collect()
     }
 
-    fn upgrade(&self, fix: ReleaseFix) -> Option<CandidateChange> {
-        CandidateChange::of_release_fix(fix, self.plan, self.behaviour)
-    }
-
     /// Returns the changes that act on the causes of the findings.
     fn for_findings(&self) -> Vec<CandidateChange> {
-        let mut changes = Vec::new();
-        let mut causes = Vec::new();
-
-        for finding in self.findings() {
-            let Some(data) = &finding.data else {
-                continue;
-            };
-            if causes.contains(&data.cause) {
-                continue;
-            }
-            causes.push(data.cause);
-
-            if let Some(cause) = BounceCause::of_finding(finding) {
-                changes.extend(cause.candidates(self.plan, self.behaviour));
-            }
-            if data.cause == Cause::Error("UNBLOCKED") {
-                changes.extend(self.upgrade(ReleaseFix::RedirectsBlockedClients));
-            }
-        }
-        changes
+        self.findings()
+            .flat_map(|found| finding::candidates(found, self.plan, self.behaviour))
+            .collect()
     }
 
     /// Returns the changes for the phases that take a fifth of the worst outage or more, the longest

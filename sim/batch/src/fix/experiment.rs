@@ -167,9 +167,7 @@ impl ChangeExperiment for ScenarioExperiment<'_> {
             all.extend(self.helpful_release()?);
         }
 
-        all.retain(|change| {
-            change.is_simulated() && (self.is_exhaustive || !change.risks_data)
-        });
+        all.retain(|change| change.is_simulated() && (self.is_exhaustive || !change.risks_data));
         all.sort_by_key(|change| (change.basis == ChangeBasis::LastResort, change.basis));
         Ok(all)
     }

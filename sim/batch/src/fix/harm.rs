@@ -91,6 +91,8 @@ pub(crate) struct TargetHarm {
     pub measure: HarmMeasure,
     /// The check without whose findings a run is harmless, whatever the measure says.
     pub check: Option<CheckId>,
+    /// The amount up to which a run is harmless.
+    pub tolerated: u64,
 }
 
 impl TargetHarm {
@@ -100,6 +102,16 @@ impl TargetHarm {
         TargetHarm {
             measure: HarmMeasure::of(check),
             check: Some(check),
+            tolerated: 0,
+        }
+    }
+
+    /// Returns the harm of any amount of `measure`, whether or not a check flags it.
+    pub const fn of_measure(measure: HarmMeasure) -> TargetHarm {
+        TargetHarm {
+            measure,
+            check: None,
+            tolerated: 0,
         }
     }
 
@@ -108,6 +120,7 @@ impl TargetHarm {
         match self.check {
             Some(check) if count_findings(report, check) == 0 => 0,
             Some(_) => amount.max(1),
+            None if amount <= self.tolerated => 0,
             None => amount,
         }
     }
@@ -277,8 +290,13 @@ impl PairedRuns {
     ) -> ChangeAssessment {
         let all = PairedRuns([&self.0[..], &screened.0].concat());
         let mut assessment = all.assess(harm, change);
-        if self.shows_gain(harm) || !assessment.is_accepted() {
+        if !assessment.is_accepted() {
             return assessment;
+        }
+        if self.shows_gain(harm) {
+            // The screened runs can speak against a change, but their gain may be luck.
+            let of_fresh = self.assess(harm, change);
+            return std::cmp::min_by_key(assessment, of_fresh, |found| found.effect);
         }
 
         // A rare harm cannot pass the test. The diagnosis then vouches for the change, as long as no

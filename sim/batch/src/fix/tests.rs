@@ -8,10 +8,7 @@ use rebound_sim::trace::NoTrace;
 
 use super::*;
 
-const ERRORS: TargetHarm = TargetHarm {
-    measure: HarmMeasure::FailedCommands,
-    check: None,
-};
+const ERRORS: TargetHarm = TargetHarm::of_measure(HarmMeasure::FailedCommands);
 
 /// Returns a run with a failover that has served 1,000 commands, after `edit`.
 fn run(edit: impl FnOnce(&mut RunReport)) -> Rerun {
@@ -123,4 +120,19 @@ fn the_reruns_stay_within_their_budget() {
     let executed = (0..10).filter(|seed| reruns.run(&[], *seed, 0).unwrap().is_some());
     assert_eq!(executed.count(), 3);
     assert!(reruns.is_exhausted);
+}
+
+#[test]
+fn fixed_choices_apply_only_to_their_own_seed() {
+    let text = "{name: s, nodes: [{name: a}], clients: [{name: app}], choices: {}}";
+    let plan = Arc::new(parse(text, "s.yaml").unwrap());
+    let mut reruns = Reruns::new(RunSpec::new(Arc::clone(&plan), plan.behaviour, 1));
+    let mut trace = |seed| {
+        let rerun = reruns.run(&[], seed, 0).unwrap().unwrap();
+        rerun.report.trace_hash.clone()
+    };
+
+    let fixed = RunSpec::new(Arc::clone(&plan), plan.behaviour, 2);
+    assert_eq!(trace(1), fixed.run(&mut NoTrace).unwrap().trace_hash);
+    assert_ne!(trace(2), trace(3));
 }

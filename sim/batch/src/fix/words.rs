@@ -7,7 +7,9 @@ use rebound_engine::Duration;
 use rebound_sim::results::{CheckId, ReadOrWrite};
 use rebound_view::{count, grouped, short_span};
 
-use super::harm::{HarmMeasure, PairedRuns, TargetHarm, count_findings, longest_bounce, longest_outage_ns};
+use super::harm::{
+    HarmMeasure, PairedRuns, TargetHarm, count_findings, longest_bounce, longest_outage_ns,
+};
 use super::reruns::Rerun;
 use crate::advice::report::FixReruns;
 

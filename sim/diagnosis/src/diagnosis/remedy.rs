@@ -54,7 +54,7 @@ pub enum ClientRemedy {
     TryOtherSentinels,
     /// It resent a write whose reply depends on the first execution.
     RepeatFirstReply,
-    /// It followed a redirect to a name over a connection from before the name had moved.
+    /// It followed a redirect to a name, but stayed with a node to which the name no longer led.
     ReconnectOnSelfRedirect,
 }
 
@@ -102,15 +102,12 @@ impl Obstacle {
 }
 
 fn remedy_for_loop(legs: &[DiagnosedLeg]) -> Option<ClientRemedy> {
-    let reuses_connection =
-        |leg: &DiagnosedLeg| (leg.detour.as_ref()).is_some_and(|(arrival, _)| arrival.is_reused);
-
     if legs
         .iter()
         .any(|leg| leg.reason == LegReason::WithoutAsking)
     {
         Some(FollowRedirects)
-    } else if legs.iter().any(reuses_connection) {
+    } else if legs.iter().any(DiagnosedLeg::misses_target) {
         Some(ReconnectOnSelfRedirect)
     } else {
         None

@@ -25,7 +25,7 @@ pub use profile::ClientProfile;
 pub use remedy::{AUTHENTICATE, NONE_NEEDED, ProgramRemedy, general_sentence};
 use timeouts::MissingTimeouts;
 
-use super::bounce::BounceCause;
+use super::finding;
 
 /// A client that follows the servers within this time has nothing to improve.
 const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
@@ -108,11 +108,10 @@ impl ClientAdviser<'_> {
         let candidates = ClientRemedy::of_finding(finding, &run.plan, self.outages);
 
         if candidates.is_empty()
-            && let Some(cause) = BounceCause::of_finding(finding)
+            && let Ok(behaviour) = behaviour_named(&run.report.behaviour)
+            && let Some(first) = finding::candidates(finding, &run.plan, behaviour).first()
         {
-            let behaviour = behaviour_named(&run.report.behaviour).ok()?;
-            let first = cause.candidates(&run.plan, behaviour).into_iter().next()?;
-            return Some(ProgramRemedy::EndBounce(Box::new(first.change)));
+            return Some(ProgramRemedy::Untested(Box::new(first.change.clone())));
         }
         if candidates.is_empty()
             && is_exit(reason)

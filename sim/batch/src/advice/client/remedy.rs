@@ -25,8 +25,8 @@ pub enum ProgramRemedy {
     MakeRequestsUnique,
     CatchInLoop,
     ConfirmWithWait,
-    /// It acts on the cause of a bounce in which the program has made no mistake.
-    EndBounce(Box<SuggestedScenarioChange>),
+    /// It acts on the cause of a finding in which the program has made no mistake.
+    Untested(Box<SuggestedScenarioChange>),
     /// The outage is that of the servers.
     NoneNeeded,
 }
@@ -37,7 +37,7 @@ type GeneralRemedy = (&'static str, &'static [RecipeTag]);
 impl ProgramRemedy {
     /// Returns the remedy as sentences, with the options of each recipe that applies it.
     pub fn describe(&self, profile: &ClientProfile) -> String {
-        if let Self::EndBounce(change) = self {
+        if let Self::Untested(change) = self {
             return describe_untested(change);
         }
 
@@ -86,7 +86,7 @@ impl ProgramRemedy {
     fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
-            Self::EndBounce(_) => return Vec::new(),
+            Self::Untested(_) => return Vec::new(),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),

@@ -1,0 +1,56 @@
+//! The changes that the typed facts of one finding call for.
+
+use rebound_sim::results::{Cause, Finding, FindingDetail};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Behaviour, ErrorKind};
+
+use super::bounce::BounceCause;
+use super::change::CandidateChange;
+use super::release::ReleaseFix;
+use super::server::{HandOverProcedure, ServerChange, SettingChange};
+
+/// Returns the changes that act on the cause of a finding, the most direct first. A stall or a refusal
+/// that has decided the finding comes before its cause, which then only describes the symptom.
+pub(crate) fn candidates(
+    finding: &Finding,
+    plan: &Plan,
+    behaviour: &Behaviour,
+) -> Vec<CandidateChange> {
+    let Some(data) = &finding.data else {
+        return Vec::new();
+    };
+    let upgrade = |fix| CandidateChange::of_release_fix(fix, plan, behaviour);
+    let of_servers = |is_wanted: fn(&ServerChange) -> bool| {
+        let mut applicable = ServerChange::applicable(plan, behaviour).into_iter();
+        CandidateChange::of_servers(applicable.find(is_wanted)?, plan)
+    };
+
+    let mut changes = Vec::new();
+    for detail in &data.details {
+        if *detail == FindingDetail::StalledFailover {
+            changes.extend(of_servers(|change| {
+                *change == ServerChange::Procedure(HandOverProcedure::FailoverWithTimeout)
+            }));
+        } else if matches!(detail, FindingDetail::Refusal(_, ErrorKind::MaxClients)) {
+            changes.extend(of_servers(|change| {
+                matches!(
+                    change,
+                    ServerChange::Setting(SettingChange::MaxClients { .. })
+                )
+            }));
+        } else if *detail == FindingDetail::RedirectInMulti {
+            changes.extend(upgrade(ReleaseFix::AbortsTransactions));
+        }
+    }
+
+    if let Some(cause) = BounceCause::of(data.cause) {
+        changes.extend(cause.candidates(plan, behaviour));
+    }
+
+    // A client without the redirect capability gets this error from every release.
+    let has_capability = plan.modelled_groups().iter().any(|group| group.policy.capa);
+    if data.cause == Cause::Error("UNBLOCKED") && has_capability {
+        changes.extend(upgrade(ReleaseFix::RedirectsBlockedClients));
+    }
+    changes
+}
