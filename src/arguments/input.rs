@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::Path;
 
+use rebound_batch::compare::CompareReport;
 use rebound_batch::files::BoundedReader;
-use rebound_batch::stored::{ReportFromCheckpoints, inspect, is_checkpoint};
+use rebound_batch::stored::{ReportFromCheckpoints, inspect_in_full, is_checkpoint};
 use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_serde_error};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -87,11 +88,11 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
         path.display().to_string()
     };
     let found = if is_checkpoint(path) {
-        ReportInput::Document(match inspect(path, &find_scenario)? {
+        ReportInput::Document(match inspect_in_full(path, &find_scenario)? {
             ReportFromCheckpoints::Sweep(sweep) => {
                 ReportDocument::Sweep(Box::new(sweep.report), Box::new(sweep.extensions), None)
             }
-            ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
+            ReportFromCheckpoints::TabulatedComparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
             _ => return Err(unsupported()),
@@ -267,7 +268,11 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
             let whole: PrintedSweepReport = deserialize(bytes, kind)?;
             ReportDocument::Sweep(Box::new(report), Box::new(whole.into_extensions()), None)
         }
-        ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Compare => {
+            // The flattened form would lose the position of an error.
+            deserialize::<CompareReport>(bytes, kind)?;
+            ReportDocument::Compare(Box::new(deserialize(bytes, kind)?))
+        }
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),

@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rebound_batch::audit::AuditReport;
-use rebound_batch::compare::CompareReport;
+use rebound_batch::compare::TabulatedComparison;
 use rebound_batch::files;
-use rebound_batch::stored::{ReportFromCheckpoints, combine};
+use rebound_batch::stored::{ReportFromCheckpoints, combine_in_full};
 
 use crate::arguments::FailOnArgument;
 use crate::arguments::baseline::BaselineArguments;
@@ -51,8 +51,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
 
-    let merged = list_shards(arguments)
-        .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
+    let merged = list_shards(arguments).and_then(|shards| {
+        Ok(combine_in_full(
+            &shards,
+            arguments.out.as_deref(),
+            &find_scenario,
+        )?)
+    });
     // The order of the arms matters: each guard rejects an option for all the kinds below it.
     let outcome = match merged {
         Err(failure) => Err(failure),
@@ -76,8 +81,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
             "--keep is for the shards of an audit: the other jobs have no scenarios to save",
         )),
-        Ok(ReportFromCheckpoints::Comparison(report)) => {
-            return print_comparison(arguments, &report, out);
+        Ok(ReportFromCheckpoints::TabulatedComparison(comparison)) => {
+            return print_comparison(arguments, &comparison, out);
         }
         Ok(ReportFromCheckpoints::Sweep(sweep)) => {
             warn_if_other_model("the result", &sweep.report.model);
@@ -148,7 +153,7 @@ fn print_audit(
 
 fn print_comparison(
     arguments: &Arguments,
-    report: &CompareReport,
+    comparison: &TabulatedComparison,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     if arguments.since.is_given() || arguments.fail_on.owners().is_some() {
@@ -156,7 +161,7 @@ fn print_comparison(
             "--fail-on, --since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));
     }
-    warn_if_other_model("the result", &report.model);
+    warn_if_other_model("the result", &comparison.report.model);
     let summary = arguments.formats.summary_only()?;
-    arguments.table.print(report, &[], None, summary, out)
+    arguments.table.print(comparison, &[], None, summary, out)
 }

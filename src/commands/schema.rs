@@ -4,7 +4,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
 use rebound_batch::benchmark::BenchmarkReport;
 use rebound_batch::check::RegressionFile;
-use rebound_batch::compare::CompareReport;
+use rebound_batch::compare::TabulatedComparison;
 use rebound_batch::suite::{OnRequestReport, TestReport};
 use rebound_batch::{BisectReport, MutateReport, RootCauseReport, ShrinkReport};
 use rebound_explore::ExploreReport;
@@ -101,7 +101,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Run => out.json(&schema_for!(rebound_batch::explain::ExplainedRunReport)),
         SchemaName::Sweep => out.json(&schema_for!(PrintedSweepReport)),
         SchemaName::Swarm => out.json(&schema_for!(PrintedSearchReport)),
-        SchemaName::Compare => out.json(&schema_for!(CompareReport)),
+        SchemaName::Compare => out.json(&schema_for!(TabulatedComparison)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
         SchemaName::State => out.json(&schema_for!(RunStateReport)),
         SchemaName::Check => out.json(&schema_for!(CheckReport)),

@@ -8,8 +8,9 @@ use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
 use rebound_batch::check::CheckOmissions;
 use rebound_batch::check::{
     CheckSubject, RegressionCheckError, RegressionCheckProgress, RegressionCheckResults,
+    RetestedSeed,
 };
-use rebound_batch::compare::{CompareProgress, CompareReport, CompareResult, compare_or_stop};
+use rebound_batch::compare::{CompareProgress, ComparisonSoFar, compare_or_stop};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
 use rebound_batch::trials::TrialProgress;
 use rebound_batch::{
@@ -148,10 +149,7 @@ pub fn benchmark(
 }
 
 /// Runs a comparison. The first Ctrl-C stops it, and gives a report of the finished seeds.
-pub fn compare(
-    options: &CompareOptions,
-    out: &Output,
-) -> Result<(CompareResult, Option<CompareReport>), Failure> {
+pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar, Failure> {
     interrupts::enable_graceful_stop()?;
     let each = (options.behaviours.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
@@ -222,17 +220,30 @@ pub fn check(
     subject: &CheckSubject<'_>,
     out: &Output,
 ) -> Result<(RegressionCheckResults, CheckOmissions), RegressionCheckError> {
-    let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
-    let show = |bar: &ProgressBar, progress: &RegressionCheckProgress| {
+    rebound_batch::check::check_subject(options, subject, &mut check_progress(out))
+}
+
+/// Runs the kept seeds on other software.
+pub fn retest(
+    options: &RegressionCheckOptions,
+    subject: &CheckSubject<'_>,
+    out: &Output,
+) -> Result<(RegressionCheckResults, Vec<RetestedSeed>), RegressionCheckError> {
+    rebound_batch::check::retest(options, subject, &mut check_progress(out))
+}
+
+fn check_progress(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProgress> {
+    fn show(bar: &ProgressBar, progress: &RegressionCheckProgress) -> (u64, u64) {
         bar.set_length(progress.of as u64);
         for item in &progress.failed {
             let scenario = escape(&item.scenario);
             bar.println(format!("FAILED  {scenario} under {}", item.behaviour));
         }
         (0, progress.judged as u64)
-    };
-    let mut observer = ProgressBarUpdater::new(out.progress(0, template), &show);
-    rebound_batch::check::check_subject(options, subject, &mut observer)
+    }
+
+    let template = "{bar:24} {human_pos}/{human_len} checked  ETA {eta}";
+    ProgressBarUpdater::new(out.progress(0, template), &show)
 }
 
 /// Drives a progress bar, and clears it on drop.

@@ -156,7 +156,8 @@ test("a comparison", async (t) => {
 
   await t.test("leads from a check to the command that shows its worst run", async () => {
     const { page, complaints, close } = await open(browser, path);
-    const row = page.getByRole("row", { name: /^pause-first/ }).first();
+    const checks = page.getByRole("group", { name: "handover-slow: runs flagged by each check" });
+    const row = checks.getByRole("row", { name: /^pause-first/ }).first();
     await row.getByRole("link").first().click();
     const { worst_seed: seed } = json.scenarios[0].behaviours[2].findings.bounce;
     const target = page.locator("tr:has(:target)");

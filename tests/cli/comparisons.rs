@@ -321,10 +321,9 @@ fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
         let ran = lab.run(&[&arguments[..], &["--behaviours", &behaviours]].concat());
         let text = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(
-            text.contains(": two-primaries in 3 runs"),
+            text.contains("new: two-primaries (0 seeds to 3"),
             is_worse,
             "{text}"
         );
-        assert!(!text.contains("No figure is"), "{text}");
     }
 }

@@ -127,7 +127,11 @@ fn a_rejected_failover_is_inconclusive_and_quotes_the_error() {
         "8.1,9.0",
     ]);
     assert_eq!(compared.code, 3);
-    assert_says(&compared.stdout, 7, &["inconclusive under 8.1, 9.0", error]);
+    assert_says(
+        &compared.stdout,
+        14,
+        &["inconclusive under 8.1, 9.0", error],
+    );
 }
 
 #[test]
@@ -491,9 +495,10 @@ fn the_answer_comes_first_and_fits_a_screen() {
     }
     let compared = lab.run(&["compare", SLOW, "--seeds", "0..1"]).stdout;
     assert!(height(&compared) <= 50, "{compared}");
+    assert_says(&compared, 4, &["readers", "8.0.0-rc1", "5 bounced"]);
     assert_says(
         &compared,
-        4,
+        50,
         &["Every run is clean under", "flagged under 8.0.0-rc1"],
     );
     let swept = lab.run(&["sweep", SLOW, "--seeds", "0..2"]).stdout;

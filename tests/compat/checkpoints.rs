@@ -79,6 +79,15 @@ fn a_figure_that_a_release_did_not_measure_is_not_shown_as_zero() {
 }
 
 #[test]
+fn the_harm_that_a_release_did_not_divide_among_groups_is_unknown() {
+    let merged = Release::named("cbbd54e").report("merge compare-state.json", 0);
+    let row = &merged["tables"][0]["rows"][1];
+    assert!(row["groups"][0]["errors"].is_object(), "{row}");
+    assert!(row["groups"][0]["bounced_clients"].is_null(), "{row}");
+    assert!(row["against_first"].is_null(), "{row}");
+}
+
+#[test]
 fn the_detail_of_a_version_1_checkpoint_survives() {
     let release = Release::named("d236899");
     let mut state = release.json("sweep-state.json");

@@ -39,6 +39,8 @@ mod finding_name;
 mod merge;
 pub mod mutate;
 mod observer;
+#[doc(hidden)]
+pub mod paired;
 pub mod panics;
 pub mod pool;
 mod ranges;

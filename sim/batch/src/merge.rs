@@ -27,6 +27,9 @@ pub enum MergedCheckpoints {
 pub fn merge(files: &[PathBuf], out: Option<&Path>) -> Result<MergedCheckpoints, Error> {
     match combine(files, out, &|scenario| scenario.load().map(Some))? {
         ReportFromCheckpoints::Comparison(report) => Ok(MergedCheckpoints::Comparison(report)),
+        ReportFromCheckpoints::TabulatedComparison(comparison) => {
+            Ok(MergedCheckpoints::Comparison(Box::new(comparison.report)))
+        }
         ReportFromCheckpoints::Audit(_) | ReportFromCheckpoints::Test(_) => Err(Error::Input(
             "the shards are of an audit or a test, which `stored::combine` merges".to_owned(),
         )),

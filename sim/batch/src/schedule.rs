@@ -85,21 +85,25 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
     })
 }
 
-/// Returns the schedule of the entry with the scenario, behaviour and seed of `case`.
+/// Returns the schedule of the entry with the scenario, behaviour and seed of `case`. Without such
+/// an entry, it returns the schedule with which `check --retest` would run `case`.
 fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> {
     let folder = &path.with_file_name(".");
-    let mut entries = RegressionFile::read(path)?
-        .into_iter()
-        .filter(|entry| entry.pins(folder, case));
-    entries.find_map(|entry| entry.schedule).ok_or_else(|| {
-        Error::Input(format!(
-            "{} has no entry with a schedule for {} under {}, seed {}: check --seed and --behaviour",
-            path.display(),
-            case.plan.path,
-            case.behaviour.name,
-            case.seed
-        ))
-    })
+    let entries = RegressionFile::read(path)?;
+    let pinned = entries.iter().filter(|entry| entry.pins(folder, case));
+    let retested = entries.iter().filter(|it| it.is_retested_by(folder, case));
+
+    let mut candidates = pinned.chain(retested);
+    candidates
+        .find_map(|entry| entry.schedule.clone())
+        .ok_or_else(|| {
+            Error::Input(format!(
+                "{} has no entry with a schedule for {}, seed {}: check --seed and --set",
+                path.display(),
+                case.plan.path,
+                case.seed
+            ))
+        })
 }
 
 /// Converts a positional schedule to named choices, and lists the choices that are left over.

@@ -12,7 +12,7 @@ use rebound_sim::valkey::Behaviour;
 use crate::audit::{AuditCheckpointState, AuditReport};
 pub use crate::checkpoint::CheckpointScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
-use crate::compare::{CompareCheckpointState, CompareReport};
+use crate::compare::{CompareCheckpointState, CompareReport, TabulatedComparison};
 use crate::error::Error;
 use crate::files;
 use crate::seeds::Seeds;
@@ -34,6 +34,19 @@ pub enum ReportFromCheckpoints {
     /// A test of programs.
     #[doc(hidden)]
     Test(Box<TestReport>),
+    /// A comparison with its tables. Only [`inspect_in_full`] and [`combine_in_full`] return it.
+    #[doc(hidden)]
+    TabulatedComparison(Box<TabulatedComparison>),
+}
+
+impl ReportFromCheckpoints {
+    /// Returns a comparison as the variant that released callers expect.
+    fn without_tables(self) -> ReportFromCheckpoints {
+        let ReportFromCheckpoints::TabulatedComparison(comparison) = self else {
+            return self;
+        };
+        ReportFromCheckpoints::Comparison(Box::new(comparison.report))
+    }
 }
 
 /// The kind of job that a checkpoint belongs to.
@@ -79,6 +92,18 @@ pub fn is_checkpoint(path: &Path) -> bool {
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
 pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckpoints, Error> {
+    Ok(inspect_in_full(path, find)?.without_tables())
+}
+
+/// Like [`inspect`], but a comparison keeps its tables.
+///
+/// # Errors
+/// As [`inspect`].
+#[doc(hidden)]
+pub fn inspect_in_full(
+    path: &Path,
+    find: ScenarioLookup<'_>,
+) -> Result<ReportFromCheckpoints, Error> {
     let file = CheckpointFile::to_report(path);
     match job_of(path)? {
         CheckpointedJob::Sweep => return report_sweep(&file.load()?, find),
@@ -100,6 +125,19 @@ pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckp
 /// If a file is not a checkpoint or differs from the first in anything but its seeds, if a seed is
 /// in no file or in two, or if `find` fails.
 pub fn combine(
+    files: &[PathBuf],
+    out: Option<&Path>,
+    find: ScenarioLookup<'_>,
+) -> Result<ReportFromCheckpoints, Error> {
+    Ok(combine_in_full(files, out, find)?.without_tables())
+}
+
+/// Like [`combine`], but a comparison keeps its tables.
+///
+/// # Errors
+/// As [`combine`].
+#[doc(hidden)]
+pub fn combine_in_full(
     files: &[PathBuf],
     out: Option<&Path>,
     find: ScenarioLookup<'_>,
@@ -175,7 +213,7 @@ fn report_comparison(
 
     let plans = plans.iter().map(Option::as_deref);
     let report = state.report(&saved.origin.model, &behaviours, plans);
-    Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
+    Ok(ReportFromCheckpoints::TabulatedComparison(Box::new(report)))
 }
 
 fn report_test(saved: &Checkpoint<TestCheckpointState>) -> ReportFromCheckpoints {

@@ -60,11 +60,10 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
         }
     }
 
-    let changes_run = arguments.target.behaviour.is_some()
-        || (arguments.bless && arguments.target.overrides.is_given());
-    if changes_run && !(keeps_seeds && whole.is_empty()) {
+    let changes_run = arguments.target.behaviour.is_some() || arguments.target.overrides.is_given();
+    if arguments.bless && changes_run && !(keeps_seeds && whole.is_empty()) {
         return Err(Failure::usage(
-            "--behaviour, and --set with --bless, describe one run to keep: expected \
+            "with --bless, --behaviour and --set describe one run to keep: expected \
              `rebound check SCENARIO --bless --seed N`",
         ));
     }

@@ -2,6 +2,7 @@
 
 mod cases;
 mod folders;
+mod next;
 mod text;
 
 use std::collections::BTreeMap;
@@ -10,11 +11,11 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
-    CheckOmissions, CheckSubject, RegressionCheckResults, RegressionFile, RegressionTaskKind,
-    regression_file,
+    CheckOmissions, CheckSubject, RegressionCheckError, RegressionCheckResults, RegressionFile,
+    RegressionTaskKind, RetestedSeed, regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
-use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
+use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals};
 use rebound_sim::scenario::shell_path;
 
 use crate::arguments::ci::CiArguments;
@@ -28,12 +29,11 @@ use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{CheckReport, ReportDocument, page};
-use crate::render::text::format::check_totals;
-use crate::render::text::programs;
+use crate::render::text::{programs, retest};
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
-#[command(mut_arg("behaviour", |option| option.help("With SCENARIO and --seed, the server version to simulate")))]
+#[command(mut_arg("behaviour", |option| option.help("Retest the kept seeds on this server version; with --bless, keep a seed under it")))]
 pub struct Arguments {
     /// Scenario files, built-in names or folders
     #[arg(value_name = "SCENARIO")]
@@ -54,6 +54,10 @@ pub struct Arguments {
     /// flagged seeds, and the seeds of scenarios that an audit has saved
     #[arg(long, conflicts_with = "fail_on")]
     bless: bool,
+    /// Run the kept seeds with this --server, --set or program, and report which findings are gone,
+    /// remain or are new. --behaviour implies it
+    #[arg(long, conflicts_with = "bless")]
+    retest: bool,
     /// With --bless, keep this seed of SCENARIO. In a folder, keep it wherever it is flagged; repeatable
     #[arg(long = "seed", value_name = "N", requires = "bless")]
     seeds_to_keep: Vec<u64>,
@@ -68,11 +72,38 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    fn mode(&self) -> CheckMode {
+        let names_version = self.target.behaviour.is_some() && !self.bless;
+        if self.retest || names_version {
+            CheckMode::Retest
+        } else {
+            CheckMode::Recorded
+        }
+    }
+
     fn default_folder(&self) -> &Path {
         self.scenarios
             .as_deref()
             .unwrap_or(Path::new(SCENARIO_DIRECTORY))
     }
+}
+
+/// The two questions that `check` answers.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum CheckMode {
+    /// Do the seeds and expectations have their recorded results?
+    Recorded,
+    /// Are the findings of the kept seeds gone on other software?
+    Retest,
+}
+
+/// The results of the folders so far.
+#[derive(Default)]
+struct CheckedFolders {
+    items: Vec<ScenarioTestResult>,
+    omissions: CheckOmissions,
+    retested: Vec<RetestedSeed>,
+    next: Vec<String>,
 }
 
 /// Runs the checks. The CI formats are written even if that fails.
@@ -84,19 +115,21 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let mut ci_report = CiReport::new("rebound check", if file.exists() { &file } else { folder });
     ci_report.series = format!("rebound check {}", folder.display());
     let outcome =
-        selected.and_then(|folders| check_and_print(arguments, folders, &mut ci_report, out));
+        selected.and_then(|folders| check_and_print(arguments, &folders, &mut ci_report, out));
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Checks `scenarios`, or the whole folder if there are none.
+/// Checks `scenarios`, or the whole folder if there are none, and adds the results to `checked`.
 fn check_folder(
     arguments: &Arguments,
-    (folder, scenarios): (PathBuf, &[PathBuf]),
+    mode: CheckMode,
+    (folder, scenarios): (&PathBuf, &Vec<PathBuf>),
+    checked: &mut CheckedFolders,
     ci_report: &mut CiReport,
     out: &Output,
-) -> Result<(ScenarioTestReport, CheckOmissions), Failure> {
+) -> Result<(), Failure> {
     let options = RegressionCheckOptions {
-        folder,
+        folder: folder.clone(),
         seeds_per_scenario: arguments.seeds_per_scenario,
         threads: arguments.jobs.threads(),
         bless: arguments.bless,
@@ -135,91 +168,149 @@ fn check_folder(
         fail_on: arguments.fail_on.owners(),
     };
 
-    let (checks, omissions) = match progress::check(&options, &subject, out) {
-        Ok(checks) => checks,
-        Err(error) => {
-            cases::add_broken(ci_report, &error);
-            if error.mistakes.len() < 2 {
-                return Err(error.error.into());
-            }
-            return Err(report_all(
-                error.mistakes.into_iter().map(|mistake| mistake.message),
-            ));
+    let checks = match mode {
+        CheckMode::Recorded => {
+            let (checks, omissions) = progress::check(&options, &subject, out)
+                .map_err(|error| report_broken(error, ci_report))?;
+            print_blessed(arguments, &checks, folder, servers.is_some());
+            cases::add(ci_report, &checks.items, &omissions.warnings);
+            cases::add_skipped(ci_report, &omissions.skipped);
+
+            checked
+                .next
+                .extend(next::for_flagged_seeds(arguments, &checks.items));
+            checked.omissions.skipped.extend(omissions.skipped);
+            checked.omissions.warnings.extend(omissions.warnings);
+            checks
+        }
+        CheckMode::Retest => {
+            let (checks, seeds) = progress::retest(&options, &subject, out)
+                .map_err(|error| report_broken(error, ci_report))?;
+            cases::add(ci_report, &checks.items, &[]);
+
+            checked.next.extend(next::for_retest(&seeds));
+            checked.retested.extend(seeds);
+            checks
         }
     };
 
+    print_warnings(arguments, &checks);
+    checked.items.extend(checks.report.items);
+    Ok(())
+}
+
+/// Adds the cases of a check that has ended with `error`, and returns the failure to print.
+fn report_broken(error: RegressionCheckError, ci_report: &mut CiReport) -> Failure {
+    cases::add_broken(ci_report, &error);
+    if error.mistakes.len() < 2 {
+        return error.error.into();
+    }
+    report_all(error.mistakes.into_iter().map(|mistake| mistake.message))
+}
+
+/// Lists the entries that `--bless` has written in `folder`.
+fn print_blessed(
+    arguments: &Arguments,
+    checks: &RegressionCheckResults,
+    folder: &Path,
+    has_servers: bool,
+) {
     for entry in &checks.blessed {
         print_message(&format!(
             "blessed {} under {}, seed {}: {} (before: {})",
             entry.scenario, entry.behaviour, entry.seeds, entry.found, entry.expected
         ));
     }
+
     if !checks.blessed.is_empty() && !arguments.seeds_to_keep.is_empty() {
-        let folder = shell_path(&options.folder.to_string_lossy());
-        let has_software = servers.is_some() || arguments.programs.is_given();
-        let with = if has_software {
+        let with = if has_servers || arguments.programs.is_given() {
             " and the same servers and programs"
         } else {
             ""
         };
-        let file = regression_file(&options.folder);
         print_message(&format!(
-            "wrote {}; test it with `rebound check {folder}`{with}",
-            file.display()
+            "wrote {}; test it with `rebound check {}`{with}",
+            regression_file(folder).display(),
+            shell_path(&folder.to_string_lossy())
         ));
     }
-
-    print_warnings(arguments, &checks);
-    cases::add(ci_report, &checks.items, &omissions.warnings);
-    cases::add_skipped(ci_report, &omissions.skipped);
-    Ok((checks.report, omissions))
 }
 
-/// Checks each folder with its named scenarios, prints one report for all, and returns the exit
-/// code of the worst outcome.
-fn check_and_print(
+/// Checks each folder with its named scenarios, and returns one report for all.
+fn check_folders(
     arguments: &Arguments,
-    folders: BTreeMap<PathBuf, Vec<PathBuf>>,
+    mode: CheckMode,
+    folders: &BTreeMap<PathBuf, Vec<PathBuf>>,
     ci_report: &mut CiReport,
-    out: &mut Output,
-) -> Result<Exit, Failure> {
-    let mut items = Vec::new();
-    let mut omissions = CheckOmissions::default();
-    for (folder, scenarios) in folders {
-        let (report, omitted) = check_folder(arguments, (folder, &scenarios), ci_report, out)?;
-        items.extend(report.items);
-        omissions.skipped.extend(omitted.skipped);
-        omissions.warnings.extend(omitted.warnings);
+    out: &Output,
+) -> Result<CheckReport, Failure> {
+    let mut checked = CheckedFolders::default();
+    for folder in folders {
+        check_folder(arguments, mode, folder, &mut checked, ci_report, out)?;
     }
 
     let all = ScenarioTestReport {
         schema: ScenarioTestReport::SCHEMA.to_owned(),
         model: MODEL.to_owned(),
-        totals: ScenarioTestTotals::of(&items),
-        items,
+        totals: ScenarioTestTotals::of(&checked.items),
+        items: checked.items,
     };
-    let report = CheckReport::new(all, omissions);
+    let next = checked.next.into_iter().unique().take(next::MAX_COMMANDS);
+    Ok(CheckReport {
+        retested: checked.retested,
+        next: next.collect(),
+        ..CheckReport::new(all, checked.omissions)
+    })
+}
 
-    ci_report.heading = check_totals(&report.totals);
+/// Checks the folders, prints the report, and returns the exit code of the worst outcome.
+fn check_and_print(
+    arguments: &Arguments,
+    folders: &BTreeMap<PathBuf, Vec<PathBuf>>,
+    ci_report: &mut CiReport,
+    out: &mut Output,
+) -> Result<Exit, Failure> {
+    let mut mode = arguments.mode();
+    let mut report = check_folders(arguments, mode, folders, ci_report, out)?;
+
+    // Real servers with nothing recorded to check can only be meant for the model's seeds.
+    let mut files = folders.keys().map(|folder| regression_file(folder));
+    let names_only_servers = arguments.target.servers.is_given() && !arguments.programs.is_given();
+    if mode == CheckMode::Recorded
+        && report.items.is_empty()
+        && names_only_servers
+        && !arguments.bless
+        && files.any(|file| RegressionFile::has_seeds_of_model(&file))
+    {
+        mode = CheckMode::Retest;
+        ci_report.cases.clear();
+        report = check_folders(arguments, mode, folders, ci_report, out)?;
+    }
+
+    ci_report.heading = report.heading();
+    if mode == CheckMode::Retest {
+        // Code scanning must not take a retest's findings for those of the recorded results.
+        ci_report.series += " --retest";
+        let limits = retest::limits(&report.retested);
+        ci_report
+            .figures
+            .extend(limits.map(|text| ("limits", text)));
+    }
+    let next = report
+        .next
+        .iter()
+        .map(|command| ("next", format!("`{command}`")));
+    ci_report.figures.extend(next);
+
     let document = ReportDocument::Check(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    out.report(&report, |out| text::text(out, &report, arguments.passed))?;
+    out.report(&report, |out| match mode {
+        CheckMode::Recorded => text::text(out, &report, arguments.passed),
+        CheckMode::Retest => text::retest_text(out, &report),
+    })?;
 
     if report.items.is_empty() {
-        let folder = match &arguments.paths[..] {
-            [] => arguments.default_folder().display().to_string(),
-            paths => paths.iter().map(|path| path.display()).join(", "),
-        };
-        let which = if report.skipped.is_empty() {
-            ""
-        } else {
-            " that applies"
-        };
-        let message = format!(
-            "nothing to check: no scenario in {folder} has an expectation{which}; \
-             add one, such as \"expect\": [{{\"verdict\": \"clean\"}}]"
-        );
-        let nothing = Failure::new(Exit::NothingRan, message);
+        let nothing = Failure::new(Exit::NothingRan, why_nothing_ran(arguments, mode, &report));
         print_message(&nothing.message);
         ci_report.record_failure(&nothing);
         return Ok(nothing.exit);
@@ -230,7 +321,9 @@ fn check_and_print(
     Ok(if report.totals.failed > 0 {
         Exit::Flagged
     } else if report.items.iter().any(text::is_untested) {
-        print_message(if arguments.bless {
+        print_message(if mode == CheckMode::Retest {
+            "an untested seed cannot show that its findings are gone"
+        } else if arguments.bless {
             "a run that tests nothing was not blessed: make its fault meet the clients, or save a new one with `rebound test`"
         } else {
             "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --bless"
@@ -241,6 +334,29 @@ fn check_and_print(
     } else {
         Exit::Clean
     })
+}
+
+fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport) -> String {
+    let place = match &arguments.paths[..] {
+        [] => arguments.default_folder().display().to_string(),
+        paths => paths.iter().map(|path| path.display()).join(", "),
+    };
+    if mode == CheckMode::Retest {
+        return format!(
+            "nothing to check: {place} has no kept seed; keep one with \
+             `rebound check SCENARIO --bless --seed N`"
+        );
+    }
+
+    let which = if report.skipped.is_empty() {
+        ""
+    } else {
+        " that applies"
+    };
+    format!(
+        "nothing to check: no scenario in {place} has an expectation{which}; \
+         add one, such as \"expect\": [{{\"verdict\": \"clean\"}}]"
+    )
 }
 
 /// Warns of the limits that programs have met, and of seeds of `--seed` that were not kept.

@@ -9,6 +9,8 @@ use rebound_sim::scenario::escape;
 use crate::output::{Output, Style};
 use crate::render::report::CheckReport;
 use crate::render::text::format::{check_totals, count};
+use crate::render::text::retest;
+use crate::render::text::summary::paragraph;
 
 /// Returns whether an item is a seed whose run has tested nothing.
 pub fn is_untested(item: &ScenarioTestResult) -> bool {
@@ -86,8 +88,55 @@ pub fn text(out: &Output, report: &CheckReport, passed: bool) -> String {
     if still_flagged > 0 && !out.quiet() {
         let seeds = count(still_flagged, "seed");
         text += &format!("Still flagged, as recorded: {seeds}. That counts as passed.\n");
+        if report.next.is_empty() {
+            text += "After a fix, `check --retest` says which findings are gone.\n";
+        }
     }
-    text
+    text + &list_next_commands(out, report)
+}
+
+/// Lists the fate of each kept seed's findings, the totals, and the limits of the result.
+pub fn retest_text(out: &Output, report: &CheckReport) -> String {
+    if report.retested.is_empty() {
+        return String::new();
+    }
+
+    let mut text = String::new();
+    for (item, seed) in report.items.iter().zip(&report.retested) {
+        let (style, word) = match item.outcome {
+            CheckOutcome::Passed | CheckOutcome::Drifted if out.quiet() => continue,
+            CheckOutcome::Passed | CheckOutcome::Drifted => (Style::Good, "passed  "),
+            CheckOutcome::Failed => (Style::Bad, "FAILED  "),
+            CheckOutcome::NotJudged => (Style::Warning, "untested"),
+        };
+        text += &format!(
+            "{} {}, seed {}, kept under {}\n",
+            out.paint(style, word),
+            escape(&item.scenario),
+            escape(&item.seeds),
+            escape(&seed.kept_under),
+        );
+        text += &paragraph(&escape(&item.found), "         ");
+        if let Some(replay) = &item.replay {
+            text += &format!("         {replay}\n");
+        }
+    }
+
+    text += &format!("{}\n", report.heading());
+    if let Some(limits) = retest::limits(&report.retested)
+        && !out.quiet()
+    {
+        text += &paragraph(&limits, "");
+    }
+    text + &list_next_commands(out, report)
+}
+
+fn list_next_commands(out: &Output, report: &CheckReport) -> String {
+    if report.next.is_empty() || out.quiet() {
+        return String::new();
+    }
+    let lines = report.next.iter().map(|command| format!("  {command}\n"));
+    format!("\nNext:\n{}", lines.format(""))
 }
 
 /// Lists each reason once, followed by its files.

@@ -1,6 +1,7 @@
 //! `rebound compare`: runs several server versions, or scenario variants, on the same seeds.
 
 mod benchmark;
+mod harm_table;
 mod overview;
 mod table;
 mod variant_table;
@@ -12,9 +13,7 @@ use std::sync::Arc;
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
 use rebound_batch::CompareOptions;
-use rebound_batch::compare::{
-    CompareCompletion, CompareReport, Metric, ScenarioComparison, check_behaviours,
-};
+use rebound_batch::compare::{Metric, ScenarioComparison, TabulatedComparison, check_behaviours};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -107,17 +106,17 @@ impl Arguments {
     /// Prints the report, writes the requested files and returns the exit code.
     fn finish(
         &self,
-        report: CompareReport,
+        comparison: TabulatedComparison,
         warnings: &[Vec<String>],
         notice: Option<&str>,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
         let exit = self
             .table
-            .print(&report, warnings, notice, &self.summary, out)?;
+            .print(&comparison, warnings, notice, &self.summary, out)?;
 
         if let Some(path) = &self.html {
-            let document = ReportDocument::Compare(Box::new(report));
+            let document = ReportDocument::Compare(Box::new(comparison));
             let mut html = page(&document, &[]);
             if let Some(notice) = notice {
                 html = with_notice(&html, notice);
@@ -149,8 +148,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.changes_scenario() || arguments.side_by_side {
         let chosen = names.iter().map(|name| behaviour_named(name.trim()));
         let chosen: Vec<_> = chosen.try_collect()?;
-        let (report, warnings) = variants::run(arguments, &chosen, out)?;
-        return arguments.finish(report, &warnings, None, out);
+        let (comparison, warnings) = variants::run(arguments, &chosen, out)?;
+        return arguments.finish(comparison, &warnings, None, out);
     }
 
     if names.is_empty() {
@@ -201,43 +200,42 @@ fn compare_behaviours(
         resume: seed_arguments.and_then(|seeds| seeds.resume.clone()),
     };
 
-    let (result, partial) = progress::compare(&options, out)?;
+    let result = progress::compare(&options, out)?;
     let mut notice = None;
-    let report = match result.outcome {
-        CompareCompletion::Done(report) => report,
-        CompareCompletion::Stopped { runs, of } => {
-            let stopped = format!("stopped after {runs} of {of} runs");
-            let resume = if options.resume.is_some() {
-                ": the same command continues from there"
-            } else {
-                ""
-            };
-            print_message(&format!("{stopped}{resume}"));
+    if result.runs < result.of {
+        let stopped = format!("stopped after {} of {} runs", result.runs, result.of);
+        let resume = if options.resume.is_some() {
+            ": the same command continues from there"
+        } else {
+            ""
+        };
+        print_message(&format!("{stopped}{resume}"));
 
-            let Some(report) = partial else {
-                arguments
-                    .summary
-                    .write(|| format!("## rebound compare: {stopped}\n\n"))?;
-                result.saved?;
-                return Ok(Exit::Inconclusive);
-            };
-            notice = Some(format!(
-                "The comparison {stopped}. It lacks the other seeds, and any scenario that had not begun."
-            ));
-            Box::new(report)
+        if result.runs == 0 {
+            arguments
+                .summary
+                .write(|| format!("## rebound compare: {stopped}\n\n"))?;
+            result.saved?;
+            return Ok(Exit::Inconclusive);
         }
-    };
+        notice = Some(format!(
+            "The comparison {stopped}. It lacks the other seeds, and any scenario that had not begun."
+        ));
+    }
 
     let versions = SimulatedVersions {
         simulated: &options.behaviours,
         requested: &arguments.behaviours,
     };
-    let scenarios = options.plans.iter().zip(&report.scenarios);
+    let scenarios = options
+        .plans
+        .iter()
+        .zip(&result.comparison.report.scenarios);
     let warnings: Vec<Vec<String>> = scenarios
         .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
         .collect();
 
-    let exit = arguments.finish(*report, &warnings, notice.as_deref(), out)?;
+    let exit = arguments.finish(result.comparison, &warnings, notice.as_deref(), out)?;
     // A failure to save the checkpoint is reported only now, so that the results are not lost.
     result.saved?;
     Ok(if notice.is_some() {
@@ -290,27 +288,28 @@ impl TableFormatArgument {
     /// Prints a comparison below any `notice`, writes its summary and returns the exit code.
     pub fn print(
         self,
-        report: &CompareReport,
+        comparison: &TabulatedComparison,
         warnings: &[Vec<String>],
         notice: Option<&str>,
         summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
+        let report = &comparison.report;
         let markdown = || match &report.variants {
-            Some(variants) => variant_table::markdown(report, variants),
-            None => table::markdown(report),
+            Some(variants) => variant_table::markdown(comparison, variants),
+            None => table::markdown(comparison),
         };
         let notice = notice.map_or(String::new(), |notice| format!("{notice}\n\n"));
 
         if !out.json_wanted() && self.table != TableFormat::Csv {
             out.text(&notice)?;
         }
-        out.report(report, |out| match (self.table, &report.variants) {
+        out.report(comparison, |out| match (self.table, &report.variants) {
             (TableFormat::Terminal, Some(variants)) => {
-                variant_table::terminal(out, report, variants, warnings)
+                variant_table::terminal(out, comparison, variants, warnings)
             }
             (TableFormat::Terminal, None) if out.quiet() => table::verdicts(report),
-            (TableFormat::Terminal, None) => table::terminal(out, report, warnings),
+            (TableFormat::Terminal, None) => table::terminal(out, comparison, warnings),
             (TableFormat::Markdown, _) => markdown(),
             (TableFormat::Csv, Some(variants)) => variant_table::csv(variants),
             (TableFormat::Csv, None) => table::csv(report),

@@ -3,13 +3,14 @@
 use std::iter::{once, repeat_n};
 
 use itertools::Itertools;
-use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
+use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison, TabulatedComparison};
 use rebound_sim::results::TruncatedSeedList;
 
-use super::overview;
+use super::{harm_table, overview};
 use crate::output::{Output, Style};
 use crate::render::ci::markdown::escape;
 use crate::render::text::comparison::conclusion::{flagged_by, largest_change, sentences};
+use crate::render::text::comparison::harms::too_few_seeds_note;
 use crate::render::text::comparison::rows::{ComparisonRow, differences, figures};
 use crate::render::text::format::{grouped, share, wrap};
 use crate::render::text::table::AlignedTable;
@@ -35,15 +36,21 @@ fn behaviour_names(scenario: &ScenarioComparison) -> Vec<&str> {
 }
 
 /// Returns the text for a terminal. `warnings` has a list for each scenario, or is empty.
-pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) -> String {
+pub fn terminal(
+    out: &Output,
+    comparison: &TabulatedComparison,
+    warnings: &[Vec<String>],
+) -> String {
+    let report = &comparison.report;
     let texts = report
         .scenarios
         .iter()
+        .zip(&comparison.tables)
         .enumerate()
-        .map(|(index, scenario)| {
+        .map(|(index, (scenario, harms))| {
             let title = format!("{}, seeds {}", scenario.scenario, report.seeds);
             let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
-            let mut parts = vec![overview::text(out, &title, scenario, warnings)];
+            let mut parts = vec![overview::text(out, &title, scenario, harms, warnings)];
             if out.verbose() {
                 parts.extend(verbose_paragraphs(out, report, scenario));
             }
@@ -134,18 +141,26 @@ pub(super) fn text_table(
     table.render_split(out, width::table())
 }
 
-pub fn markdown(report: &CompareReport) -> String {
+pub fn markdown(comparison: &TabulatedComparison) -> String {
+    let report = &comparison.report;
     let mut parts = Vec::new();
-    for scenario in &report.scenarios {
+    for (scenario, harms) in report.scenarios.iter().zip(&comparison.tables) {
         let title = escape(&scenario.scenario);
         let names = behaviour_names(scenario);
         parts.push(format!("## {title}, seeds {}\n", report.seeds));
+        parts.push(harm_table::markdown(harms));
         if let Some(change) = largest_change(scenario) {
             parts.push(escape(&change) + "\n");
         }
         let item =
             |(name, text): (&str, String)| format!("- **{}**: {}\n", escape(name), escape(&text));
-        parts.push(sentences(scenario).into_iter().map(item).collect());
+        parts.push(
+            sentences(scenario, Some(harms))
+                .into_iter()
+                .map(item)
+                .collect(),
+        );
+        parts.extend(too_few_seeds_note(harms).map(|note| escape(note) + "\n"));
 
         let flagged_by = flagged_by(scenario);
         if !flagged_by.is_empty() {

@@ -1,12 +1,14 @@
 //! Renders a comparison of scenario variants for a terminal, in Markdown and as CSV.
 
 use itertools::Itertools;
-use rebound_batch::compare::{CompareReport, VariantComparison};
+use rebound_batch::compare::{TabulatedComparison, VariantComparison};
 
+use super::harm_table;
 use super::table::{csv_field, markdown_table, text_table};
 use crate::output::{Output, Style};
 use crate::render::ci;
 use crate::render::ci::markdown::{code_block, escape};
+use crate::render::text::comparison::harms::too_few_seeds_note;
 use crate::render::text::comparison::rows::ComparisonRow;
 use crate::render::text::comparison::variants::{
     HEADS, best, caption, caveats, conclusion, discarded, instructions, notes, recipes, rows, title,
@@ -17,10 +19,12 @@ use crate::render::text::summary::{paragraph, warnings};
 /// Returns the text for a terminal. `warnings` has a list for each scenario.
 pub fn terminal(
     out: &Output,
-    report: &CompareReport,
+    comparison: &TabulatedComparison,
     variants: &VariantComparison,
     warnings: &[Vec<String>],
 ) -> String {
+    let report = &comparison.report;
+    let harms = comparison.tables.first();
     let rows = rows(variants);
     let table = text_table(out, "", &HEADS, &rows);
     if out.quiet() {
@@ -31,14 +35,22 @@ pub fn terminal(
     if let Some(conclusion) = conclusion(variants) {
         text += &paragraph(&conclusion, "");
     }
-    text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
+    if let Some(harms) = harms {
+        text += &harm_table::terminal(out, harms);
+    }
+    if harms.is_none() || out.verbose() {
+        text += &format!("\n{table}\n{}", paragraph(&caption(report), ""));
+    }
 
     // The first row is the baseline, with which the notes compare each other row.
     for (index, row) in rows.iter().enumerate().skip(1) {
         text += &format!("\n{}\n", out.paint(Style::Bold, &row.label));
-        for note in notes(variants, index, out.verbose()) {
+        for note in notes(variants, harms, index, out.verbose()) {
             text += &paragraph(&note, "  ");
         }
+    }
+    if let Some(note) = harms.and_then(too_few_seeds_note) {
+        text += &format!("\n{}", paragraph(note, ""));
     }
     for sentence in discarded(variants) {
         text += &format!("\n{}", paragraph(&sentence, ""));
@@ -65,7 +77,9 @@ pub fn terminal(
     text
 }
 
-pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String {
+pub fn markdown(comparison: &TabulatedComparison, variants: &VariantComparison) -> String {
+    let report = &comparison.report;
+    let harms = comparison.tables.first();
     let sentence = |text: String| format!("\n{}\n", escape(&text));
     let escaped = |row: ComparisonRow| ComparisonRow {
         label: escape(&row.label),
@@ -73,13 +87,20 @@ pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String 
     };
     let rows: Vec<ComparisonRow> = rows(variants).into_iter().map(escaped).collect();
     let mut text = format!("## {}\n", escape(&title(report)));
+    if let Some(harms) = harms {
+        text += &format!("\n{}", harm_table::markdown(harms));
+    }
     text.extend(conclusion(variants).map(sentence));
     text.extend(caveats(report, variants).into_iter().map(sentence));
     text += &format!("\n{}", markdown_table("", &HEADS, &rows));
     text += &sentence(caption(report));
     for (index, row) in rows.iter().enumerate().skip(1) {
         text += &format!("\n### {}\n", row.label);
-        text.extend(notes(variants, index, false).into_iter().map(sentence));
+        text.extend(
+            notes(variants, harms, index, false)
+                .into_iter()
+                .map(sentence),
+        );
     }
     text.extend(discarded(variants).into_iter().map(sentence));
     if let Some((label, change)) = best(variants) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::Seeds;
-use rebound_batch::compare::{CompareReport, ScenarioVariant, compare_variants, suggest};
+use rebound_batch::compare::{ScenarioVariant, TabulatedComparison, suggest, tabulate_variants};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
@@ -21,28 +21,29 @@ pub fn run(
     arguments: &Arguments,
     behaviours: &[&'static Behaviour],
     out: &Output,
-) -> Result<(CompareReport, Vec<Vec<String>>), Failure> {
+) -> Result<(TabulatedComparison, Vec<Vec<String>>), Failure> {
     check_options(arguments, behaviours)?;
     let seeds = arguments.seeds.as_ref().map(SeedArguments::resolve);
     let seeds = seeds.transpose()?.map(|(seeds, _)| seeds);
     let variants = scenario_variants(arguments, behaviours.first().copied())?;
     let threads = arguments.jobs.threads();
-    let report = out.with_spinner(&variants[0].plan.name, || {
+    let comparison = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
-            suggest(&variants[0], seeds, threads)
+            suggest(&variants[0], seeds, threads).map(TabulatedComparison::from)
         } else {
-            compare_variants(&variants, &seeds.unwrap_or(DEFAULT_SEEDS), threads)
+            tabulate_variants(&variants, &seeds.unwrap_or(DEFAULT_SEEDS), threads)
         }
     })?;
-    let warnings = (variants.iter().zip(&report.scenarios)).map(|(variant, scenario)| {
-        let versions = SimulatedVersions {
-            simulated: &[variant.behaviour],
-            requested: &arguments.behaviours,
-        };
-        warnings_of(&variant.plan, versions, scenario)
-    });
+    let warnings =
+        (variants.iter().zip(&comparison.report.scenarios)).map(|(variant, scenario)| {
+            let versions = SimulatedVersions {
+                simulated: &[variant.behaviour],
+                requested: &arguments.behaviours,
+            };
+            warnings_of(&variant.plan, versions, scenario)
+        });
     let warnings = warnings.collect();
-    Ok((report, warnings))
+    Ok((comparison, warnings))
 }
 
 /// Rejects the options that apply only to a comparison of behaviours.

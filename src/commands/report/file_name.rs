@@ -28,7 +28,8 @@ pub fn default_stem(document: &ReportDocument) -> String {
             "{}-{}-seeds-{}-{}",
             sweep.scenario, sweep.behaviour, sweep.seeds.from, sweep.seeds.to
         ),
-        ReportDocument::Compare(compare) => {
+        ReportDocument::Compare(comparison) => {
+            let compare = &comparison.report;
             let prefix = match &compare.scenarios[..] {
                 [only] => format!("{}-", only.scenario),
                 _ => String::new(),

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use rebound_batch::check::CheckSubject;
-use rebound_batch::compare::CompareCompletion;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{CompareOptions, RegressionCheckOptions, Seeds, SweepOptions};
 
@@ -96,13 +95,14 @@ fn comparison_document(
         threads: arguments.jobs.threads(),
         ..CompareOptions::new(plans, behaviours, seeds)
     };
-    match progress::compare(&options, out)?.0.outcome {
-        CompareCompletion::Done(report) => Ok(ReportDocument::Compare(report)),
-        CompareCompletion::Stopped { .. } => Err(Failure::new(
+    let result = progress::compare(&options, out)?;
+    if result.runs < result.of {
+        return Err(Failure::new(
             Exit::Inconclusive,
             "the comparison was stopped: no page was written",
-        )),
+        ));
     }
+    Ok(ReportDocument::Compare(Box::new(result.comparison)))
 }
 
 /// Checks a folder of scenarios. `--seeds 0..N` sets the number of seeds per expectation.

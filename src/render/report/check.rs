@@ -1,7 +1,7 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
-use rebound_batch::check::{CheckOmissions, KeptVersionWarning, SkippedFile};
+use rebound_batch::check::{CheckOmissions, KeptVersionWarning, RetestedSeed, SkippedFile};
 use rebound_sim::results::{
     CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
     Verdict,
@@ -12,7 +12,8 @@ use serde::{Deserialize, Serialize};
 use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
-use crate::render::text::format::{count, grouped};
+use crate::render::text::format::{check_totals, count, grouped};
+use crate::render::text::retest;
 
 /// The result of `rebound check --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
@@ -32,6 +33,12 @@ pub struct CheckReport {
     pub warnings: Vec<KeptVersionWarning>,
     /// The number of items with each outcome.
     pub totals: ScenarioTestTotals,
+    /// In a retest, the findings of each item that are gone, remain or are new. Otherwise missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retested: Vec<RetestedSeed>,
+    /// The commands to run next. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub next: Vec<String>,
 }
 
 impl CheckReport {
@@ -43,6 +50,17 @@ impl CheckReport {
             skipped: omissions.skipped,
             warnings: omissions.warnings,
             totals: report.totals,
+            retested: Vec::new(),
+            next: Vec::new(),
+        }
+    }
+
+    /// Returns the result on one line.
+    pub fn heading(&self) -> String {
+        if self.retested.is_empty() {
+            check_totals(&self.totals)
+        } else {
+            retest::totals(&self.retested)
         }
     }
 }
@@ -50,9 +68,14 @@ impl CheckReport {
 pub fn page(report: &CheckReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
+    let subject = if report.retested.is_empty() {
+        "Regression seeds, and what scenarios expect of each behaviour"
+    } else {
+        "Kept seeds, retested"
+    };
     let subtitle = markup!(
-        "Regression seeds, and what scenarios expect of each behaviour: <span class=\"verdict \
-         {}\">{}</span>. Model {}.",
+        "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
+        subject,
         verdict.name(),
         word,
         report.model
@@ -72,6 +95,8 @@ pub fn page(report: &CheckReport) -> String {
     let body = [
         html::heading("Check", &subtitle),
         shares,
+        render_retest(report),
+        render_next(&report.next),
         warnings_section(&report.warnings),
         render_matrix(report),
         render_filter_bar(report),
@@ -95,6 +120,60 @@ pub fn verdict(report: &CheckReport) -> (Verdict, &'static str) {
     } else {
         (Verdict::Clean, "passed")
     }
+}
+
+/// Renders the totals of a retest, and a row for each seed. Empty for any other check.
+fn render_retest(report: &CheckReport) -> Markup {
+    if report.retested.is_empty() {
+        return Markup::default();
+    }
+
+    let heads = [
+        "Scenario",
+        "Seed",
+        "Kept under",
+        "Gone",
+        "Remaining",
+        "New",
+        "Not judged",
+    ];
+    let table = Table::new("The findings of each kept seed");
+    let mut table = heads.into_iter().fold(table, Table::text);
+    for seed in &report.retested {
+        let mut cells = vec![
+            Cell::text(&seed.scenario),
+            Cell::text(&seed.seed),
+            Cell::text(&seed.kept_under),
+            Cell::text(&seed.gone.join(", ")),
+        ];
+        for checks in [&seed.remaining, &seed.new] {
+            cells.push(Cell::html(markup!(
+                "<span class=\"some\">{}</span>",
+                checks.join(", ")
+            )));
+        }
+        let checks = seed.not_judged.join(", ");
+        cells.push(Cell::text(&match &seed.doubt {
+            Some(doubt) if checks.is_empty() => doubt.clone(),
+            Some(doubt) => format!("{checks}: {doubt}"),
+            None => checks,
+        }));
+        table.row(cells);
+    }
+
+    markup!(
+        "{}{}{}",
+        html::answer(&[], &format!("{}.", report.heading())),
+        table.render(),
+        html::caveats(retest::limits(&report.retested).as_slice())
+    )
+}
+
+fn render_next(commands: &[String]) -> Markup {
+    let lines = commands.iter();
+    lines
+        .map(|line| markup!("<p>Next: {}</p>\n", command(line)))
+        .collect()
 }
 
 /// An item with its index in the report, which its HTML anchor uses.

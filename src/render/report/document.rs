@@ -1,7 +1,7 @@
 //! The results that can be rendered as an HTML page.
 
 use rebound_batch::audit::AuditReport;
-use rebound_batch::compare::CompareReport;
+use rebound_batch::compare::{CompareReport, TabulatedComparison};
 use rebound_batch::suite::TestReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
@@ -16,7 +16,7 @@ pub enum ReportDocument {
     SideBySide(Box<SideBySideRuns>),
     /// A sweep, with a warning if its scenario names no version.
     Sweep(Box<SweepReport>, Box<SweepExtensions>, Option<String>),
-    Compare(Box<CompareReport>),
+    Compare(Box<TabulatedComparison>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
     Test(Box<TestReport>),
@@ -37,7 +37,7 @@ impl ReportDocument {
             ReportDocument::Run(run) => &run.report.model,
             ReportDocument::SideBySide(_) => MODEL,
             ReportDocument::Sweep(report, ..) => &report.model,
-            ReportDocument::Compare(report) => &report.model,
+            ReportDocument::Compare(comparison) => &comparison.report.model,
             ReportDocument::Check(report) => &report.model,
             ReportDocument::Test(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,

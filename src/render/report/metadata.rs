@@ -13,7 +13,7 @@ use crate::output::sanitize;
 use crate::render::html::markup;
 use crate::render::text::audit;
 use crate::render::text::comparison::variants::best;
-use crate::render::text::format::{check_totals, count, found_by, grouped};
+use crate::render::text::format::{count, found_by, grouped};
 
 /// The name of the `<meta>` element.
 const META_NAME: &str = "rebound-page";
@@ -67,7 +67,7 @@ impl ReportIndexColumns {
                 seeds: report.seeds.to_string(),
                 behaviours: vec![report.behaviour.clone()],
             },
-            ReportDocument::Compare(report) => of_comparison(kind, report),
+            ReportDocument::Compare(comparison) => of_comparison(kind, &comparison.report),
             ReportDocument::Check(report) => of_check(kind, report),
             ReportDocument::Test(report) => ReportIndexColumns {
                 kind,
@@ -177,7 +177,7 @@ fn of_check(kind: String, report: &check::CheckReport) -> ReportIndexColumns {
     ReportIndexColumns {
         kind,
         verdict: Some(check::verdict(report).0),
-        result: check_totals(&report.totals),
+        result: report.heading(),
         seeds: String::new(),
         behaviours: behaviours.into_iter().cloned().collect(),
     }

@@ -12,6 +12,7 @@ pub mod latency;
 pub mod on_request;
 pub mod programs;
 pub mod recipe;
+pub mod retest;
 pub mod row;
 pub mod suite;
 pub mod summary;

@@ -36,7 +36,17 @@ fn a_kept_seed_follows_a_bug_through_its_fix_and_its_return() {
     write_app(&lab, &format!("print('edited') or {BUG}"));
     output(&lab, &format!("{CHECK} {APP}"), 0);
 
+    output(&lab, &format!("{CHECK} --retest {APP}"), 1);
+
     write_app(&lab, "False");
+    assert_in_order(
+        &output(&lab, &format!("{CHECK} --retest {APP}"), 0),
+        &["program-failed is gone"],
+    );
+    assert_in_order(
+        &output(&lab, &format!("{CHECK} --retest"), 3),
+        &["untested", "needs --program"],
+    );
     assert_in_order(
         &output(&lab, &format!("{CHECK} {APP}"), 1),
         &["program-failed", "found clean"],

@@ -30,6 +30,7 @@ mod owners;
 mod pod_networks;
 mod programs;
 mod protocol;
+mod retests;
 mod runbooks;
 mod runs;
 mod safety;

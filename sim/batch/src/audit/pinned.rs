@@ -1,6 +1,7 @@
 //! An audit's symptom in a regression seed. A longer outage or another full resync changes neither
 //! the verdict nor the checks of a run, so the seed also pins the amount.
 
+use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::fmt;
 
@@ -89,6 +90,20 @@ impl PinnedSymptom {
         let high = self.amount.max(other.amount);
         measured_symptom(&self.name).map_or(low == high, |symptom| !symptom.exceeds(high, low))
     }
+
+    /// Compares this amount with an `earlier` one, within the margins of an audit. Returns `None`
+    /// if both are zero, or if the symptom is a finding and no figure.
+    pub fn compare_figure(&self, earlier: &PinnedSymptom) -> Option<Ordering> {
+        measured_symptom(&self.name)?;
+        match (self.amount, earlier.amount) {
+            (0, 0) => None,
+            (0, _) => Some(Ordering::Less),
+            _ if self.agrees_with(earlier) => Some(Ordering::Equal),
+            // Other commands fail now, so the symptom has not gone.
+            _ if self.commands.is_some() => Some(Ordering::Greater),
+            (now, before) => Some(now.cmp(&before)),
+        }
+    }
 }
 
 impl fmt::Display for PinnedSymptom {
@@ -115,6 +130,33 @@ impl fmt::Display for PinnedSymptom {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_figure_has_changed_only_beyond_the_margins_of_an_audit() {
+        for (name, amounts, expected) in [
+            (
+                "write-outage",
+                [2_400_000_000, 2_000_000_000],
+                Some(Ordering::Equal),
+            ),
+            (
+                "write-outage",
+                [9_000_000_000, 2_000_000_000],
+                Some(Ordering::Less),
+            ),
+            ("full-resyncs", [0, 1], Some(Ordering::Greater)),
+            ("lost-writes", [1, 0], Some(Ordering::Less)),
+            ("lost-writes", [0, 0], None),
+            ("lasting no-primary", [1, 0], None),
+        ] {
+            let [earlier, now] = amounts.map(|amount| PinnedSymptom {
+                commands: None,
+                name: name.to_owned(),
+                amount,
+            });
+            assert_eq!(now.compare_figure(&earlier), expected, "{earlier}, {now}");
+        }
+    }
 
     #[test]
     fn amounts_agree_within_the_margins_of_an_audit() {

@@ -256,7 +256,8 @@ impl RegressionTask {
     }
 }
 
-fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
+/// Returns whether a run is clean apart from findings of other owners than `fail_on`.
+pub(super) fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
     fail_on.is_some_and(|owners| run.verdict_for(owners) == Verdict::Clean)
 }
 

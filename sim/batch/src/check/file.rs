@@ -119,6 +119,13 @@ impl RegressionFile {
                 .all(|entry| entry.test.is_some() && entry.behaviour == REAL_SERVERS)
     }
 
+    /// Returns whether the file has an entry that was kept on the model.
+    #[doc(hidden)]
+    pub fn has_seeds_of_model(path: &Path) -> bool {
+        let entries = RegressionFile::read(path).unwrap_or_default();
+        entries.iter().any(|entry| !entry.has_real_software())
+    }
+
     /// Replaces the file at `path` atomically.
     pub(crate) fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
         let unused = schedule_files::store(path, &mut regressions)?;
@@ -234,6 +241,17 @@ impl RegressionEntry {
             && self.has_scenario(folder, case.plan.path.as_ref())
     }
 
+    /// Returns whether a retest of this entry of the file in `folder` could run `case`: the same
+    /// scenario and seed, under any behaviour and with any further overrides.
+    pub fn is_retested_by(&self, folder: &Path, case: &RunSpec) -> bool {
+        let overrides = &case.plan.overrides;
+        self.seed.parse() == Ok(case.seed)
+            && self
+                .overrides()
+                .is_ok_and(|own| overrides.starts_with(&own))
+            && self.has_scenario(folder, case.plan.path.as_ref())
+    }
+
     /// Parses `set`. Only real servers accept a setting that the model lacks.
     pub fn overrides(&self) -> Result<Vec<ScenarioOverride>, Error> {
         let parse = |text: &String| {
@@ -248,7 +266,25 @@ impl RegressionEntry {
 
     /// Returns whether real servers or programs take part in the run.
     pub fn has_real_software(&self) -> bool {
-        self.behaviour == REAL_SERVERS || !self.programs.is_empty()
+        self.has_real_servers() || self.has_programs()
+    }
+
+    /// Returns whether the run was kept on real servers.
+    pub fn has_real_servers(&self) -> bool {
+        self.behaviour == REAL_SERVERS
+    }
+
+    /// Returns whether programs take part in the run.
+    pub fn has_programs(&self) -> bool {
+        !self.programs.is_empty()
+    }
+
+    /// Returns whether `subject` has all the real software of this entry. The model cannot stand in
+    /// for it, because it lacks the bugs of a build or a program.
+    pub fn can_be_retested_on(&self, subject: &CheckSubject<'_>) -> bool {
+        let has_servers = !self.has_real_servers() || subject.servers.is_some();
+        let has_programs = !self.has_programs() || self.programs == subject.program_groups;
+        has_servers && has_programs && self.scripts.is_subset(&subject.scripts())
     }
 
     /// Returns whether `subject` has real software in the same places as this entry.

@@ -49,6 +49,11 @@ impl KeptTestResult {
         }
     }
 
+    /// Returns the names of the failures and the harms.
+    pub(super) fn problems(&self) -> BTreeSet<String> {
+        self.failures.union(&self.harms).cloned().collect()
+    }
+
     /// New harm counts, because a program can prevent harm that is not its fault, as with `WAIT`.
     fn has_more_than(&self, expected: &KeptTestResult) -> bool {
         !self.failures.is_subset(&expected.failures) || !self.harms.is_subset(&expected.harms)

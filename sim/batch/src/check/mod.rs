@@ -7,6 +7,7 @@ mod file;
 mod kept_tests;
 mod location;
 mod new_seeds;
+mod retest;
 mod schedule_files;
 mod selection;
 mod subject;
@@ -41,6 +42,8 @@ pub use tasks::{
     scenario_files,
 };
 
+#[doc(hidden)]
+pub use retest::{RetestedSeed, retest};
 #[doc(hidden)]
 pub use versions::KeptVersionWarning;
 

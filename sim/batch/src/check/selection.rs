@@ -96,12 +96,13 @@ impl TaskSelection {
         if !subject.overrides.is_empty() && file.exists() {
             self.skip(
                 &path,
-                "regression seeds have their own settings, and run without --set".to_owned(),
+                "regression seeds have their own settings; --retest runs them with --set"
+                    .to_owned(),
             );
         }
         for entry in entries.iter().filter(|entry| !entry.applies_to(subject)) {
             let reason = match &*entry.required_options().join(" ") {
-                "" => "regression seeds of the model, which run without --server and programs"
+                "" => "regression seeds of the model, which run without --server and programs, or with --retest"
                     .to_owned(),
                 options => format!("regression seeds that run with exactly {options}"),
             };

@@ -31,7 +31,7 @@ pub struct CheckSubject<'a> {
     pub seeds_to_keep: &'a [u64],
     /// The only scenarios to check. If empty, all of the folder are checked.
     pub scenarios: &'a [PathBuf],
-    /// The modelled version under which to keep seeds of `scenarios`, instead of their own.
+    /// The modelled version under which to keep or retest seeds, instead of their scenario's.
     pub behaviour: Option<&'static Behaviour>,
     /// The name and text of each built-in scenario.
     pub built_in: Vec<(&'a str, &'a str)>,

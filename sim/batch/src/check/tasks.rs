@@ -84,6 +84,18 @@ impl InputFileErrors {
         read.map_err(|(location, error)| self.add(location, error))
             .ok()
     }
+
+    /// Returns `value` if there was no problem.
+    fn into_result<T>(self, value: T) -> Result<T, RegressionCheckError> {
+        match self.first_error {
+            None => Ok(value),
+            Some(error) => Err(RegressionCheckError {
+                error,
+                mistakes: self.mistakes,
+                items: Vec::new(),
+            }),
+        }
+    }
 }
 
 fn load_scenario(path: &Path) -> Result<Arc<Plan>, (FileLocation, Error)> {
@@ -146,37 +158,55 @@ pub(super) fn discover(
     subject: &CheckSubject<'_>,
 ) -> Result<(Vec<PinnedTask>, Vec<ScenarioTasks>), RegressionCheckError> {
     let mut problems = InputFileErrors::default();
-    let files = if subject.scenarios.is_empty() {
-        scenario_files(folder)
-    } else {
-        Ok(subject.scenarios.to_vec())
-    };
-    let files = files.unwrap_or_else(|failure| {
-        problems.add(FileLocation::of(folder), failure);
-        Vec::new()
-    });
+    let files = selected_files(folder, subject, &mut problems);
 
-    let pinned = regression_tasks(folder, regressions, subject, &files, &mut problems);
+    let entries = regressions.iter().enumerate();
+    let entries = entries.filter(|(_, entry)| !subject.names_runs() && entry.applies_to(subject));
+    let pinned = regression_tasks(folder, entries, subject, &files, &mut problems);
     let scenarios = files
         .iter()
         .filter_map(|path| expectation_tasks(path, seeds, subject, &mut problems))
         .collect();
 
-    match problems.first_error {
-        None => Ok((pinned, scenarios)),
-        Some(error) => Err(RegressionCheckError {
-            error,
-            mistakes: problems.mistakes,
-            items: Vec::new(),
-        }),
-    }
+    problems.into_result((pinned, scenarios))
 }
 
-/// Returns a task for each regression entry. An error in one of the folder's own scenarios is
-/// attributed to that scenario.
-fn regression_tasks(
+/// Returns the entries of the selected scenarios, whichever software they were kept with.
+///
+/// # Errors
+/// With every problem in their files.
+pub(super) fn discover_kept_seeds(
     folder: &Path,
     regressions: &[RegressionEntry],
+    subject: &CheckSubject<'_>,
+) -> Result<Vec<PinnedTask>, RegressionCheckError> {
+    let mut problems = InputFileErrors::default();
+    let files = selected_files(folder, subject, &mut problems);
+    let entries = regressions.iter().enumerate();
+    let pinned = regression_tasks(folder, entries, subject, &files, &mut problems);
+    problems.into_result(pinned)
+}
+
+/// Returns the scenarios that `subject` names, or else those of the folder.
+fn selected_files(
+    folder: &Path,
+    subject: &CheckSubject<'_>,
+    problems: &mut InputFileErrors,
+) -> Vec<PathBuf> {
+    if !subject.scenarios.is_empty() {
+        return subject.scenarios.to_vec();
+    }
+    scenario_files(folder).unwrap_or_else(|failure| {
+        problems.add(FileLocation::of(folder), failure);
+        Vec::new()
+    })
+}
+
+/// Returns a task for each of `regressions`, which have their indices in the file. An error in one
+/// of the folder's own scenarios is attributed to that scenario.
+fn regression_tasks<'e>(
+    folder: &Path,
+    regressions: impl Iterator<Item = (usize, &'e RegressionEntry)>,
     subject: &CheckSubject<'_>,
     files: &[PathBuf],
     problems: &mut InputFileErrors,
@@ -184,13 +214,13 @@ fn regression_tasks(
     let file = regression_file(folder);
     let json = std::fs::read_to_string(&file).ok();
     let mut items = Vec::new();
-    for (number, regression) in regressions.iter().enumerate() {
+    for (number, regression) in regressions {
         let path = folder.join(&regression.scenario);
         let is_selected = subject.scenarios.is_empty()
             || files
                 .iter()
                 .any(|file| regression.has_scenario(folder, file));
-        if !is_selected || subject.names_runs() || !regression.applies_to(subject) {
+        if !is_selected {
             continue;
         }
 
@@ -239,10 +269,13 @@ fn regression_tasks(
             problems.add(location, error);
         }
 
-        let behaviour = subject
-            .servers
-            .map_or_else(|| behaviour_named(&regression.behaviour), Ok)
-            .map_err(|problem| field_error("behaviour", problem));
+        // Only a retest meets an entry of real servers without having any, and it does not run it.
+        let behaviour = if regression.has_real_servers() {
+            Ok(subject.servers)
+        } else {
+            behaviour_named(&regression.behaviour).map(Some)
+        };
+        let behaviour = behaviour.map_err(|problem| field_error("behaviour", problem));
 
         // Every field's error is reported, not only the first.
         let plan = problems.take(plan);
@@ -250,8 +283,8 @@ fn regression_tasks(
         let behaviour = problems.take(behaviour);
         if let (Some(plan), Some(seed), Some(behaviour)) = (plan, seed, behaviour) {
             let task = RegressionTask {
+                behaviour: behaviour.unwrap_or(plan.behaviour),
                 plan,
-                behaviour,
                 what: RegressionTaskKind::Seed(seed, regression.regression()),
                 location: FileLocation::inside(&file, json.as_deref(), &entry),
             };

@@ -1,6 +1,7 @@
 //! Computes the per-run metrics of `rebound compare`, such as redirects and outages, from a trace.
 
 use super::hand_over::FailoverHandOverTimer;
+use super::harms::{HarmRecorder, RunHarm};
 use super::load::PeakLoadTally;
 use super::postponed::PostponedCommandTracker;
 use super::series::TimeSeriesAccumulator;
@@ -15,6 +16,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 use rebound_sim::valkey::{GateVerdict, NodeId, ServerEvent};
 use rebound_sim::world::ScenarioRunner;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use strum::{EnumCount, IntoStaticStr, VariantArray};
 
@@ -175,6 +177,7 @@ pub struct MetricsSink {
     load: PeakLoadTally,
     freshness: StaleReadDetector,
     stale_reads: u64,
+    harm: HarmRecorder,
     steps: Vec<(usize, Time)>,
 }
 
@@ -189,6 +192,7 @@ impl MetricsSink {
             load: PeakLoadTally::default(),
             freshness: StaleReadDetector::new(plan),
             stale_reads: 0,
+            harm: HarmRecorder::new(plan),
             steps: Vec::new(),
         }
     }
@@ -238,14 +242,18 @@ impl MetricsSink {
             values: Metric::ALL.map(value),
             outages,
             groups: runner.groups().to_vec(),
+            harm: self.harm.finish(&self.plan, report, runner),
             series: self.series,
             steps: self.steps,
         }
     }
 
     fn on_history_record(&mut self, record: &Record) {
-        let stale = self.freshness.observe(record.at, &record.event);
-        self.stale_reads += u64::from(stale.is_some());
+        if let Some(stale) = self.freshness.observe(record.at, &record.event) {
+            let (client, ..) = stale.command;
+            self.stale_reads += 1;
+            self.harm.on_stale_read(&self.plan, client);
+        }
     }
 
     fn node_of_host(&self, host: HostId) -> Option<NodeId> {
@@ -258,6 +266,10 @@ impl Sink for MetricsSink {
         self.steps.push((index, at));
     }
 
+    fn lost_writes_by_group(&mut self, counts: &BTreeMap<usize, u64>) {
+        self.harm.on_lost_writes(counts);
+    }
+
     fn record(&mut self, record: &Record) {
         let now = record.at;
         match record.event {
@@ -265,7 +277,8 @@ impl Sink for MetricsSink {
                 self.on_history_record(record)
             }
             Event::Client(_, ClientEvent::Hop { .. }) => self.series.on_redirect(now),
-            Event::Client(_, ClientEvent::Ended { outcome, .. }) => {
+            Event::Client(client, ref ended @ ClientEvent::Ended { outcome, .. }) => {
+                self.harm.on_client_event(client, ended);
                 self.series
                     .on_command_ended(now, outcome == CommandOutcome::Served);
                 self.on_history_record(record);
@@ -338,6 +351,7 @@ pub struct RunMetrics {
     values: [u64; Metric::ALL.len()],
     outages: [Vec<u64>; 2],
     groups: Vec<ClientGroupTally>,
+    harm: RunHarm,
     series: TimeSeriesAccumulator,
     steps: Vec<(usize, Time)>,
 }
@@ -351,6 +365,11 @@ impl RunMetrics {
     /// Returns the application-level results of each client group.
     pub fn groups(&self) -> &[ClientGroupTally] {
         &self.groups
+    }
+
+    /// Returns the harm to each client group that [`groups`](Self::groups) lacks.
+    pub(super) fn harm(&self) -> &RunHarm {
+        &self.harm
     }
 
     /// Returns the run's time series.

@@ -7,6 +7,7 @@
 
 mod findings;
 mod hand_over;
+mod harms;
 mod intervals;
 mod load;
 mod metrics;
@@ -22,21 +23,25 @@ mod variants;
 mod work;
 
 pub use findings::CheckFindingCounts;
+#[doc(hidden)]
+pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, TabulatedComparison};
 pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 
 pub use report::{
     BehaviourResults, CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference,
     ScenarioComparison,
 };
-#[doc(hidden)]
-pub use run::compare_or_stop;
 pub use run::{
     CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_behaviours, compare,
 };
+#[doc(hidden)]
+pub use run::{ComparisonSoFar, compare_or_stop};
 pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
 pub use table::{ComparisonAccumulator, ComparisonTallies};
+#[doc(hidden)]
+pub use variants::tabulate_variants;
 pub use variants::{
     DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,
     SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,

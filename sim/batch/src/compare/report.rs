@@ -13,8 +13,9 @@ use rebound_sim::results::{
 };
 
 /// The report of a comparison: `rebound compare --format json`.
+///
+/// It accepts unknown fields, because that command adds its tables of harms.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct CompareReport {
     /// Always `rebound.compare/1`.
     pub schema: String,

@@ -9,6 +9,7 @@ use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
+use super::harms::TabulatedComparison;
 use super::report::CompareReport;
 use super::state::{CompareCheckpointState, count_runs};
 use super::work::{ComparisonJobs, RunsOfOneSeed};
@@ -88,6 +89,21 @@ pub enum CompareCompletion {
     },
 }
 
+/// The result of [`compare_or_stop`].
+#[doc(hidden)]
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct ComparisonSoFar {
+    /// The report of the finished seeds.
+    pub comparison: TabulatedComparison,
+    /// The number of finished runs.
+    pub runs: u64,
+    /// The total number of runs. It is greater if the observer stopped the comparison.
+    pub of: u64,
+    /// An error if the final checkpoint could not be written.
+    pub saved: Result<(), Error>,
+}
+
 /// Checks that `behaviours` can be compared.
 ///
 /// # Errors
@@ -114,15 +130,26 @@ pub fn compare(
     options: &CompareOptions,
     observer: &mut impl ProgressListener<CompareProgress>,
 ) -> Result<CompareResult, Error> {
-    Ok(compare_or_stop(options, observer)?.0)
+    let ComparisonSoFar {
+        comparison,
+        runs,
+        of,
+        saved,
+    } = compare_or_stop(options, observer)?;
+    let outcome = if runs < of {
+        CompareCompletion::Stopped { runs, of }
+    } else {
+        CompareCompletion::Done(Box::new(comparison.report))
+    };
+    Ok(CompareResult { outcome, saved })
 }
 
-/// Like [`compare`], but a stopped comparison also reports its finished seeds, if it has any.
+/// Like [`compare`], with the tables of harms. A stopped comparison reports its finished seeds.
 #[doc(hidden)]
 pub fn compare_or_stop(
     options: &CompareOptions,
     observer: &mut impl ProgressListener<CompareProgress>,
-) -> Result<(CompareResult, Option<CompareReport>), Error> {
+) -> Result<ComparisonSoFar, Error> {
     check_behaviours(&options.behaviours)?;
     let of = count_runs(
         &options.seeds,
@@ -156,16 +183,12 @@ pub fn compare_or_stop(
     }
 
     let plans = options.plans.iter().map(|plan| Some(&**plan));
-    let report = checkpointer.state.report(MODEL, &options.behaviours, plans);
-    let (outcome, partial) = if runs < of {
-        (
-            CompareCompletion::Stopped { runs, of },
-            (runs > 0).then_some(report),
-        )
-    } else {
-        (CompareCompletion::Done(Box::new(report)), None)
-    };
-    Ok((CompareResult { outcome, saved }, partial))
+    Ok(ComparisonSoFar {
+        comparison: checkpointer.state.report(MODEL, &options.behaviours, plans),
+        runs,
+        of,
+        saved,
+    })
 }
 
 /// Runs the seeds that each scenario still lacks, until the observer stops the comparison.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::CompareOptions;
+use super::harms::TabulatedComparison;
 use super::report::{CompareReport, ConfidenceMethod};
 use super::table::ComparisonTallies;
 use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
@@ -202,11 +203,11 @@ impl CompareCheckpointState {
         model: &str,
         behaviours: &[&'static Behaviour],
         plans: impl Iterator<Item = Option<&'p Plan>>,
-    ) -> CompareReport {
+    ) -> TabulatedComparison {
         let scenarios = self.scenarios.iter().zip(plans);
         // A scenario that was interrupted has fewer, as its verdicts show.
         let done = self.seeds_done().max().unwrap_or(self.seeds.count());
-        CompareReport {
+        let report = CompareReport {
             schema: CompareReport::SCHEMA.to_owned(),
             model: model.to_owned(),
             seeds: self.seeds.to_coverage(done),
@@ -215,7 +216,12 @@ impl CompareCheckpointState {
                 .map(|(one, plan)| one.figures.report(behaviours, one.reference(), plan))
                 .collect(),
             variants: None,
-        }
+        };
+
+        let tables = (self.scenarios.iter().zip(&report.scenarios))
+            .map(|(saved, results)| saved.figures.harm_table(behaviours, results))
+            .collect();
+        TabulatedComparison { report, tables }
     }
 }
 

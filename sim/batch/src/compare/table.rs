@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::findings::FindingsTally;
+use super::harms::{HarmTable, HarmTally};
 use super::intervals::means_with_intervals;
 use super::metrics::{Metric, RunMetrics};
 use super::report::{BehaviourResults, DistributionSummary, MeanDifference, ScenarioComparison};
@@ -42,6 +43,9 @@ struct BehaviourTally {
     series: TimeSeriesAccumulator,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     steps: Vec<StepSweepSummary>,
+    /// Empty in the checkpoints of earlier releases.
+    #[serde(default, skip_serializing_if = "HarmTally::is_empty")]
+    harms: HarmTally,
 }
 
 impl BehaviourTally {
@@ -59,6 +63,7 @@ impl BehaviourTally {
             flagged,
             series,
             steps,
+            harms,
         } = self;
 
         for (values, more) in values.iter_mut().zip(later.values) {
@@ -90,6 +95,7 @@ impl BehaviourTally {
         flagged.truncate(MAX_LISTED_SEEDS);
         series.merge(&later.series);
         StepSweepSummary::merge_all(steps, later.steps);
+        harms.append(&later.harms);
     }
 }
 
@@ -189,7 +195,8 @@ impl ComparisonTallies {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
 
-        for (column, (report, measures)) in columns.iter_mut().zip(runs) {
+        for (column, run) in columns.iter_mut().zip(runs) {
+            let (report, measures) = run;
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
@@ -216,6 +223,7 @@ impl ComparisonTallies {
             }
 
             column.found.add(seed, report);
+            column.harms.add(run, &runs[0]);
             StepSweepSummary::add_run(&mut column.steps, seed, &report.steps);
             column.series.merge(measures.series());
             ClientGroupTally::merge_all(&mut column.groups, measures.groups());
@@ -313,6 +321,24 @@ impl ComparisonTallies {
             overrides: scenario.overrides.to_vec(),
             scenario_hash: scenario.hash.to_owned(),
             behaviours: behaviours.collect(),
+        }
+    }
+
+    /// Returns the table of harms. `results` is the [`report`](Self::report) for `behaviours`.
+    pub(super) fn harm_table(
+        &self,
+        behaviours: &[&'static Behaviour],
+        results: &ScenarioComparison,
+    ) -> HarmTable {
+        let columns = self.columns.iter().zip(behaviours).zip(&results.behaviours);
+        let rows = columns
+            .enumerate()
+            .map(|(index, ((column, behaviour), results))| {
+                let is_baseline = index == 0;
+                (column.harms).report(behaviour.name, behaviour, results, is_baseline)
+            });
+        HarmTable {
+            rows: rows.collect(),
         }
     }
 

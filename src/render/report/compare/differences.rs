@@ -2,19 +2,24 @@
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    BehaviourResults, ConfidenceMethod, Metric, MetricUnit, ScenarioComparison,
+    BehaviourResults, ConfidenceMethod, HarmTable, Metric, MetricUnit, ScenarioComparison,
 };
 
 use crate::render::html::chart::{ForestPlotRow, intervals};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::conclusion::{NEGLIGIBLE, matters};
+use crate::render::text::comparison::harms::changes_of;
 use crate::render::text::comparison::rows::{
     against_first, change, difference, differing_metrics, spread,
 };
 use crate::render::text::format::grouped;
 
 /// Renders one forest plot for each metric in which any behaviour differs.
-pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Markup {
+pub fn panels(
+    method: &ConfidenceMethod,
+    scenario: &ScenarioComparison,
+    harms: Option<&HarmTable>,
+) -> Markup {
     let Some((first, others)) = scenario.behaviours.split_first() else {
         return Markup::default();
     };
@@ -42,7 +47,7 @@ pub fn panels(method: &ConfidenceMethod, scenario: &ScenarioComparison) -> Marku
     let names = others.iter().map(|other| &other.behaviour);
     let mut table = Table::new(&caption).text("Figure").numbers(names);
     for metric in metrics {
-        html.push(render_panel(metric, others, first));
+        html.push(render_panel(metric, others, first, harms));
         let mut row = vec![Cell::text(metric.words())];
         for other in others {
             row.push(match against_first(other, metric) {
@@ -73,13 +78,19 @@ fn relative_change(ratio: f64) -> String {
 
 /// Renders the forest plot of one metric, with a row for each behaviour that has a difference from
 /// `first`.
-fn render_panel(metric: Metric, others: &[BehaviourResults], first: &BehaviourResults) -> Markup {
+fn render_panel(
+    metric: Metric,
+    others: &[BehaviourResults],
+    first: &BehaviourResults,
+    harms: Option<&HarmTable>,
+) -> Markup {
     let before = spread(first, metric).mean;
     let mut rows: Vec<ForestPlotRow<'_>> = Vec::new();
-    for other in others {
+    for (index, other) in (1..).zip(others) {
         let Some(estimate) = against_first(other, metric) else {
             continue;
         };
+        let changes = changes_of(harms, index).unwrap_or_default();
         let name = other.behaviour.as_str();
         let absolute = change(metric, estimate.mean);
         let words = match metric.unit() {
@@ -93,7 +104,7 @@ fn render_panel(metric: Metric, others: &[BehaviourResults], first: &BehaviourRe
             mean: estimate.mean,
             low: estimate.low,
             high: estimate.high,
-            negligible: !matters(metric, other, first),
+            negligible: !matters(metric, other, first, changes),
             words,
             tooltip: format!("{name}: {}", difference(metric, estimate)),
         });

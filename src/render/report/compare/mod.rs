@@ -1,13 +1,14 @@
 //! The HTML report of `rebound compare`.
 
 mod differences;
+mod harms;
 mod metrics;
 mod over_time;
 mod summary;
 mod variants;
 
 use itertools::Itertools;
-use rebound_batch::compare::{CompareReport, ScenarioComparison};
+use rebound_batch::compare::{ScenarioComparison, TabulatedComparison};
 
 use super::assets;
 use crate::render::html::{self, Markup, markup};
@@ -15,9 +16,10 @@ use crate::render::text::format::{grouped, unvalidated};
 use crate::render::text::programs;
 
 /// Renders the page.
-pub fn page(report: &CompareReport) -> String {
+pub fn page(comparison: &TabulatedComparison) -> String {
+    let report = &comparison.report;
     if let Some(variants) = &report.variants {
-        return variants::page(report, variants);
+        return variants::page(report, variants, comparison.tables.first());
     }
 
     let seeds = format!("seeds {}", report.seeds);
@@ -44,7 +46,7 @@ pub fn page(report: &CompareReport) -> String {
     }
     body.push(summary::scenarios(report));
     for (number, scenario) in report.scenarios.iter().enumerate() {
-        body.push(render_section(report, number, scenario));
+        body.push(render_section(comparison, number, scenario));
     }
     assets::page(&title, [body], None)
 }
@@ -58,15 +60,21 @@ fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
         .collect()
 }
 
-fn render_section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
+fn render_section(
+    comparison: &TabulatedComparison,
+    number: usize,
+    scenario: &ScenarioComparison,
+) -> Markup {
+    let harms = comparison.tables.get(number);
     markup!(
-        "<section>\n<h2>{}</h2>\n{}{}{}{}{}\
+        "<section>\n<h2>{}</h2>\n{}{}{}{}{}{}\
          <p class=\"faint\">Scenario <code>{}</code>{}</p>\n</section>\n",
         scenario.scenario,
-        summary::section(number, scenario),
+        harms.map(|harms| harms::table("Behaviour", harms)),
+        summary::section(number, scenario, harms),
         metrics::table(scenario),
         unvalidated_notes(scenario),
-        differences::panels(&report.intervals, scenario),
+        differences::panels(&comparison.report.intervals, scenario, harms),
         over_time::panels(scenario),
         scenario.scenario_hash,
         programs::options(&scenario.overrides).map_or_else(Markup::default, |options| markup!(

@@ -1,11 +1,12 @@
 //! The summary of a comparison: flagged runs by check and behaviour, the conclusion, and the
 //! commands that replay the worst runs.
 
-use rebound_batch::compare::{CheckFindingCounts, CompareReport, ScenarioComparison};
+use rebound_batch::compare::{CheckFindingCounts, CompareReport, HarmTable, ScenarioComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, anchor, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::comparison::conclusion::{checks, conclusion, sentences};
+use crate::render::text::comparison::harms::too_few_seeds_note;
 use crate::render::text::format::{grouped, share};
 
 /// Renders the share of flagged runs by scenario and behaviour. Empty for a single scenario.
@@ -30,7 +31,7 @@ pub fn scenarios(report: &CompareReport) -> Markup {
 }
 
 /// Renders the summary of one scenario. `number` is its index, which keeps element IDs unique.
-pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
+pub fn section(number: usize, scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> Markup {
     let checks = checks(scenario);
     let name = &scenario.scenario;
     let caption = format!("{name}: runs flagged by each check");
@@ -46,7 +47,9 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
 
     // Each count above zero in the first table links to a row of the second.
     let mut shown = 0;
-    for (column, (behaviour, sentence)) in scenario.behaviours.iter().zip(sentences(scenario)) {
+    for (column, (behaviour, sentence)) in
+        scenario.behaviours.iter().zip(sentences(scenario, harms))
+    {
         let mut cells = vec![Cell::text(behaviour)];
         for check in &checks {
             let Some(found) = column.findings.get(*check) else {
@@ -64,7 +67,9 @@ pub fn section(number: usize, scenario: &ScenarioComparison) -> Markup {
 
     let worst = (shown > 0).then(|| markup!("<h3>Worst runs</h3>\n{}", worst.render()));
     let answer = html::answer(&[], &conclusion(scenario));
-    markup!("{}{}{}", answer, table.render(), worst)
+    let note = harms.and_then(too_few_seeds_note);
+    let note = note.map(|note| markup!("<p class=\"faint\">{}</p>\n", note));
+    markup!("{}{}{}{}", answer, table.render(), note, worst)
 }
 
 fn worst_run(

@@ -1,6 +1,6 @@
 //! The HTML page of a comparison of scenarios: of several files, `--vary` or `--suggest`.
 
-use rebound_batch::compare::{CompareReport, VariantComparison};
+use rebound_batch::compare::{CompareReport, HarmTable, VariantComparison};
 
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::report::commands_over_time::{self, CommandRateChartInput};
@@ -11,7 +11,11 @@ use crate::render::text::comparison::variants::{
 };
 
 /// Renders the page.
-pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
+pub fn page(
+    report: &CompareReport,
+    variants: &VariantComparison,
+    harms: Option<&HarmTable>,
+) -> String {
     let title = title(report);
     let rows = rows(variants);
     let caveats = caveats(report, variants);
@@ -26,12 +30,15 @@ pub fn page(report: &CompareReport, variants: &VariantComparison) -> String {
     );
     let body = [
         html::heading(&title, &markup!("Model {}.", report.model)),
+        harms.map_or_else(Markup::default, |harms| {
+            super::harms::table("Variant", harms)
+        }),
         match conclusion(variants) {
             Some(conclusion) => html::answer(&caveats, &conclusion),
             None => html::caveats(&caveats),
         },
         render_table(report, &rows),
-        render_effects(variants, &rows),
+        render_effects(variants, harms, &rows),
         how_to_apply(report, variants),
         trial::recipes(recipes(variants)),
         commands_over_time::section(&activities.collect::<Vec<_>>()),
@@ -50,11 +57,15 @@ fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     table.render()
 }
 
-fn render_effects(variants: &VariantComparison, rows: &[ComparisonRow]) -> Markup {
+fn render_effects(
+    variants: &VariantComparison,
+    harms: Option<&HarmTable>,
+    rows: &[ComparisonRow],
+) -> Markup {
     let paragraph = |text: String| markup!("<p>{}</p>\n", html::prose(&text));
     let mut html = Markup::default();
     for (index, row) in rows.iter().enumerate().skip(1) {
-        let notes = paragraph(notes(variants, index, false).join(" "));
+        let notes = paragraph(notes(variants, harms, index, false).join(" "));
         html.push(markup!("<h3>{}</h3>\n{}", row.label, notes));
     }
     html.push(discarded(variants).into_iter().map(paragraph).collect());

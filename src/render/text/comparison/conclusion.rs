@@ -6,27 +6,30 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    BehaviourResults, CheckFindingCounts, Metric, MetricUnit, ScenarioComparison,
+    BehaviourResults, FindingChange, FindingTrend, HarmTable, Metric, MetricUnit,
+    ScenarioComparison,
 };
-use rebound_sim::results::VerdictCounts;
+use rebound_sim::results::{CheckId, VerdictCounts};
 
-use super::rows::{ComparisonRow, against_first, change, mean, spread, sum};
-use crate::render::text::format::{count, counts, grouped};
+use super::harms::{changes_of, describe_changes};
+use super::rows::{ComparisonRow, against_first, change, mean, spread};
+use crate::render::text::format::{count, grouped};
 use crate::render::text::summary::step_count;
 
 /// A difference below this fraction of the baseline's mean is negligible.
 pub const NEGLIGIBLE: f64 = 0.01;
 
-/// The metrics that count as a remedy's cost. The others are named only if none of these has risen.
-const COSTS: [Metric; 8] = [
+/// The metrics that count as a remedy's cost: those that an application or an operator feels.
+const COSTS: [Metric; 9] = [
+    Metric::LostWrites,
+    Metric::DuplicateWrites,
+    Metric::StaleReads,
+    Metric::Failed,
+    Metric::Unfinished,
     Metric::ReadOutage,
     Metric::WriteOutage,
-    Metric::Failed,
-    Metric::StaleReads,
+    Metric::FlaggedClients,
     Metric::FullResyncs,
-    Metric::Connections,
-    Metric::BusiestNode,
-    Metric::Rush,
 ];
 
 /// Returns the checks with a finding under any behaviour, most frequent first.
@@ -61,7 +64,7 @@ pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
     let real = (others
         .iter()
         .cartesian_product([Metric::ReadOutage, Metric::WriteOutage]))
-    .filter(|(column, metric)| matters(*metric, column, first));
+    .filter(|(column, metric)| matters(*metric, column, first, &[]));
     let (column, metric, by) = real
         .filter_map(|(column, metric)| Some((column, metric, against_first(column, metric)?)))
         .max_by_key(|(.., by)| by.mean.abs() as u64)?;
@@ -109,8 +112,8 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
         sentences.push(sentence);
     }
 
-    // Findings that only some behaviours have matter more than the length of an outage.
-    let place = if clean.is_empty() || flagged.is_empty() {
+    // Findings matter more than the length of an outage.
+    let place = if flagged.is_empty() {
         0
     } else {
         sentences.len()
@@ -121,134 +124,139 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
     sentences.join(" ")
 }
 
-/// Returns each behaviour's name with a summary of its problems and costs.
-pub fn sentences(scenario: &ScenarioComparison) -> Vec<(&str, String)> {
+/// Returns each behaviour's name with a summary of its findings and costs. The reports of earlier
+/// releases have no `harms`.
+pub fn sentences<'a>(
+    scenario: &'a ScenarioComparison,
+    harms: Option<&HarmTable>,
+) -> Vec<(&'a str, String)> {
     let columns = &scenario.behaviours;
     let sentences = columns.iter().enumerate().map(|(index, column)| {
-        let mut text = format!("{}.", describe_problems(column));
+        let changes = changes_of(harms, index);
+        let mut sentences = describe_findings(column, changes);
         if index > 0 {
-            text += &format!(" {}.", describe_cost(column, &columns[0]));
+            sentences.extend(describe_cost(
+                column,
+                &columns[0],
+                changes.unwrap_or_default(),
+            ));
         }
-        (column.behaviour.as_str(), text)
+        (column.behaviour.as_str(), sentences.join(" "))
     });
     sentences.collect()
 }
 
-/// Says how many of a behaviour's runs are flagged, and lists the harm in them.
-fn describe_problems(column: &BehaviourResults) -> String {
-    let runs = column.verdicts.total();
-    let most = |metric| spread(column, metric).max;
-    let mut parts = Vec::new();
-    if most(Metric::FlaggedClients) > 0 {
-        parts.push(format!(
-            "clients bounce, up to {} in a run, with {} for one command",
-            grouped(most(Metric::FlaggedClients)),
-            count(most(Metric::LongestChain), "redirect")
-        ));
-    }
-    for (metric, before, noun, after) in [
-        (Metric::LostWriteRuns, "writes are lost in ", "run", ""),
-        (
-            Metric::TwoPrimariesRuns,
-            "two nodes are primaries in ",
-            "run",
-            "",
-        ),
-        (Metric::DuplicateWrites, "", "command", " executed twice"),
-        (Metric::Unfinished, "", "command", " unfinished"),
-    ] {
-        let total = sum(column, metric);
-        if total > 0 {
-            parts.push(format!("{before}{}{after}", count(total, noun)));
-        }
-    }
-    if !column.errors.is_empty() {
-        parts.push(format!(
-            "applications see errors ({})",
-            counts(&column.errors)
-        ));
+/// Returns the sentences about a behaviour's verdicts and findings. With `changes`, they compare
+/// the findings with the baseline's.
+fn describe_findings(column: &BehaviourResults, changes: Option<&[FindingChange]>) -> Vec<String> {
+    let mut verdicts = describe_verdicts(&column.verdicts);
+    if spread(column, Metric::FlaggedClients).max > 0 {
+        let chain = count(spread(column, Metric::LongestChain).max, "redirect");
+        verdicts += &format!(", with up to {chain} for one command");
     }
 
+    let mut sentences = vec![format!("{verdicts}.")];
+    if let Some(changes) = changes {
+        sentences.extend(describe_changes(changes));
+    } else if !column.findings.is_empty() {
+        let findings = column.findings.iter();
+        let mut findings =
+            findings.map(|(check, found)| format!("{check} in {}", count(found.runs, "run")));
+        sentences.push(format!("Found: {}.", findings.join(", ")));
+    }
+    sentences
+}
+
+fn describe_verdicts(verdicts: &VerdictCounts) -> String {
+    let runs = verdicts.total();
     let all = count(runs, "run");
-    let VerdictCounts {
-        clean,
-        flagged,
-        inconclusive,
-    } = column.verdicts;
-    let mut verdicts = match (flagged, clean) {
+    let mut text = match (verdicts.flagged, verdicts.clean) {
         (0, 0) => format!("{all}, all inconclusive"),
         (0, clean) if clean == runs => format!("no finding in {all}"),
         (0, clean) => format!("no finding in {} of {all}", grouped(clean)),
         (flagged, _) => format!("flagged in {} of {all}", grouped(flagged)),
     };
-    if inconclusive > 0 && inconclusive < runs {
-        verdicts.push_str(&format!(", {} inconclusive", grouped(inconclusive)));
+    if verdicts.inconclusive > 0 && verdicts.inconclusive < runs {
+        text += &format!(", {} inconclusive", grouped(verdicts.inconclusive));
     }
-
-    if parts.is_empty() {
-        verdicts
-    } else {
-        format!("{verdicts}: {}", parts.join("; "))
-    }
-}
-
-/// Names the checks that flag runs of `column` and none of `other`.
-fn findings_only_in(column: &BehaviourResults, other: &BehaviourResults) -> Vec<String> {
-    let findings = column.findings.iter();
-    let findings = findings.filter(|(check, _)| !other.findings.contains_key(*check));
-    let describe = |(check, found): (_, &CheckFindingCounts)| {
-        format!("{check} in {}", count(found.runs, "run"))
-    };
-    findings.map(describe).collect()
+    text
 }
 
 /// Returns whether a metric differs from the baseline's significantly and by more than
 /// [`NEGLIGIBLE`]. The conclusion and the charts share this test, so that they agree.
-pub fn matters(metric: Metric, column: &BehaviourResults, first: &BehaviourResults) -> bool {
+///
+/// The t test misses a change in skewed counts, so the exact test in `changes` can also establish it.
+pub fn matters(
+    metric: Metric,
+    column: &BehaviourResults,
+    first: &BehaviourResults,
+    changes: &[FindingChange],
+) -> bool {
+    let Some(difference) = against_first(column, metric) else {
+        return false;
+    };
     let all = column.against_first.iter().flatten();
     let tests = all.filter(|(_, difference)| difference.is_noisy()).count();
-    against_first(column, metric).is_some_and(|difference| {
-        difference.is_significant(column.verdicts.total(), tests)
-            && difference.mean.abs() > spread(first, metric).mean * NEGLIGIBLE
-    })
+
+    let trends = if difference.mean < 0.0 {
+        [FindingTrend::Gone, FindingTrend::Rarer]
+    } else {
+        [FindingTrend::New, FindingTrend::MoreFrequent]
+    };
+    let is_confirmed = |change: &FindingChange| {
+        let is_own = check_of(metric).is_some_and(|check| check.name() == change.check);
+        (is_own || metric == Metric::Flagged) && trends.contains(&change.trend)
+    };
+
+    let is_significant = difference.is_significant(column.verdicts.total(), tests)
+        || changes.iter().any(is_confirmed);
+    is_significant && difference.mean.abs() > spread(first, metric).mean * NEGLIGIBLE
 }
 
-/// Lists the findings that the baseline lacks, and each increase of a cost that [`matters`].
-fn describe_cost(column: &BehaviourResults, first: &BehaviourResults) -> String {
-    let against = &first.behaviour;
-    let mut costs = findings_only_in(column, first);
-    if column.against_first.is_none() && costs.is_empty() {
-        return format!("Its cost relative to {against} is unknown");
+/// Returns the check whose findings a metric counts or measures.
+const fn check_of(metric: Metric) -> Option<CheckId> {
+    match metric {
+        Metric::FlaggedClients | Metric::Bounces | Metric::LongestChain => Some(CheckId::Bounce),
+        Metric::Failed => Some(CheckId::ErrorSurfaced),
+        Metric::LostWrites | Metric::LostWriteRuns => Some(CheckId::LostWrite),
+        Metric::TwoPrimaries | Metric::TwoPrimariesRuns => Some(CheckId::TwoPrimaries),
+        Metric::StaleReads | Metric::StaleReadRuns => Some(CheckId::StaleRead),
+        Metric::DuplicateWrites => Some(CheckId::DuplicateWrite),
+        Metric::Flagged
+        | Metric::Hops
+        | Metric::Unfinished
+        | Metric::HandOver
+        | Metric::ReadOutage
+        | Metric::WriteOutage
+        | Metric::Postponed
+        | Metric::LongestPostponement
+        | Metric::FullResyncs
+        | Metric::PartialResyncs
+        | Metric::Connections
+        | Metric::BusiestNode
+        | Metric::Rush => None,
     }
-    if column.verdicts.total() == 1 && costs.is_empty() {
-        return format!("One seed cannot show its cost relative to {against}");
-    }
+}
 
-    let increase = |metric: &Metric| {
-        let difference = against_first(column, *metric)?;
-        (difference.mean > 0.0 && matters(*metric, column, first)).then(|| {
-            let more = change(*metric, difference.mean);
-            match metric.unit() {
-                MetricUnit::Count if *metric == Metric::BusiestNode => {
-                    format!("peak load {more} requests per 10 ms")
-                }
-                MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
-                MetricUnit::Count => format!("{} {more} per run", metric.words()),
-            }
+/// Lists each increase of a cost that [`matters`]. Without one there is no sentence, because a few
+/// seeds cannot show that a remedy is free.
+fn describe_cost(
+    column: &BehaviourResults,
+    first: &BehaviourResults,
+    changes: &[FindingChange],
+) -> Option<String> {
+    let increase = |metric: Metric| {
+        let difference = against_first(column, metric)?;
+        if difference.mean <= 0.0 || !matters(metric, column, first, changes) {
+            return None;
+        }
+
+        let more = change(metric, difference.mean);
+        Some(match metric.unit() {
+            MetricUnit::Runs | MetricUnit::Nanos => format!("{} {more}", metric.words()),
+            MetricUnit::Count => format!("{} {more} per run", metric.words()),
         })
     };
-    costs.extend(COSTS.iter().filter_map(increase));
-    // Only if none of the usual costs has risen are the other metrics worth naming.
-    if costs.is_empty() {
-        costs.extend(Metric::ALL.iter().filter_map(increase));
-    }
-
-    let fixed = findings_only_in(first, column).join(", ");
-    match (costs.is_empty(), fixed.is_empty()) {
-        (false, _) => format!("Its cost relative to {against}: {}", costs.join(", ")),
-        (true, false) => format!(
-            "No figure is significantly worse than under {against}, which alone has {fixed}"
-        ),
-        (true, true) => format!("No figure is significantly worse than under {against}"),
-    }
+    let costs = COSTS.into_iter().filter_map(increase).join(", ");
+    (!costs.is_empty()).then(|| format!("Cost: {costs}."))
 }

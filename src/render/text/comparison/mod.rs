@@ -1,5 +1,6 @@
 //! The text of a comparison, shared by the terminal, Markdown and HTML outputs.
 
 pub mod conclusion;
+pub mod harms;
 pub mod rows;
 pub mod variants;

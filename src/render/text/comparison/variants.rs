@@ -6,11 +6,12 @@ use itertools::Itertools;
 use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::advice::server::Runbook;
 use rebound_batch::compare::{
-    CompareReport, Metric, SuggestedScenarioChange, VariantComparison, VariantMetricStats,
-    VariantMetricVerdict, VariantSummary,
+    CompareReport, HarmTable, Metric, SuggestedScenarioChange, VariantComparison,
+    VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
+use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, difference, mean};
 use crate::render::text::format::{behaviour_options, count, unvalidated};
 
@@ -146,7 +147,12 @@ pub fn conclusion(variants: &VariantComparison) -> Option<String> {
 
 /// Returns the sentences that compare the variant at `index` with the baseline. `verbose` covers
 /// every metric, and adds the interval of each difference.
-pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<String> {
+pub fn notes(
+    variants: &VariantComparison,
+    harms: Option<&HarmTable>,
+    index: usize,
+    verbose: bool,
+) -> Vec<String> {
     let first = &variants.rows[0];
     let row = &variants.rows[index];
     let metrics = if verbose {
@@ -178,14 +184,27 @@ pub fn notes(variants: &VariantComparison, index: usize, verbose: bool) -> Vec<S
     let change = row.change.as_ref();
     let higher = change.map_or("Higher", |_| "Measured cost");
     let uncertain = if verbose { &metrics[..] } else { &COLUMNS };
-    let mut effects: Vec<String> = [
+
+    // A harm that only one side has is no noise, even if it is too rare for these seeds to confirm.
+    let is_one_sided = |metric: &Metric| {
+        let mut figures = [first, row].into_iter().filter_map(|it| it.figure(*metric));
+        figures.any(|figure| figure.mean == 0.0)
+    };
+    let (rare, noisy): (Vec<Metric>, Vec<Metric>) =
+        uncertain.iter().copied().partition(is_one_sided);
+
+    let mut effects = describe_changes(changes_of(harms, index).unwrap_or_default());
+    let lists = [
         list("Lower", VariantMetricVerdict::Lower, &metrics),
         list(higher, VariantMetricVerdict::Higher, &metrics),
-        list("Within noise", VariantMetricVerdict::WithinNoise, uncertain),
-    ]
-    .into_iter()
-    .flatten()
-    .collect();
+        list(
+            "Too few seeds to confirm",
+            VariantMetricVerdict::WithinNoise,
+            &rare,
+        ),
+        list("Not significant", VariantMetricVerdict::WithinNoise, &noisy),
+    ];
+    effects.extend(lists.into_iter().flatten());
     if effects.is_empty() {
         effects.push(format!("No difference from {}.", first.label));
     }

@@ -10,6 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
+use super::harms::{HarmTable, HarmTally, TabulatedComparison};
 use super::metrics::RunMetrics;
 use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
 use super::state::count_runs;
@@ -77,6 +78,19 @@ pub fn compare_variants(
     seeds: &Seeds,
     threads: usize,
 ) -> Result<CompareReport, Error> {
+    Ok(tabulate_variants(variants, seeds, threads)?.report)
+}
+
+/// Like [`compare_variants`], with the table of harms.
+///
+/// # Errors
+/// As [`compare_variants`].
+#[doc(hidden)]
+pub fn tabulate_variants(
+    variants: &[ScenarioVariant],
+    seeds: &Seeds,
+    threads: usize,
+) -> Result<TabulatedComparison, Error> {
     if count_runs(seeds, variants.len())? == 0 {
         return Err(Error::Input(
             "a comparison needs a scenario and a seed".to_owned(),
@@ -84,6 +98,7 @@ pub fn compare_variants(
     }
     let pool = pool_for(variants, threads);
     let mut tallies: Vec<VariantTally<'_>> = variants.iter().map(VariantTally::new).collect();
+    let mut harms = vec![HarmTally::default(); variants.len()];
     for first in seeds.0.clone().step_by(SEEDS_PER_BATCH) {
         let jobs: Vec<(u64, usize)> = ((first..seeds.0.end).take(SEEDS_PER_BATCH))
             .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
@@ -94,10 +109,28 @@ pub fn compare_variants(
         for (&(seed, index), run) in jobs.iter().zip(&runs) {
             tallies[index].add(seed, run);
         }
+        for runs_of_seed in runs.chunks(variants.len()) {
+            for (harm, run) in harms.iter_mut().zip(runs_of_seed) {
+                harm.add(run, &runs_of_seed[0]);
+            }
+        }
     }
+
     let rows = (tallies.iter().enumerate())
         .map(|(index, tally)| tally.report((index > 0).then(|| &tallies[0]), variants.len() - 1));
-    Ok(assemble(seeds, rows, None))
+    let report = assemble(seeds, rows, None);
+
+    let harm_rows = variants.iter().enumerate().map(|(index, variant)| {
+        let results = &report.scenarios[index].behaviours[0];
+        harms[index].report(&variant.label, variant.behaviour, results, index == 0)
+    });
+    let table = HarmTable {
+        rows: harm_rows.collect(),
+    };
+    Ok(TabulatedComparison {
+        report,
+        tables: vec![table],
+    })
 }
 
 /// Builds the report from its rows, the baseline first.

@@ -10,12 +10,24 @@ use super::report::{
     ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 use crate::compare::intervals::means_with_intervals;
-use crate::compare::metrics::{Metric, RunMetrics};
+use crate::compare::metrics::{Metric, MetricUnit, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
 use crate::compare::table::{ComparisonAccumulator, to_signed};
+use crate::paired::{PairedVerdicts, is_conclusive};
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
+
+/// The metrics that are zero in a run without a certain harm. Each run thus has a verdict on it.
+const HARM_COUNTS: [Metric; 7] = [
+    Metric::FlaggedClients,
+    Metric::Bounces,
+    Metric::Failed,
+    Metric::LostWrites,
+    Metric::TwoPrimaries,
+    Metric::StaleReads,
+    Metric::DuplicateWrites,
+];
 
 /// The runs of one variant.
 pub(in crate::compare) struct VariantTally<'a> {
@@ -23,6 +35,8 @@ pub(in crate::compare) struct VariantTally<'a> {
     comparison: ComparisonAccumulator,
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<i64>>,
+    /// For each seed, whether its run was [conclusive](is_conclusive).
+    conclusive: Vec<bool>,
     /// The sum of the times at which each step ran, and the number of those runs.
     step_times: BTreeMap<usize, (u128, u64)>,
     /// True if a run has lost a write, or has shown that it lost none.
@@ -35,6 +49,7 @@ impl<'a> VariantTally<'a> {
             variant,
             comparison: ComparisonAccumulator::new(&[variant.behaviour]),
             values: vec![Vec::new(); Metric::ALL.len()],
+            conclusive: Vec::new(),
             step_times: BTreeMap::new(),
             counts_lost_writes: false,
         }
@@ -47,6 +62,7 @@ impl<'a> VariantTally<'a> {
         for (values, metric) in self.values.iter_mut().zip(Metric::ALL) {
             values.push(to_signed(metrics.value(metric)));
         }
+        self.conclusive.push(is_conclusive(report));
         for (step, at) in metrics.steps() {
             let (sum, runs) = self.step_times.entry(*step).or_default();
             *sum += u128::from(at.nanos());
@@ -110,8 +126,12 @@ impl<'a> VariantTally<'a> {
                 low: low.max(0.0),
                 high,
                 against_first,
-                effect: against_first.map(|interval| {
-                    judge_effect(&before[index], &differences[index], interval, tests(metric))
+                effect: baseline.zip(against_first).map(|(baseline, interval)| {
+                    let differences = &differences[index];
+                    let of_means =
+                        judge_effect(&before[index], differences, interval, tests(metric));
+                    let verdicts = self.pair_verdicts(baseline, metric);
+                    prefer_exact_test(metric, verdicts, interval.mean, of_means)
                 }),
             };
             (metric.name().to_owned(), figure)
@@ -119,6 +139,51 @@ impl<'a> VariantTally<'a> {
         (means.filter(|(metric, _)| self.has_metric(*metric)))
             .map(figure)
             .collect()
+    }
+
+    /// Counts the seeds in which only one of the two runs has any of `metric`, and the other is
+    /// conclusive.
+    fn pair_verdicts(&self, baseline: &VariantTally<'_>, metric: Metric) -> PairedVerdicts {
+        let before = baseline.values[metric as usize].iter();
+        let after = self.values[metric as usize].iter();
+
+        let mut verdicts = PairedVerdicts::default();
+        for (seed, (before, after)) in before.zip(after).enumerate() {
+            if *before > 0 && *after == 0 && self.conclusive[seed] {
+                verdicts.gone += 1;
+            } else if *before == 0 && *after > 0 && baseline.conclusive[seed] {
+                verdicts.new += 1;
+            }
+        }
+        verdicts
+    }
+}
+
+/// Returns the effect on `metric`, given the conclusion of the t test, `of_means`.
+///
+/// The exact test alone decides a share of runs. It also decides a count of harm, if its mean has
+/// moved the same way: one run with a huge count can hide from the t test that all others went to
+/// zero.
+fn prefer_exact_test(
+    metric: Metric,
+    verdicts: PairedVerdicts,
+    mean_difference: f64,
+    of_means: VariantMetricVerdict,
+) -> VariantMetricVerdict {
+    let is_share = metric.unit() == MetricUnit::Runs;
+    if !is_share && !HARM_COUNTS.contains(&metric) {
+        return of_means;
+    }
+
+    let is_significant = verdicts.is_significant();
+    if is_significant && verdicts.gone > verdicts.new && mean_difference < 0.0 {
+        VariantMetricVerdict::Lower
+    } else if is_significant && verdicts.new > verdicts.gone && mean_difference > 0.0 {
+        VariantMetricVerdict::Higher
+    } else if is_share && of_means != VariantMetricVerdict::Negligible {
+        VariantMetricVerdict::WithinNoise
+    } else {
+        of_means
     }
 }
 
@@ -162,6 +227,25 @@ fn judge_effect(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_exact_test_decides_shares_and_skewed_counts_of_harm() {
+        use VariantMetricVerdict::{Higher, Lower, WithinNoise};
+
+        for (metric, gone, new, mean, of_means, expected) in [
+            (Metric::Bounces, 22, 0, -25.0, WithinNoise, Lower),
+            (Metric::LostWrites, 0, 6, 3.0, WithinNoise, Higher),
+            // Fewer runs bounce, but those bounce more.
+            (Metric::Bounces, 22, 0, 25.0, WithinNoise, WithinNoise),
+            // Every run still has errors, but fewer.
+            (Metric::Failed, 0, 0, -40.0, Lower, Lower),
+            (Metric::Flagged, 5, 0, -1.0, Lower, WithinNoise),
+            (Metric::Connections, 22, 0, -1.0, WithinNoise, WithinNoise),
+        ] {
+            let found = prefer_exact_test(metric, PairedVerdicts { gone, new }, mean, of_means);
+            assert_eq!(found, expected, "{metric:?}, {gone} to {new}");
+        }
+    }
 
     #[test]
     fn a_difference_counts_only_if_enough_seeds_agree() {

@@ -1,0 +1,119 @@
+//! `check --retest`: runs the kept seeds on another version or build, and reports which of their
+//! findings are gone, remain or are new. It writes no file.
+
+mod evidence;
+mod other_seeds;
+mod report;
+mod target;
+
+use std::path::Path;
+
+use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
+
+use super::file::RegressionFile;
+use super::subject::CheckSubject;
+use super::tasks::{self, regression_file};
+use super::{
+    RegressionCheckError, RegressionCheckOptions, RegressionCheckProgress, RegressionCheckResults,
+};
+use crate::error::Error;
+use crate::memory_limit;
+use crate::observer::ProgressListener;
+use crate::pool::{Pool, ResultOrder};
+use target::SeedRetest;
+
+pub use report::RetestedSeed;
+
+/// Runs every kept seed of the folder on `subject`, whichever version it was kept under. Returns a
+/// [`RetestedSeed`] for each item of the results.
+///
+/// An item passes if no finding remains and none is new. A seed that cannot run, or whose runs show
+/// nothing, is not judged.
+///
+/// # Errors
+/// If a file is invalid, an override does not fit a scenario, the model panics, or the observer
+/// stops the check.
+pub fn retest(
+    options: &RegressionCheckOptions,
+    subject: &CheckSubject<'_>,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, Vec<RetestedSeed>), RegressionCheckError> {
+    let file = regression_file(&options.folder);
+    let entries = RegressionFile::read(&file)?;
+    let pinned = tasks::discover_kept_seeds(&options.folder, &entries, subject)?;
+    let retests = pinned
+        .into_iter()
+        .map(|pinned| SeedRetest::new(pinned.task, &entries[pinned.entry], subject));
+    let retests = retests.collect::<Result<Vec<_>, _>>()?;
+
+    let plans = retests.iter().map(|retest| &*retest.task.plan);
+    let threads = memory_limit::max_threads(options.threads, plans);
+    let mut runner = ObservedPool { threads, observer };
+    let fail_on = subject.fail_on;
+    let mut evidence = runner.map(&retests, |retest| retest.collect_evidence(fail_on))?;
+    other_seeds::search(
+        &retests,
+        &mut evidence,
+        options.seeds_per_scenario,
+        fail_on,
+        &mut runner,
+    )?;
+
+    Ok(assemble(&retests, &evidence, &file))
+}
+
+fn assemble(
+    retests: &[SeedRetest<'_>],
+    evidence: &[evidence::RetestEvidence],
+    file: &Path,
+) -> (RegressionCheckResults, Vec<RetestedSeed>) {
+    let mut items = Vec::new();
+    let mut seeds = Vec::new();
+    for (retest, evidence) in retests.iter().zip(evidence) {
+        let seed = RetestedSeed::new(retest, evidence);
+        items.push((retest.task.clone(), seed.to_result(retest, evidence, file)));
+        seeds.push(seed);
+    }
+
+    let results: Vec<_> = items.iter().map(|(_, it)| it.item.clone()).collect();
+    let results = RegressionCheckResults {
+        report: ScenarioTestReport {
+            schema: ScenarioTestReport::SCHEMA.to_owned(),
+            model: MODEL.to_owned(),
+            totals: ScenarioTestTotals::of(&results),
+            items: results,
+        },
+        items,
+        blessed: Vec::new(),
+    };
+    (results, seeds)
+}
+
+/// A thread pool that reports its progress as that of a check.
+struct ObservedPool<'a, O> {
+    threads: usize,
+    observer: &'a mut O,
+}
+
+impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
+    /// Returns the result of `work` for each job, in the order of the jobs.
+    fn map<J: Sync, T: Send>(
+        &mut self,
+        jobs: &[J],
+        work: impl Fn(&J) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
+        let tick = |results: &[T]| {
+            self.observer.progress(&RegressionCheckProgress {
+                judged: results.len(),
+                of: jobs.len(),
+                failed: Vec::new(),
+            })
+        };
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        let results = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
+        if results.len() < jobs.len() {
+            return Err(Error::Stopped);
+        }
+        Ok(results)
+    }
+}

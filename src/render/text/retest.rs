@@ -1,0 +1,50 @@
+//! The sentences about kept seeds that were retested, independent of the output format.
+
+use itertools::Itertools;
+use rebound_batch::check::RetestedSeed;
+
+use super::format::{count, grouped};
+
+/// Returns the totals, such as `Findings under 9.1: 2 gone, 0 remaining, 0 new`.
+pub fn totals(seeds: &[RetestedSeed]) -> String {
+    let sum = |list: fn(&RetestedSeed) -> &Vec<String>| {
+        grouped(seeds.iter().map(|seed| list(seed).len() as u64).sum())
+    };
+    let mut text = format!(
+        "Findings under {}: {} gone, {} remaining, {} new",
+        seeds.iter().map(|seed| &seed.behaviour).unique().join(", "),
+        sum(|seed| &seed.gone),
+        sum(|seed| &seed.remaining),
+        sum(|seed| &seed.new),
+    );
+
+    let doubtful = seeds.iter().filter(|seed| seed.doubt.is_some()).count();
+    if doubtful > 0 {
+        text += &format!("; {} not fully judged", count(doubtful as u64, "seed"));
+    }
+    text
+}
+
+/// Says what "gone" rests on, if any finding is. It names only the runs that every such seed had.
+pub fn limits(seeds: &[RetestedSeed]) -> Option<String> {
+    let fixed: Vec<&RetestedSeed> = seeds.iter().filter(|it| !it.gone.is_empty()).collect();
+    let other_seeds = fixed.iter().map(|seed| seed.other_seeds).min()?;
+
+    let mut runs = vec!["the kept seed".to_owned()];
+    if fixed.iter().all(|seed| seed.ran_schedule) {
+        runs.push("its schedule".to_owned());
+    }
+    if other_seeds > 0 {
+        runs.push(count(other_seeds, "other seed"));
+    }
+    let last = runs.pop()?;
+    let runs = if runs.is_empty() {
+        last
+    } else {
+        format!("{} or {last}", runs.join(", "))
+    };
+    Some(format!(
+        "A finding is gone if it is not in {runs}. Any change shifts the timing, so a rare one \
+         may only have moved."
+    ))
+}

@@ -1,0 +1,199 @@
+//! `rebound check --behaviour` and `--retest`: kept seeds on another version.
+
+use serde_json::{Value, json};
+
+use crate::commands::assert_valid;
+use crate::harm_tables::{LOSSY, unwrapped};
+use crate::program::Lab;
+
+const FILE: &str = "scenarios/regressions.json";
+
+/// Returns a folder in which the first flagged seed of the lossy failover is kept, by the command
+/// that `sweep` prints. Also returns the output of that command.
+fn lab_with_kept_seed() -> (Lab, String) {
+    let lab = Lab::empty();
+    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+    let swept = lab.shell("rebound sweep lossy.yaml --seeds 0..20").stdout;
+    let keep = swept.lines().find(|line| line.contains("--bless"));
+    let kept = lab.shell(keep.expect(&swept));
+    assert_eq!(kept.code, 0, "{}", kept.stderr);
+    (lab, kept.stdout)
+}
+
+fn retest(lab: &Lab, options: &str) -> (i32, Value) {
+    let ended = lab.shell(&format!("rebound check {options} --format json"));
+    let report = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
+    (ended.code, report)
+}
+
+fn edit_entry(lab: &Lab, edit: impl FnOnce(&mut Value)) {
+    let mut file: Value = serde_json::from_str(&lab.read(FILE)).expect("JSON");
+    edit(&mut file["regressions"][0]);
+    lab.write(FILE, &file.to_string());
+}
+
+fn last_line(text: &str) -> &str {
+    text.lines().last().expect("a line").trim()
+}
+
+#[test]
+fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
+    let (lab, blessed) = lab_with_kept_seed();
+    let before = lab.read(FILE);
+    let plain = lab.run(&["check"]).stdout;
+    assert_eq!(last_line(&plain), "rebound check --behaviour 9.1");
+
+    for printed in [&blessed, &plain] {
+        let ended = lab.shell(last_line(printed));
+        let text = unwrapped(&ended);
+        assert_eq!(ended.code, 0, "{text}");
+        assert!(text.contains("bounce is gone"), "{text}");
+        assert!(text.contains("its schedule or 19 other seeds"), "{text}");
+
+        let wider = lab.shell(&last_line(&ended.stdout).replace("0..100", "0..2"));
+        assert_eq!((wider.code, &*wider.stderr), (0, ""));
+    }
+    assert_eq!(lab.read(FILE), before);
+}
+
+#[test]
+fn every_format_has_the_fate_of_the_findings() {
+    let (lab, _) = lab_with_kept_seed();
+    let files = "--junit j.xml --sarif s.sarif --summary s.md --html p.html";
+
+    let (code, report) = retest(&lab, &format!("--behaviour 8.0.1 {files}"));
+    assert_valid(&lab, "check", &report);
+    assert_eq!(
+        (code, &report["retested"][0]["gone"]),
+        (0, &json!(["bounce"]))
+    );
+    for file in ["s.md", "p.html"] {
+        let text = lab.read(file);
+        assert!(text.contains("1 gone, 0 remaining, 0 new"), "{text}");
+        assert!(text.contains("shifts the timing"), "{text}");
+    }
+    assert!(lab.read("j.xml").contains("bounce is gone"));
+
+    let (code, report) = retest(&lab, &format!("--behaviour 8.0.0-rc1 {files}"));
+    assert_eq!(
+        (code, &report["retested"][0]["remaining"]),
+        (1, &json!(["bounce"]))
+    );
+    for file in ["j.xml", "s.sarif", "s.md", "p.html"] {
+        assert!(lab.read(file).contains("bounce remains"), "{file}");
+    }
+}
+
+#[test]
+fn a_version_that_trades_one_finding_for_another_fails() {
+    let (lab, _) = lab_with_kept_seed();
+    let (code, report) = retest(&lab, "--behaviour state-check");
+    let seed = &report["retested"][0];
+    assert_eq!(code, 1);
+    assert_eq!(seed["gone"], json!(["bounce"]));
+    assert_eq!(seed["new"], json!(["error-surfaced"]));
+}
+
+/// Asserts that a retest fails for the reason `found`, and that its command replays a finding.
+fn assert_remains(lab: &Lab, options: &str, found: &str) {
+    let (code, report) = retest(lab, options);
+    let item = &report["items"][0];
+    assert_eq!(code, 1, "{report}");
+    assert!(item["found"].to_string().contains(found), "{item}");
+
+    let replayed = lab.shell(item["replay"].as_str().expect("a command"));
+    assert_eq!(replayed.code, 1, "{}", replayed.stderr);
+}
+
+fn exit_code_of_run(lab: &Lab, seed: u64, options: &str) -> i32 {
+    let line = format!("rebound run lossy.yaml --seed {seed} {options}");
+    lab.shell(&line).code
+}
+
+#[test]
+fn a_finding_remains_if_only_the_schedule_has_it() {
+    let (lab, _) = lab_with_kept_seed();
+
+    // A clean seed stands for one whose timing misses the bug on the other version.
+    let options = "--behaviour pause-first";
+    let clean = (0..20).find(|seed| exit_code_of_run(&lab, *seed, options) == 0);
+    let clean = clean.expect("a clean seed").to_string();
+    edit_entry(&lab, |entry| entry["seed"] = json!(clean));
+
+    assert_remains(&lab, options, "its schedule has it");
+}
+
+#[test]
+fn a_finding_remains_if_only_another_seed_has_it() {
+    let lab = Lab::empty();
+    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+
+    // Fewer losses hide the bug from some seeds, and fix nothing.
+    let is_lucky = |seed: &u64| {
+        exit_code_of_run(&lab, *seed, "") == 1
+            && exit_code_of_run(&lab, *seed, "--set loss=1%") == 0
+    };
+    let seed = (0..40).find(is_lucky).expect("such a seed");
+    lab.shell(&format!("rebound check lossy.yaml --bless --seed {seed}"));
+    edit_entry(&lab, |entry| {
+        let entry = entry.as_object_mut().expect("an entry");
+        entry.retain(|field, _| !field.starts_with("schedule"));
+    });
+
+    assert_remains(&lab, "--retest --set loss=1%", "but seed ");
+}
+
+#[test]
+fn a_seed_that_shows_nothing_is_not_gone() {
+    let (lab, _) = lab_with_kept_seed();
+    let scenario = lab.read("lossy.yaml");
+    let assert_untested = |doubt: &str| {
+        let (code, report) = retest(&lab, "--behaviour 9.1");
+        let seed = &report["retested"][0];
+        assert_eq!(code, 3, "{report}");
+        assert_eq!(
+            (&seed["gone"], &seed["not_judged"]),
+            (&json!([]), &json!(["bounce"]))
+        );
+        assert!(seed["doubt"].to_string().contains(doubt), "{seed}");
+    };
+
+    for (edited, doubt) in [
+        (
+            scenario.replace("[FAILOVER]", "[FAILOVER ABORT]"),
+            "did not take effect",
+        ),
+        (
+            format!("{scenario}checks: {{bounce: {{enabled: false}}}}\n"),
+            "is off",
+        ),
+        (format!("{scenario}budget: {{max_events: 100}}\n"), ""),
+        (
+            scenario.replace("[FAILOVER]", "[PING]"),
+            "under 8.0.0-rc1 either",
+        ),
+    ] {
+        lab.write("lossy.yaml", &edited);
+        assert_untested(doubt);
+    }
+
+    lab.write("lossy.yaml", &scenario);
+    edit_entry(&lab, |entry| entry["behaviour"] = json!("server"));
+    assert_untested("needs --server PATH");
+}
+
+#[test]
+fn a_retest_needs_a_kept_seed_and_never_blesses() {
+    let lab = Lab::new();
+    let nothing = lab.run(&["check", "--behaviour", "9.1"]);
+    assert_eq!(nothing.code, 4);
+    assert!(
+        nothing.stderr.contains("has no kept seed"),
+        "{}",
+        nothing.stderr
+    );
+
+    assert_eq!(lab.run(&["check", "--behaviour", "9.1", "--bless"]).code, 2);
+    assert_eq!(lab.run(&["check", "--retest", "--bless"]).code, 2);
+    assert!(!lab.path(FILE).exists());
+}
