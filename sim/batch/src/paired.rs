@@ -69,7 +69,7 @@ pub(crate) fn is_conclusive(run: &RunReport) -> bool {
 /// never happened, or whose check was off, has no finding either, but shows nothing.
 pub(crate) fn rules_out(check: CheckId, plan: &Plan, run: &RunReport) -> bool {
     let can_find =
-        plan.checks.enabled(check) && (run.real_servers.is_some() || !check.needs_real_servers());
+        plan.is_check_enabled(check) && (run.real_servers.is_some() || !check.needs_real_servers());
     can_find
         && is_conclusive(run)
         && JudgedExtent::of_run(check, run) == JudgedExtent::Whole

@@ -1,7 +1,7 @@
 //! The results that can be rendered as an HTML page.
 
 use rebound_batch::audit::AuditReport;
-use rebound_batch::compare::CompareReport;
+use rebound_batch::compare::{CompareReport, TabulatedComparison};
 use rebound_batch::suite::TestReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
@@ -15,7 +15,7 @@ pub enum ReportDocument {
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
     Sweep(Box<SweepReport>, Box<SweepExtensions>, Box<SweepPageNotes>),
-    Compare(Box<CompareReport>),
+    Compare(Box<TabulatedComparison>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
     Test(Box<TestReport>),
@@ -36,7 +36,7 @@ impl ReportDocument {
             ReportDocument::Run(run) => &run.report.model,
             ReportDocument::SideBySide(_) => MODEL,
             ReportDocument::Sweep(report, ..) => &report.model,
-            ReportDocument::Compare(report) => &report.model,
+            ReportDocument::Compare(comparison) => &comparison.report.model,
             ReportDocument::Check(report) => &report.model,
             ReportDocument::Test(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,
