@@ -135,8 +135,8 @@ fn a_hand_over_that_maxclients_keeps_out_names_the_refusal() {
         "name": "s",
         "version": "9.1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old", "config": {"maxclients": 3}}],
-        "clients": [{"name": "readers", "count": 5, "start": "new", "library": "valkey-go",
-                     "policy": {"readonly": true}, "workload": {"mix": {"get": 1}}}],
+        "clients": [{"name": "readers", "count": 5, "start": "new",
+                     "policy": {"preset": "valkey-go", "readonly": true}, "workload": {"mix": {"get": 1}}}],
         "timeline": [{"at": "1s", "may_fail": true, "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}],
     });
     lab.write("s.json", &scenario.to_string());
@@ -147,11 +147,29 @@ fn a_hand_over_that_maxclients_keeps_out_names_the_refusal() {
     assert!(why.contains("`new` refused `old` with"), "{why}");
 }
 
-#[test]
-fn a_loop_on_a_connection_that_the_name_has_left_belongs_to_the_client() {
-    let lab = Lab::empty();
-    let (_, report) = lab.json(&["run", &input("same-name")]);
-    let phase = longest_phase(&report);
+#[track_caller]
+fn assert_client_owns_loop(report: &Value) {
+    let phase = longest_phase(report);
     assert_eq!(phase["cause"], "redirect-loop", "{phase}");
     assert_eq!(phase["owner"], "client", "{phase}");
+}
+
+#[test]
+fn a_client_owns_a_loop_on_a_connection_that_the_name_has_left() {
+    let scenario = crate::explanations::input("moved-to-own-hostname");
+    assert_client_owns_loop(&Lab::empty().json(&["run", &scenario]).1);
+}
+
+#[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn so_does_a_program_that_resends_on_that_connection() {
+    let program = r#"app=bash -c 'exec 3<>/dev/tcp/shard/6379
+        for call in {1..20}; do
+            for attempt in {1..10}; do
+                echo "SET k $call" >&3; read reply <&3; [[ $reply = -MOVED* ]] || break
+            done
+            sleep 0.2
+        done'"#;
+    let (_, report) = Lab::empty().json(&["run", &input("same-name"), "--program", program]);
+    assert_client_owns_loop(&report);
 }

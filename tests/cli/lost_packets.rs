@@ -1,5 +1,12 @@
 //! Lost packets in `replay`, diagrams, `run` and `cause`. The truth is the run's recorded schedule.
 
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_sim::ScenarioRunner;
+use rebound_sim::scenario::load;
+use rebound_sim::trace::NoTrace;
+use rebound_view::{TimeWindow, TimelineBuilder};
 use serde_json::Value;
 
 use crate::commands::assert_valid;
@@ -58,11 +65,34 @@ fn every_view_shows_the_loss_that_delays_the_hand_over() {
         &["--out", "page.html", "--from", "3s", "--until", "5s"],
     );
     let page = lab.read("page.html");
-    assert!(page.contains("The network lost the SYN-ACK") && page.contains("SYN-ACK lost"));
+    assert!(page.contains("The network lost the SYN-ACK"));
 }
 
 #[test]
-#[ignore = "slow: continues a run of a hundred clients several hundred times"]
+fn the_timeline_of_a_page_draws_losses_without_numbering_them() {
+    let plan = Arc::new(load(Path::new(&input("lossy"))).unwrap());
+    let window = TimeWindow {
+        from: 0,
+        until: None,
+    };
+    let mut builder = TimelineBuilder::new(&plan, plan.behaviour, window);
+    let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour);
+    let (report, choices) = runner.record(62, &mut builder);
+    let timeline = builder.finish(&report);
+
+    let recorded = choices.iter().filter(|it| it.name.what.ends_with("losses"));
+    let drawn = timeline.undelivered.iter().filter(|message| {
+        timeline.texts.sentences[message.text as usize].starts_with("PACKET LOST")
+    });
+    assert_eq!(drawn.count(), recorded.count());
+
+    let mut records = Vec::new();
+    runner.run(62, &mut records);
+    assert_eq!(timeline.events.len() as usize, records.len());
+    assert_eq!(runner.run(62, &mut NoTrace).trace_hash, report.trace_hash);
+}
+
+#[test]
 fn cause_names_the_loss_without_which_few_clients_bounce() {
     let lab = Lab::empty();
     let cause: Value = run(&lab, "cause", &["--format", "json"]).parse().unwrap();
@@ -82,7 +112,7 @@ fn cause_finds_two_losses_that_decide_only_together() {
         "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "network": {"latency": "2ms", "loss": "1%"},
-        "clients": [{"name": "app", "library": "valkey-go", "arrive": "1500ms",
+        "clients": [{"name": "app", "library": "valkey-go", "arrive": "2500ms",
                      "workload": {"commands": 1, "mix": {"get": 1}}}],
         "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TIMEOUT 5000"]}}}],
         "choices": {DECISIVE: 2, "old>new forward-losses 1.1": 2, "app/0>old forward-losses 1.2": 1},

@@ -44,7 +44,7 @@ impl ServiceHistory {
         let since = Time(period.end.0.saturating_sub(half.max(REACTION_TIME).0));
         let recently = since..period.end;
         let own = host.and_then(|host| self.denials.last_of(host, &recently));
-        let denial = self.denials.last_of_hand_over(&recently).or(own)?;
+        let denial = own.or_else(|| self.denials.last_of_hand_over(&recently))?;
         Some(DecidingFact::Denial(denial))
     }
 

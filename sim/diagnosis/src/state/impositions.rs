@@ -27,6 +27,10 @@ pub const ELECTION_TIME: Duration = Duration::secs(5);
 /// hello messages (`sentinelRefreshInstanceInfo`, 9.1, sentinel.c).
 pub const DEMOTION_TIME: Duration = Duration::secs(18);
 
+/// The time for which Sentinel keeps a primary that has become a replica, beyond its detection time:
+/// one `INFO` period to notice, and two more (`sentinelCheckSubjectivelyDown`, 8.0.1, sentinel.c).
+const DEMOTED_PRIMARY_GRACE: Duration = Duration::secs(30);
+
 /// The longest gap between two retransmissions (Linux `TCP_RTO_MAX`).
 const LONGEST_RETRANSMISSION_GAP: Duration = Duration::secs(120);
 
@@ -192,8 +196,10 @@ impl Impositions {
         event: ServerEvent,
     ) {
         match event {
+            // These stay in force until another command corrects them.
             ServerEvent::Operator {
-                command: CommandKind::ConfigSet,
+                command:
+                    CommandKind::ConfigSet | CommandKind::ClusterForget | CommandKind::ClusterReplicate,
                 ..
             }
             | ServerEvent::Process(ProcessEvent::Moves { .. }) => self.begin(now),
@@ -203,9 +209,21 @@ impl Impositions {
                 state: FailoverState::WaitForSync,
                 ..
             } => self.impose_until(now, now),
-            // The target may have promoted itself, or may lack writes.
+            // The hand-over is a part of the command, however long that has waited.
             ServerEvent::Failover {
-                how: FailoverEnd::Forced | FailoverEnd::Aborted | FailoverEnd::Rejected,
+                state: FailoverState::InProgress,
+                how,
+                ..
+            } => {
+                self.can_lose_writes |= how == FailoverEnd::Forced;
+                match state.plan.sentinel {
+                    Some(_) => self.impose_until(now, now + DEMOTED_PRIMARY_GRACE),
+                    None => self.impose_until(now, now),
+                }
+            }
+            // The target may have promoted itself.
+            ServerEvent::Failover {
+                how: FailoverEnd::Aborted | FailoverEnd::Rejected,
                 ..
             } => self.can_lose_writes = true,
             ServerEvent::Role {

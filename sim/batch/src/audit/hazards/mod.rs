@@ -12,7 +12,7 @@ use rebound_sim::real::ServerBuild;
 use rebound_sim::results::FindingDetail::{
     self, AssertionIn, AssertionOn, DeniedWhileLoading, EarlierOdown, EmptyHash, EndlessLoop,
     ExtraExpiredFields, ExtraUnservedKey, FailedCommand, IdleConsumers, NullDereference,
-    OffsetZero, StackFrame, StalledFailover,
+    OffsetZero, StackFrame,
 };
 use rebound_sim::results::{Cause, Finding, RunReport};
 use rebound_sim::scenario::Plan;
@@ -329,19 +329,6 @@ pub(super) const KNOWN_HAZARDS: &[KnownHazard] = &[
             run.resumed_after_crash(FlushAll)
                 .any(|replica| run.may_stem_from(replica))
         },
-    },
-    KnownHazard {
-        id: "failover-stalls",
-        title: "`FAILOVER` without `TIMEOUT` can pause writes for minutes",
-        releases: ALL_RELEASES,
-        raises: &[
-            (Cause::EndedLate, Some(StalledFailover)),
-            (Cause::NoReply, Some(StalledFailover)),
-            (Cause::Error("TIMEOUT"), Some(StalledFailover)),
-        ],
-        damages_data: false,
-        // The replication link itself shows the mechanism.
-        needs: |_| true,
     },
 ];
 

@@ -184,11 +184,6 @@ fn cases() -> Vec<HazardCase> {
 fn further_cases() -> Vec<HazardCase> {
     vec![
         (
-            "failover-stalls",
-            example(Cause::EndedLate, &[StalledFailover], &[]),
-            |run| run.details.clear(),
-        ),
-        (
             "aof-denied-transaction",
             example(Cause::ReplicatedCommandFailed, &[DeniedWhileLoading], &[]),
             |run| run.release = (9, 1, 2),
