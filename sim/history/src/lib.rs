@@ -45,6 +45,7 @@
 //! ```
 
 mod call;
+mod check;
 mod compat;
 mod contents;
 mod distinct_writes;
@@ -53,7 +54,6 @@ mod error;
 mod export;
 mod history;
 mod interner;
-mod judge;
 mod object;
 mod observations;
 mod parse;
@@ -64,11 +64,11 @@ pub mod single;
 mod store;
 mod values;
 
+pub use check::{LinearizabilityResult, LinearizabilityViolation};
 #[doc(hidden)]
 pub use compat::root::*;
 pub use error::ParseError;
 pub use export::{LabelledRegisterOperation, to_edn};
 pub use history::{History, HistoryParseOptions, OperationOutcomeCounts, OperationSourceText};
-pub use judge::{LinearizabilityResult, LinearizabilityViolation};
 pub use object::HistoryDataType;
 pub use search::{MAX_OPEN, SearchLimitReached};

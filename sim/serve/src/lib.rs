@@ -3,7 +3,7 @@
 //!
 //! ```text
 //! sockets ─► steps ─► bridge ─► the model's network and servers ─► commands
-//!              │         └────► observer ─► judge ─► the model's checks
+//!              │         └────► observer ─► traffic ─► the model's checks
 //!              └─► session file
 //! ```
 //!
@@ -39,7 +39,6 @@ mod commands;
 mod compat;
 mod config;
 mod control;
-mod judge;
 mod live;
 mod observer;
 mod programs;
@@ -47,6 +46,7 @@ mod report;
 mod resp;
 mod session;
 mod step;
+mod traffic;
 
 pub use addresses::{NamedListenAddress, ServerAddresses};
 #[doc(hidden)]

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
-use crate::judge::ClientCommands;
+use crate::traffic::ClientCommands;
 
 /// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]

@@ -12,8 +12,8 @@ use rebound_view::{FocusedNarrator, RunState, StoryFilter, StoryKind, StoryLine}
 use crate::bridge::{DeliveredReply, execution_plan};
 use crate::classify::is_data_command;
 use crate::config::SessionConfig;
-use crate::judge::name;
 use crate::observer::TrafficObserver;
+use crate::traffic::name;
 
 /// The minimum interval between identical lines about a client.
 const REPEAT_INTERVAL: Duration = Duration::secs(1);

@@ -1,6 +1,6 @@
 //! The passive observer of real clients' traffic.
 //!
-//! It records facts and draws no conclusions, which are left to [`judge`](crate::judge). The bridge
+//! It records facts and draws no conclusions, which are left to [`traffic`](crate::traffic). The bridge
 //! reports the client's end of each connection as the run proceeds, and the trace supplies the
 //! server's end afterwards (`servers`). The model and real servers look the same from here.
 

@@ -29,8 +29,8 @@ use self::frontend::ProgramClientIo;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::control::FailoverController;
-use crate::judge::JudgedRecording;
 use crate::observer::CallerLog;
+use crate::traffic::JudgedRecording;
 
 /// The programs of a command line, for [`Plan::with_programs`].
 #[derive(Debug, Default)]

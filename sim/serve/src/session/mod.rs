@@ -13,9 +13,9 @@ use rebound_sim::trace::NoTrace;
 
 use crate::bridge::{RealClientBridge, ReplayClientIo};
 use crate::config::SessionConfig;
-use crate::judge::JudgedRecording;
 use crate::report::WireTrafficReport;
 use crate::step::{self, ClientAction, TimedClientSocketAction};
+use crate::traffic::JudgedRecording;
 
 /// The recorded steps of real clients, with their configuration.
 #[derive(Debug)]

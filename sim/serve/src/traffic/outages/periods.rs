@@ -12,10 +12,10 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
 use super::{ClientDialHistory, ClientRole, Setback, SetbackKind, ShardCommands, served_at};
-use crate::judge::commands::ClientCommands;
-use crate::judge::resends::MAX_RESEND_DELAY;
-use crate::judge::rhythm::UsualIntervals;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
+use crate::traffic::commands::ClientCommands;
+use crate::traffic::resends::MAX_RESEND_DELAY;
+use crate::traffic::rhythm::UsualIntervals;
 
 /// An outage, or its part so far.
 #[derive(Copy, Clone, Debug)]

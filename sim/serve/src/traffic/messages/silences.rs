@@ -11,8 +11,8 @@ use rebound_sim::scenario::wire_evidence::SubscriberSilence;
 
 use super::deliveries::{DeliveryLog, OwedMessage};
 use super::subscribers::RealSubscriber;
-use crate::judge::resends::MAX_RESEND_DELAY;
-use crate::judge::unanswered::REPLY_TIME;
+use crate::traffic::resends::MAX_RESEND_DELAY;
+use crate::traffic::unanswered::REPLY_TIME;
 
 /// A shorter silence is reported only if it is its client's longest, as for other outages.
 const NOTABLE_LENGTH: Duration = Duration::secs(1);

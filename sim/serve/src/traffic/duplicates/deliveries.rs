@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::judge::commands::ClientCommands;
 use crate::observer::{AttemptId, ObservedSubscription};
+use crate::traffic::commands::ClientCommands;
 
 /// Returns the first attempt of each resent command whose message a subscriber has received more
 /// often than commands have published it.

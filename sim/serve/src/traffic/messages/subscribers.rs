@@ -9,11 +9,11 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
 use super::deliveries::ChannelTraffic;
-use crate::judge::commands::ClientCommands;
-use crate::judge::outages::shard_of;
-use crate::judge::resends::MAX_RESEND_DELAY;
-use crate::judge::unanswered::REPLY_TIME;
 use crate::observer::{ObservedConnection, ObservedSubscription, RequestAttempt};
+use crate::traffic::commands::ClientCommands;
+use crate::traffic::outages::shard_of;
+use crate::traffic::resends::MAX_RESEND_DELAY;
+use crate::traffic::unanswered::REPLY_TIME;
 
 /// The number of recent subscribers that a new subscription may continue.
 const MAX_CANDIDATES: usize = 1_000;

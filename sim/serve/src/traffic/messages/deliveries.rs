@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use rebound_engine::{CompactSort, Duration, Time};
 
 use crate::commands::matches_pattern;
-use crate::judge::commands::ClientCommands;
-use crate::judge::unanswered::REPLY_TIME;
 use crate::observer::{AttemptId, AttemptOutcome, ObservedSubscription, SubscriptionKind};
 use crate::resp::Arg;
+use crate::traffic::commands::ClientCommands;
+use crate::traffic::unanswered::REPLY_TIME;
 
 /// One execution of a `PUBLISH`.
 #[derive(Copy, Clone)]

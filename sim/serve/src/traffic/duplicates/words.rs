@@ -5,8 +5,8 @@ use rebound_sim::valkey::ExternalRequestId;
 
 use super::repetition::{RepeatedCommand, RepetitionEffect};
 use super::replies::ChangedReply;
-use crate::judge::commands::ClientCommands;
 use crate::observer::RequestAttempt;
+use crate::traffic::commands::ClientCommands;
 
 const UNCERTAIN: &str = "The client also repeats this request without a failure, so the second may \
     be a duplicate or a new command. Make each request unique, or write REBOUND_CALLS, to find out.";

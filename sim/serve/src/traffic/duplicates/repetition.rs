@@ -10,9 +10,9 @@ use rebound_sim::valkey::{ServerEvent, WriteId};
 use super::data;
 use super::replies::{self, ChangedReply};
 use crate::classify::RepeatEffect;
-use crate::judge::commands::{ClientCommands, ObservedCommand};
-use crate::judge::unanswered::REPLY_TIME;
 use crate::observer::{AttemptExecution, AttemptId, AttemptOutcome, RequestAttempt};
+use crate::traffic::commands::{ClientCommands, ObservedCommand};
+use crate::traffic::unanswered::REPLY_TIME;
 
 /// The effect of the later executions of a command on the data and on subscribers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
