@@ -88,7 +88,8 @@ fn dependencies(package: &Package, manifests: &str) -> Vec<Complaint> {
             let entry = format!("{name} = ");
             let given = (lines.windows(2))
                 .any(|pair| pair[0].starts_with("# ") && pair[1].starts_with(&entry));
-            if source.get("path").is_none() && !given {
+            let is_ours = source.get("path").is_some() || name.starts_with("rebound-");
+            if !is_ours && !given {
                 complaints.push(Complaint::new(
                     package.path("Cargo.toml"),
                     1,
