@@ -127,6 +127,22 @@ fn c23_what_is_pipelined_behind_a_blocked_command_is_dropped() {
 }
 
 #[test]
+fn a_blocking_command_on_a_key_of_another_type_fails_at_once() {
+    for version in ALL {
+        let mut harness = Harness::new(version, 2);
+        let client = harness.connect(A);
+
+        for (key, command) in [(7, BLPOP), (8, XREAD)] {
+            let set = Command::Set(key, WriteId(key));
+            assert_eq!(harness.ask(client, set), Some(Reply::Ok));
+
+            let refusal = Some(Reply::Error(ErrorKind::WrongType));
+            assert_eq!(harness.ask(client, command), refusal, "{version}");
+        }
+    }
+}
+
+#[test]
 fn a_pop_that_comes_while_waiting_for_sync_is_postponed_not_blocked() {
     let mut harness = Harness::waiting("8.0.1", None);
     let client = harness.capa(A);

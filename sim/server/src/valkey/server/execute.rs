@@ -30,13 +30,25 @@ impl Server {
                 key,
                 timeout_ms,
                 write,
-            } if self.data.list_len(key) == 0 => {
-                return self.block_for_element(slot, tag, key, write, timeout_ms, turn);
-            }
-            Command::XReadBlock { key, timeout_ms } => {
-                let until = blocking_deadline(turn, timeout_ms);
-                return self.block_client(slot, BlockingOperation::Stream { tag, key, until });
-            }
+            } => match self.read(key, turn) {
+                StoredValue::Absent => {
+                    return self.block_for_element(slot, tag, key, write, timeout_ms, turn);
+                }
+                StoredValue::List(_)
+                | StoredValue::Text(_)
+                | StoredValue::Number(_)
+                | StoredValue::Stream(_) => Some(self.call(slot, command, turn)),
+            },
+            // `xreadCommand` (8.0.1, t_stream.c) checks the key's type before it blocks.
+            Command::XReadBlock { key, timeout_ms } => match self.read(key, turn) {
+                StoredValue::Absent | StoredValue::Stream(_) => {
+                    let until = blocking_deadline(turn, timeout_ms);
+                    return self.block_client(slot, BlockingOperation::Stream { tag, key, until });
+                }
+                StoredValue::List(_) | StoredValue::Text(_) | StoredValue::Number(_) => {
+                    Some(self.call(slot, command, turn))
+                }
+            },
             // There is no reply if the process panics.
             Command::ClientUnblock(id, mode) => self.client_unblock(ConnSlot(id), mode, turn),
             Command::Wait {
@@ -64,7 +76,6 @@ impl Server {
             | Command::Incr(..)
             | Command::Del(..)
             | Command::LPush(..)
-            | Command::BlPop { .. }
             | Command::Multi
             | Command::Discard
             | Command::Subscribe(_)
@@ -167,14 +178,7 @@ impl Server {
                 Reply::Ok
             }
             Command::Reset => self.reset_connection(slot),
-            Command::BlPop { key, write, .. } => {
-                // BLPOP does not block inside a transaction or on a non-empty list.
-                if self.data.list_len(key) == 0 {
-                    return Reply::Nil;
-                }
-                self.write(slot, ReplOp::LPop(key, write), turn);
-                Reply::Array(2)
-            }
+            Command::BlPop { key, write, .. } => self.pop_at_once(slot, key, write, turn),
             Command::Multi => {
                 let client = &mut self.clients[slot.0 as usize];
                 if client.in_multi {
@@ -307,7 +311,12 @@ impl Server {
             }
             // WAIT and XREAD do not block inside a transaction. `execute` handles the other cases.
             Command::Wait { .. } => Reply::Int(self.count_acknowledged(self.offset)),
-            Command::XReadBlock { .. } => Reply::Nil,
+            Command::XReadBlock { key, .. } => match self.read(key, turn) {
+                StoredValue::Absent | StoredValue::Stream(_) => Reply::Nil,
+                StoredValue::List(_) | StoredValue::Text(_) | StoredValue::Number(_) => {
+                    Reply::Error(ErrorKind::WrongType)
+                }
+            },
             Command::ClientUnblock(id, reason) => self
                 .client_unblock(ConnSlot(id), reason, turn)
                 .unwrap_or(Reply::Nil),

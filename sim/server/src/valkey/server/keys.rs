@@ -109,6 +109,27 @@ impl Server {
         Reply::Elements(turn.elements.store(values))
     }
 
+    /// `BLPOP` on an existing key, or inside a transaction, where it cannot block
+    /// (`blockingPopGenericCommand`, 8.0.1, t_list.c).
+    pub(super) fn pop_at_once(
+        &mut self,
+        slot: ConnSlot,
+        key: u32,
+        write: WriteId,
+        turn: &mut EventLoopTurn<'_>,
+    ) -> Reply {
+        match self.read(key, turn) {
+            StoredValue::Absent => Reply::Nil,
+            StoredValue::List(_) => {
+                self.write(slot, ReplOp::LPop(key, write), turn);
+                Reply::Array(2)
+            }
+            StoredValue::Text(_) | StoredValue::Number(_) | StoredValue::Stream(_) => {
+                Reply::Error(ErrorKind::WrongType)
+            }
+        }
+    }
+
     /// `XREAD STREAMS key 0`
     pub(super) fn xread(&mut self, key: u32, turn: &mut EventLoopTurn<'_>) -> Reply {
         match self.read(key, turn) {
