@@ -214,6 +214,17 @@ def cluster_down():
     assert 0.03 <= times[-1] - times[0] <= 0.12, times
 
 
+def after_quit():
+    """Asks for a failover after QUIT, in the same write and in later ones."""
+    with socket.create_connection(rebound._control) as link:
+        link.sendall(b"FAILOVER crash\r\nWAIT-RECOVERED\r\nQUIT\r\nFAILOVER planned\r\n")
+        link.sendall(b"FAILOVER planned\r\n")
+        time.sleep(0.1)
+        link.sendall(b"FAILOVER planned\r\n")
+        assert link.makefile().read().split() == ["+OK"] * 3
+    send("SET a 1")
+
+
 def inline(*lines):
     """Prints the replies of the control address. "data" prefixes a command for the servers."""
     for line in lines:

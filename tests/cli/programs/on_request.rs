@@ -107,6 +107,12 @@ fn an_armed_failover_meets_its_request_at_each_stage() {
 }
 
 #[test]
+fn a_command_after_quit_is_not_executed() {
+    let result = passed(MODEL, "after_quit");
+    assert_eq!(column(&result, "/failover"), json!(["crash"]));
+}
+
+#[test]
 fn a_refusal_says_what_is_expected() {
     let lines = "inline 'FAILOVER crush' 'FAILOVER retired-node' 'FAILOVER lost-reply AFTER GET' 'FAILOVER crash BEFORE' '*x'";
     assert_prints(

@@ -8,7 +8,7 @@ mod failovers;
 mod protocol;
 mod repair;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use std::task::{Poll, ready};
@@ -43,6 +43,8 @@ pub(crate) struct FailoverController {
     plan: Arc<Plan>,
     behaviour: &'static Behaviour,
     readers: BTreeMap<ControlSocket, RequestReader>,
+    /// The connections that `QUIT` or a protocol error has ended. Their further input is dropped.
+    closing: BTreeSet<ControlSocket>,
     /// The unanswered commands. `None` is the end of a connection's input.
     queue: VecDeque<(ControlSocket, Option<ControlResult<ControlCommand>>)>,
     /// The time since which the first of them has waited.
@@ -70,6 +72,7 @@ impl FailoverController {
             plan: execution_plan(config),
             behaviour: config.behaviour,
             readers: BTreeMap::new(),
+            closing: BTreeSet::new(),
             queue: VecDeque::new(),
             blocked_since: Time::NEVER,
             armed: None,
@@ -123,6 +126,10 @@ impl FailoverController {
 
     /// Queues the complete commands in a connection's input. Empty `bytes` are the end of that input.
     fn receive(&mut self, socket: ControlSocket, bytes: &[u8]) {
+        if self.closing.contains(&socket) {
+            return;
+        }
+
         let mut reader = self
             .readers
             .remove(&socket)
@@ -140,8 +147,7 @@ impl FailoverController {
                     // As with a server, a protocol error closes the connection after its reply.
                     self.queue
                         .push_back((socket, Some(Err(ControlError::Protocol(why)))));
-                    self.queue.push_back((socket, None));
-                    return;
+                    return self.close_after_replies(socket);
                 }
             };
 
@@ -159,10 +165,23 @@ impl FailoverController {
             let quits = matches!(command, Ok(ControlCommand::Quit));
             self.queue.push_back((socket, Some(command)));
             if quits {
-                self.queue.push_back((socket, None));
+                return self.close_after_replies(socket);
             }
         }
         self.readers.insert(socket, reader);
+    }
+
+    /// Ends a connection once its queued commands are answered. As `processInputBuffer` (8.0.1,
+    /// networking.c) does for `close_after_reply`, it executes no later command.
+    fn close_after_replies(&mut self, socket: ControlSocket) {
+        self.closing.insert(socket);
+        self.queue.push_back((socket, None));
+    }
+
+    /// Forgets the connections that have been closed, whose numbers a restarted program uses again.
+    fn forget_closed_connections(&mut self) {
+        self.closing
+            .retain(|socket| self.queue.iter().any(|(queued, _)| queued == socket));
     }
 
     /// Carries out a command. While it is pending, each tick calls this again.
@@ -312,6 +331,7 @@ impl RunController for FailoverController {
     fn handle(&mut self, run: &ControlView<'_>, input: ControlInput<'_>) -> Vec<ControlEffect> {
         match input {
             ControlInput::Tick => {
+                self.forget_closed_connections();
                 self.follow_recoveries(run);
                 self.answer_commands(run);
             }
