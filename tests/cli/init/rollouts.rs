@@ -170,6 +170,26 @@ fn a_workload_of_sentinels_rolls_by_its_own_strategy() {
 }
 
 #[test]
+fn a_sentinel_in_a_pod_of_its_own_has_that_pods_grace_period() {
+    let lab = lab();
+    let container = "      containers:\n      - name: sentinel";
+    let with_grace = format!("      terminationGracePeriodSeconds: 7\n{container}");
+    let pods = lab
+        .read("no-readiness.yaml")
+        .replace(container, &with_grace);
+    lab.write("pods", &pods);
+
+    let scenario = &init(&lab, "pods --drill rolling-restart")["scenario"];
+    let grace_of = |node: &str| {
+        let steps = scenario["timeline"].as_array().unwrap().iter();
+        let mut stops = steps.map(|step| &step["do"]["terminate"]);
+        stops.find(|stop| stop["node"] == node).expect(node)["grace"].clone()
+    };
+    assert_eq!(grace_of("sentinel/1"), "7s");
+    assert_eq!(grace_of("db-1"), "30s");
+}
+
+#[test]
 fn a_probe_that_only_mentions_a_state_is_an_unknown() {
     let lab = lab();
     for probe in [

@@ -5,6 +5,7 @@ use rebound_sim::scenario::{AwaitedState, NodePlan, Plan};
 use rebound_trial::rollout::{ManagedProcess, Rollout, RolloutPod, RolloutWorkload};
 
 use super::steps::{DrillParameters, resync_seconds, running_sentinels, startup_seconds};
+use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, RolloutPace};
 use crate::process::{ContainerFacts, ReadinessState, UpdateStrategy};
@@ -63,11 +64,13 @@ fn members<'a>(
     let nodes = plan.nodes.iter().map(|node| (node.name.clone(), node));
     nodes
         .chain(sentinels)
-        .zip(parameters.grace_periods.iter().cycle())
-        .map(|((name, node), &grace_seconds)| RolloutMember {
-            name,
-            node,
-            grace_seconds,
+        .map(|(name, node)| {
+            let grace = parameters.grace_periods.get(&name).copied();
+            RolloutMember {
+                name,
+                node,
+                grace_seconds: grace.unwrap_or(DEFAULT_GRACE),
+            }
         })
         .collect()
 }

@@ -1,5 +1,7 @@
 //! Places a failover of the catalogue in an imported deployment, and gives it enough time.
 
+use std::collections::BTreeMap;
+
 use rebound_engine::Duration;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
@@ -30,8 +32,8 @@ pub const SERVICE: &str = "primary-service";
 pub struct DrillParameters {
     /// The version that an upgrade installs.
     pub upgrade_to: Option<String>,
-    /// The seconds from SIGTERM until SIGKILL for each node.
-    pub grace_periods: Vec<u64>,
+    /// The seconds from SIGTERM until SIGKILL for each node and Sentinel, by its name.
+    pub grace_periods: BTreeMap<String, u64>,
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
     pub has_one_host: bool,

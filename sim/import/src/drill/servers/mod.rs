@@ -10,6 +10,8 @@ mod proxy;
 mod restarts;
 mod sections;
 
+use std::collections::BTreeMap;
+
 use crate::deployment::ImportedDeployment;
 use crate::deployment::sentinel::ImportedSentinel;
 use crate::deployment::settings::ImportedSettings;
@@ -169,8 +171,8 @@ impl DrillServers {
             .collect()
     }
 
-    /// Returns the seconds that each node has for its shutdown.
-    pub fn grace_periods(&self) -> Vec<u64> {
+    /// Returns the seconds that each process has for its shutdown, by its name.
+    pub fn grace_periods(&self) -> BTreeMap<String, u64> {
         let grace = |facts: &ContainerFacts| {
             if facts.sigterm == SigtermReceiver::Nobody && facts.pre_stop_hook.is_none() {
                 0
@@ -178,13 +180,10 @@ impl DrillServers {
                 facts.grace
             }
         };
-        self.nodes
-            .iter()
-            .map(|node| {
-                node.settings
-                    .container
-                    .as_ref()
-                    .map_or(DEFAULT_GRACE, grace)
+        self.named()
+            .map(|(name, settings)| {
+                let container = settings.container.as_ref();
+                (name, container.map_or(DEFAULT_GRACE, grace))
             })
             .collect()
     }
