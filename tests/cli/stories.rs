@@ -94,3 +94,14 @@ fn the_page_of_a_check_or_a_sweep_is_written() {
         assert_eq!(lab.read("one.html"), lab.read("two.html"));
     }
 }
+
+#[test]
+fn a_command_with_an_ipv6_host_reads_as_it_was_typed() {
+    let lab = Lab::empty();
+    let scenario = r#"{"name": "s", "nodes": [{"name": "a"}], "timeline": [
+        {"at": "1s", "do": {"command": {"node": "a", "run": ["REPLICAOF fd00::2 6380"]}}}]}"#;
+    lab.write("s.json", scenario);
+
+    let story = lab.run(&["replay", "s.json"]).stdout;
+    assert!(story.contains("REPLICAOF fd00::2 6380: +OK"), "{story}");
+}

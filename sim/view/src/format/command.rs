@@ -7,7 +7,8 @@ use rebound_sim::valkey::codec::{self, CommandToken};
 use rebound_sim::valkey::{Addr, AddressBook, Command, SyncSlotsSubcommand};
 
 fn host_and_port(names: DisplayNames<'_>, addr: Addr) -> String {
-    names.address(addr).replacen(':', " ", 1)
+    let entry = names.addresses().entry(addr);
+    format!("{} {}", entry.host, entry.port)
 }
 
 /// Formats a command as an operator would type it, without its values.

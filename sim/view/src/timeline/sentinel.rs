@@ -17,6 +17,14 @@ pub(super) struct TrackedSentinelState {
 }
 
 impl TrackedSentinelState {
+    /// Returns the state of a Sentinel without a process, which has no view of other hosts.
+    fn absent(why: &'static str) -> TrackedSentinelState {
+        TrackedSentinelState {
+            fault: Some((StateBandKind::Absent, why)),
+            ..TrackedSentinelState::default()
+        }
+    }
+
     /// Applies an event that the Sentinel logged `about` a host.
     pub(super) fn observe(
         &mut self,
@@ -67,18 +75,10 @@ impl TrackedSentinelState {
             SentinelEvent::Stopped => {
                 self.fault = Some((StateBandKind::Fault, "its process is stopped"))
             }
-            SentinelEvent::Dies => {
-                *self = TrackedSentinelState {
-                    fault: Some((StateBandKind::Absent, "down")),
-                    ..TrackedSentinelState::default()
-                };
-            }
-            SentinelEvent::HostDown => {
-                self.fault = Some((StateBandKind::Absent, "its host is down"))
-            }
-            SentinelEvent::GoesOn | SentinelEvent::StartsAgain | SentinelEvent::HostUp => {
-                self.fault = None
-            }
+            // The host is back before its process.
+            SentinelEvent::Dies | SentinelEvent::HostUp => *self = Self::absent("down"),
+            SentinelEvent::HostDown => *self = Self::absent("its host is down"),
+            SentinelEvent::GoesOn | SentinelEvent::StartsAgain => self.fault = None,
             SentinelEvent::WaitPromotion
             | SentinelEvent::Promoted
             | SentinelEvent::ReconfSent

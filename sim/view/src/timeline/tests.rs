@@ -271,3 +271,23 @@ fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
         ]
     );
 }
+
+#[test]
+fn a_sentinel_whose_host_is_down_has_no_view_of_the_primary() {
+    let text = r#"{"name": "s", "nodes": [{"name": "old"}], "sentinel": {"down_after": "1s"},
+        "timeline": [{"at": "1s", "do": {"crash": {"node": "old"}}},
+                     {"at": "4s", "do": {"host_down": {"node": "sentinel/0", "lasts": "3s"}}}],
+        "phases": {"faults_until": "8s", "load_until": "10s"}}"#;
+    let plan = Arc::new(rebound_sim::scenario::parse(text, "s").expect("a scenario"));
+    let mut builder = TimelineBuilder::new(&plan, plan.behaviour, WHOLE);
+    let report = ScenarioRunner::new(plan.clone(), plan.behaviour).run(1, &mut builder);
+    let timeline = builder.finish(&report);
+
+    let sees_down_at = |seconds: u64| {
+        let at = seconds * 1_000_000_000;
+        let all = bands(&timeline, StateBandKind::SeesDown);
+        all.iter()
+            .any(|(lane, _, [from, until])| *lane == "sentinel/0" && (*from..*until).contains(&at))
+    };
+    assert_eq!([3, 5, 9].map(sees_down_at), [true, false, true]);
+}
