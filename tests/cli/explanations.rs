@@ -264,3 +264,9 @@ fn a_client_does_not_own_the_time_in_which_it_had_nothing_to_write() {
         .sum();
     assert!((1_200_000_000..2_000_000_000).contains(&owned), "{owned}");
 }
+
+#[test]
+fn a_replica_is_outdated_by_the_leaders_own_sdown() {
+    let outages = report("old-sdown-of-another-sentinel")["outages"].to_string();
+    assert!(outages.contains("disconnected for too long"), "{outages}");
+}

@@ -215,11 +215,10 @@ impl DeploymentState {
         let is_excluded =
             |id: &NodeId| self.plan.nodes[usize::from(id.0)].config.replica_priority == 0;
 
-        let watching = self
-            .sentinels
-            .iter()
-            .filter(|sentinel| sentinel.sdown_nodes.contains(&primary));
-        let down_at = watching.map(|sentinel| sentinel.primary_down_at).min();
+        // Only the leader's own SDOWN counts, although another Sentinel's may be much older.
+        let own_view = &self.sentinels[usize::from(leader.0)];
+        let is_down = own_view.sdown_nodes.contains(&primary);
+        let down_at = is_down.then_some(own_view.primary_down_at);
         let is_outdated = |id: &NodeId| {
             let node = self.node(*id);
             if node.is.link == LinkState::Up {
