@@ -2,6 +2,7 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::{self, ScenarioOverride, nearest, shell_word};
+use serde_json::{Map, Value};
 
 /// Everyday words for the most used keys of `--set`.
 const SYNONYMS: [(&str, &[&str]); 5] = [
@@ -44,11 +45,41 @@ pub fn for_check_parameter(key: &str, value: &str) -> Option<String> {
     let (check, parameter) = matching.exactly_one().ok()?;
 
     // JSON is also valid in a YAML file.
-    let value: serde_json::Value = serde_json::from_str(value).unwrap_or_else(|_| value.into());
+    let value: Value = serde_json::from_str(value).unwrap_or_else(|_| value.into());
     Some(format!(
         "{parameter} belongs to checks.{check} in the scenario file: \
          add `\"checks\": {{\"{check}\": {{\"{parameter}\": {value}}}}}`"
     ))
+}
+
+/// Returns the advice for a key that names a part of the scenario file, such as `phases.load_until`
+/// or only `load_until`. No server has such a setting either.
+fn for_scenario_field(key: &str) -> Option<String> {
+    let schema = scenario::schema();
+    let sections = schema["properties"].as_object()?;
+    let first_part = key.split('.').next()?;
+
+    // A bare name such as `port` may be a server's too, but those have hyphens between their words.
+    let has_field = |section: &&String| {
+        let fields = fields_of(&schema, &sections[*section]);
+        key.contains('_') && fields.is_some_and(|fields| fields.contains_key(key))
+    };
+    let section = match sections.get_key_value(first_part) {
+        Some((section, _)) => section,
+        None => sections.keys().filter(has_field).exactly_one().ok()?,
+    };
+
+    Some(format!(
+        "\"{key}\" is no setting of servers or clients: edit \"{section}\" in the scenario file"
+    ))
+}
+
+/// Returns the fields of a section of the scenario's `schema`, if that section is an object.
+fn fields_of<'s>(schema: &'s Value, section: &'s Value) -> Option<&'s Map<String, Value>> {
+    // An optional section is either its type or null.
+    let section = section.pointer("/anyOf/0").unwrap_or(section);
+    let definition = section["$ref"].as_str()?.strip_prefix('#')?;
+    schema.pointer(definition)?["properties"].as_object()
 }
 
 /// Returns what the user probably meant by an override that the model lacks. `option` is the
@@ -68,7 +99,17 @@ pub fn for_override(option: &str, change: &ScenarioOverride) -> Option<String> {
         return Some(advice);
     }
 
-    let key = key_for(written).or_else(|| correct_typo(written, &SYNONYMS.map(|(key, _)| key)))?;
+    for_other_name(option, change).or_else(|| for_scenario_field(written))
+}
+
+/// Returns the edit that gives an override the model's key, if it has a synonym, a typo, or the
+/// path of a setting in the scenario file.
+fn for_other_name(option: &str, change: &ScenarioOverride) -> Option<String> {
+    let written = change.key();
+    let key = key_for(written)
+        .or_else(|| written.strip_prefix("config."))
+        .or_else(|| written.strip_prefix("clients."))
+        .or_else(|| correct_typo(written, &SYNONYMS.map(|(key, _)| key)))?;
     let name = change.name();
     let target = name.strip_suffix(written)?;
     let meant: ScenarioOverride = format!("{target}{key}={}", change.value()).parse().ok()?;

@@ -32,6 +32,8 @@ fn a_suggested_edit_gives_the_intended_command() {
         ("run s --repl-timeout 9", "run s --set repl-timeout=9"),
         ("run s --set web:clients=3", "run s --set web:count=3"),
         ("run s --set los=1%", "run s --set loss=1%"),
+        ("run s --set clients.count=3", "run s --set count=3"),
+        ("run s --set config.save=", "run s --set save="),
         ("run s loss=1%", "run s --set loss=1%"),
         ("run --scenario s", "run s"),
         ("run s 9.1", "run s --behaviour 9.1"),
@@ -59,6 +61,25 @@ fn a_suggested_edit_gives_the_intended_command() {
         assert_eq!(command, format!("rebound {meant}"), "{message}");
         assert_works(&lab, &command);
     }
+}
+
+#[test]
+fn a_field_of_the_scenario_is_not_sent_to_real_servers() {
+    let lab = lab();
+    for (key, section) in [
+        ("phases.load_until", "phases"),
+        ("load_until", "phases"),
+        ("budget.max_events", "budget"),
+        ("platform", "platform"),
+    ] {
+        let message = refusal(&lab, &format!("run s --set {key}=5"));
+        let advice = format!("edit \"{section}\" in the scenario file");
+        assert!(message.contains(&advice), "{message}");
+        assert!(!message.contains("--server"), "{message}");
+    }
+
+    let message = refusal(&lab, "run s --set io-threads=4");
+    assert!(message.contains("--server"), "{message}");
 }
 
 #[test]
