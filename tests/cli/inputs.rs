@@ -237,3 +237,30 @@ fn a_recorded_schedule_is_written_atomically() {
     );
     assert_eq!(lab.read("kept.json"), "old");
 }
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs `ulimit -v`")]
+fn a_scenario_that_would_exhaust_memory_is_refused_at_its_limit() {
+    let lab = Lab::empty();
+    let yaml = |nodes: &str| format!("name: s\nnodes:\n{nodes}");
+    let json = |nodes: &str| format!(r#"{{"name": "s", "nodes": [{nodes}0]}}"#);
+
+    for (file, text, limit) in [
+        ("long.yaml", yaml(&"- name: a\n".repeat(1_300_000)), "2 MiB"),
+        (
+            "dense.yaml",
+            yaml(&"- a:\n".repeat(110_000)),
+            "100000 objects",
+        ),
+        (
+            "dense.json",
+            json(&r#"{"a":1},"#.repeat(1_600_000)),
+            "100000 objects",
+        ),
+        ("flat.json", json(&"1,".repeat(6_500_000)), "1000000 values"),
+    ] {
+        lab.write(file, &text);
+        let ended = lab.shell(&format!("ulimit -v 1000000; rebound run {file}"));
+        assert_refused(&ended, &[file, limit]);
+    }
+}

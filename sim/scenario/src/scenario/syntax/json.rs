@@ -7,10 +7,16 @@ use jsonc_parser::{CollectOptions, ParseOptions, parse_to_ast};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, parse_number,
+    FORMATS, MAX_DEPTH, MAX_OBJECTS, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue,
+    parse_number,
 };
 
+/// The maximum number of values. A file of the greatest size has fewer `choices`.
+const MAX_VALUES: usize = 1_000_000;
+
 pub(super) fn parse(text: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
+    check_counts(text)?;
+
     let options = ParseOptions {
         allow_missing_commas: false,
         allow_hexadecimal_numbers: false,
@@ -23,6 +29,22 @@ pub(super) fn parse(text: &str) -> Result<SyntaxNode, ScenarioSyntaxError> {
         .map_err(|error| describe(text, &error))?;
     let empty = || ScenarioSyntaxError::new(0, format!("has only comments: {FORMATS}"));
     convert(parsed.value.ok_or_else(empty)?, 0)
+}
+
+/// Refuses a text whose tree could exhaust memory. The parser has no limit, so this counts the
+/// punctuation beforehand. The little that a scenario has in strings and comments does not matter.
+fn check_counts(text: &str) -> Result<(), ScenarioSyntaxError> {
+    if let Some((offset, _)) = text.match_indices('{').nth(MAX_OBJECTS) {
+        return Err(ScenarioSyntaxError::too_many(
+            offset,
+            MAX_OBJECTS,
+            "objects",
+        ));
+    }
+    if let Some((offset, _)) = text.match_indices([',', '[']).nth(MAX_VALUES) {
+        return Err(ScenarioSyntaxError::too_many(offset, MAX_VALUES, "values"));
+    }
+    Ok(())
 }
 
 fn describe(text: &str, error: &ParseError) -> ScenarioSyntaxError {

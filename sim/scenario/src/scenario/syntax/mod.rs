@@ -26,6 +26,9 @@ pub(super) const FORMATS: &str = "expected a scenario in JSON (comments are allo
 /// The maximum nesting of lists and objects.
 const MAX_DEPTH: usize = 100;
 
+/// The maximum number of objects. One takes a few bytes in a file, but kilobytes during validation.
+const MAX_OBJECTS: usize = 100_000;
+
 /// A value and its place in the text.
 #[derive(Clone, Debug)]
 pub(super) struct SyntaxNode {
@@ -67,6 +70,11 @@ impl ScenarioSyntaxError {
 
     fn too_deep(offset: usize) -> ScenarioSyntaxError {
         let message = format!("recursion limit exceeded: expected {MAX_DEPTH} levels at most");
+        ScenarioSyntaxError::new(offset, message)
+    }
+
+    fn too_many(offset: usize, limit: usize, things: &str) -> ScenarioSyntaxError {
+        let message = format!("has more than {limit} {things}: no scenario needs that many");
         ScenarioSyntaxError::new(offset, message)
     }
 }

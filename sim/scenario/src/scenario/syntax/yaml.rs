@@ -6,16 +6,27 @@ use granit_parser::{Event, Marker, Parser, ScalarStyle, StrInput};
 use serde_json::Value;
 
 use super::{
-    FORMATS, MAX_DEPTH, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue, parse_number,
+    FORMATS, MAX_DEPTH, MAX_OBJECTS, ScenarioSyntaxError, SyntaxField, SyntaxNode, SyntaxNodeValue,
+    parse_number,
 };
 
 /// The bytes that the copies for anchors and aliases may take in all. Nested aliases grow
 /// exponentially.
 const MAX_COPIED_BYTES: usize = 2 << 20;
 
+/// The size limit of a scenario in YAML. Its values cannot be counted before it is parsed, as those
+/// of JSON are, and this size has no room for more than a million.
+const MAX_SCENARIO_BYTES: usize = 2 << 20;
+
 type Result<T> = std::result::Result<T, ScenarioSyntaxError>;
 
 pub(super) fn parse(text: &str) -> Result<SyntaxNode> {
+    if text.len() > MAX_SCENARIO_BYTES {
+        let message = "is larger than 2 MiB, the limit for a scenario in YAML: expected a smaller \
+                       one, or JSON of up to 16 MiB";
+        return Err(ScenarioSyntaxError::new(0, message));
+    }
+
     let mut reader = YamlReader::new(text);
     let mut root = None;
     loop {
@@ -55,6 +66,7 @@ struct YamlReader<'t> {
     events: Parser<'t, StrInput<'t>>,
     anchors: BTreeMap<usize, SyntaxNode>,
     copied_bytes: usize,
+    objects: usize,
     /// Whether to accept tags, and to keep numbers and booleans as they are written.
     is_verbatim: bool,
 }
@@ -69,6 +81,7 @@ impl<'t> YamlReader<'t> {
             events: Parser::new_from_str(text),
             anchors: BTreeMap::new(),
             copied_bytes: 0,
+            objects: 0,
             is_verbatim: false,
         }
     }
@@ -125,6 +138,7 @@ impl<'t> YamlReader<'t> {
         } else if matches!(event, Event::SequenceStart(..)) {
             SyntaxNodeValue::List(self.read_items(depth + 1)?)
         } else if matches!(event, Event::MappingStart(..)) {
+            self.count_object(offset)?;
             SyntaxNodeValue::Object(self.read_fields(depth + 1)?)
         } else {
             return Err(fail("not JSON or YAML: expected a value"));
@@ -186,6 +200,19 @@ impl<'t> YamlReader<'t> {
                 .filter(|field| keys.insert(field.key.clone())),
         );
         Ok(fields)
+    }
+
+    /// Charges an object of a scenario to the limit. The manifests of a whole cluster may have more.
+    fn count_object(&mut self, offset: usize) -> Result<()> {
+        self.objects += 1;
+        if self.objects > MAX_OBJECTS && !self.is_verbatim {
+            return Err(ScenarioSyntaxError::too_many(
+                offset,
+                MAX_OBJECTS,
+                "objects",
+            ));
+        }
+        Ok(())
     }
 
     /// Charges a copy of `node` at `depth` to the limits.
