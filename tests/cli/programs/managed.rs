@@ -267,3 +267,38 @@ fn the_operator_passes_over_a_replica_with_priority_zero() {
         &["FAILOVER TO standby"],
     );
 }
+
+#[test]
+fn a_drill_stays_on_its_platform_with_another_domain_or_with_only_its_domain() {
+    let lab = lab();
+    lab.write("writer.py", include_str!("writer.py"));
+    let init = "init --client go-redis --clients 1 --no-variations --platform elasticache";
+    output(
+        &lab,
+        &format!("{init} --drill primary-crash --out e.json"),
+        0,
+    );
+    let written: Value = serde_json::from_str(&lab.read("e.json")).unwrap();
+
+    let seconds_without_service = |drill: &Value| {
+        lab.write("s.json", &drill.to_string());
+        let test = "test s.json --failover crash --max-time 0 -- python3 -S writer.py";
+        outage(&report(&lab, test)["programs"][0]["failovers"][0]["worst"])
+    };
+    let without_field = |drill: &Value| {
+        let mut drill = drill.clone();
+        drill.as_object_mut().unwrap().remove("platform").unwrap();
+        drill
+    };
+    let mut renamed = written.clone();
+    renamed["dns"]["domain"] = "shop.test".into();
+
+    // The service alone takes 15 s to replace a primary. Release `c058098` wrote no field.
+    assert!(seconds_without_service(&renamed) > 25.0);
+    assert!(seconds_without_service(&without_field(&written)) > 25.0);
+    assert!(seconds_without_service(&without_field(&renamed)) < 15.0);
+
+    renamed["sentinel"] = serde_json::json!({});
+    lab.write("s.json", &renamed.to_string());
+    assert_in_order(&output(&lab, "run s.json", 2), &["has no Sentinels"]);
+}

@@ -10,7 +10,7 @@ use super::candidate::{ShrinkCandidate, list};
 use crate::verify::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
-const ORDER: [&str; 19] = [
+const ORDER: [&str; 20] = [
     "name",
     "description",
     "source",
@@ -18,6 +18,7 @@ const ORDER: [&str; 19] = [
     "unknowns",
     "known_problems",
     "behaviour",
+    "platform",
     "nodes",
     "names",
     "dns",

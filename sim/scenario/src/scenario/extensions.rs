@@ -11,7 +11,7 @@ use super::identity::SentinelInstancePlan;
 use super::programs::ProgramPlan;
 use super::programs::requests::RequestNames;
 use super::unknowns::ScenarioUnknown;
-use super::{DnsPlan, Plan, ProxyHealthCheck};
+use super::{DnsPlan, ManagedService, Plan, ProxyHealthCheck};
 
 /// The data of a plan that has no field in [`Plan`], which users can construct.
 #[doc(hidden)]
@@ -41,6 +41,8 @@ pub struct PlanExtensions {
     pub request_names: RequestNames,
     /// The value of `on_request`: the program asks for its failovers at the control address.
     pub is_on_request: bool,
+    /// The managed service that the servers imitate.
+    pub platform: Option<ManagedService>,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.
     pub(super) removed_steps: Vec<usize>,
     /// By step: true for a `reset` with `orderly`, which the released action cannot express.

@@ -14,6 +14,7 @@ use super::dns_format::DnsSection;
 use super::dns_format::ProxyHealthCheck;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
+use super::managed_service::ManagedService;
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::programs::requests::RequestStage;
 use super::string_or_object::{
@@ -86,6 +87,9 @@ pub struct ScenarioFile {
     /// or a load balancer. At most 2,000.
     #[serde(default)]
     pub names: Vec<DnsName>,
+    /// The managed service that the servers imitate. `rebound test` takes its failovers and their
+    /// times from it. `rebound init --platform` sets this.
+    pub platform: Option<ManagedService>,
     /// DNS records, and the use of host names by real servers.
     pub dns: Option<DnsSection>,
     /// Makes the servers a cluster; `{}` is enough. Absent for standalone servers.

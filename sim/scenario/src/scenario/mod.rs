@@ -30,6 +30,7 @@ mod json_path;
 mod lifecycle;
 mod live_support;
 mod load;
+mod managed_service;
 mod memory;
 mod names;
 mod normalize;
@@ -77,6 +78,8 @@ pub use live_support::{
 #[doc(hidden)]
 pub use load::validate_document;
 pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
+#[doc(hidden)]
+pub use managed_service::ManagedService;
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;

@@ -1,15 +1,15 @@
 //! Managed services, imitated with ordinary servers and steps.
 //!
-//! `profiles` has the facts about each service, and `report` puts them into words. A scenario belongs
-//! to a service through its `dns.domain`, so a drill or a kept run needs no option to stay on it.
+//! `profiles` has the facts about each service, and `report` puts them into words. A scenario names
+//! its service in `platform`, so a drill or a kept run needs no option to stay on it.
 
 mod profiles;
 mod report;
 
 use rebound_engine::Duration;
-use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::draft::{DnsRecordDraft, ScenarioDraft};
 use rebound_scenario::scenario::steps::NameList;
+use rebound_scenario::scenario::{ManagedService, Plan};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
@@ -45,8 +45,8 @@ impl Platform {
 
     /// Returns the service that a scenario imitates.
     pub fn of(plan: &Plan) -> Option<Platform> {
-        let domain = plan.written["dns"]["domain"].as_str()?;
-        Self::all().find(|platform| platform.domain() == domain)
+        let service = plan.extensions().platform?;
+        Self::all().find(|platform| platform.service() == service)
     }
 
     /// Returns the service whose servers report this `os` in `INFO`.
@@ -86,8 +86,13 @@ impl Platform {
         }
     }
 
-    fn domain(self) -> String {
-        format!("{}.rebound", self.name())
+    /// Returns the value of a scenario's `platform` field.
+    fn service(self) -> ManagedService {
+        match self {
+            Platform::ElastiCache => ManagedService::ElastiCache,
+            Platform::Azure => ManagedService::Azure,
+            Platform::Memorystore => ManagedService::Memorystore,
+        }
     }
 
     /// Moves a scenario to the service. Without a cluster, its clients start at the name `endpoint`,
@@ -97,7 +102,7 @@ impl Platform {
         const FULL_COVERAGE: &str = "cluster-require-full-coverage";
 
         let profile = self.profile();
-        scenario.reset_dns(&self.domain());
+        scenario.set_platform(self.service());
 
         if scenario.has_cluster() {
             if !scenario.has_setting(NODE_TIMEOUT) {

@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::error::ScenarioError;
 use super::load::validate_document;
+use super::managed_service::ManagedService;
 use super::plan::Plan;
 use super::steps::{self, StepSpec};
 use super::string_or_object::NameList;
@@ -236,9 +237,10 @@ impl ScenarioDraft {
         self.document["names"][index]["on_localhost"] = true.into();
     }
 
-    /// Replaces `dns` with a section that has only a domain.
-    pub fn reset_dns(&mut self, domain: &str) {
-        self.document["dns"] = json!({"domain": domain});
+    /// Sets `platform`, and replaces `dns` with a section that has only the service's domain.
+    pub fn set_platform(&mut self, service: ManagedService) {
+        self.document["platform"] = json!(service);
+        self.document["dns"] = json!({"domain": service.domain()});
     }
 
     pub fn has_dns_records(&self) -> bool {

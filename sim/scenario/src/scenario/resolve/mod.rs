@@ -40,6 +40,7 @@ use super::check_settings::ChecksSection;
 use super::error::FieldError;
 use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile, TieBreakSpec};
 use super::live_support::live_obstacles;
+use super::managed_service;
 use super::plan::Plan;
 use super::string_or_object::BehaviourName;
 use rebound_engine::{Duration, ReplayFallback, RunLimits, TieBreak, Time};
@@ -111,6 +112,7 @@ fn plan_with_phases(
     real.extensions.proxies = nodes::proxies(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
     real.extensions.is_on_request = scenario.on_request;
+    real.extensions.platform = managed_service::resolve(scenario)?;
     if let Some(section) = &scenario.sentinel
         && let Some(shared) = &sentinel
     {
