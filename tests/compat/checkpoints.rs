@@ -3,6 +3,7 @@
 use std::fs;
 use std::process::Command;
 
+use rebound_trial::judge::JUDGE_VERSION;
 use serde_json::json;
 
 use crate::release::{Release, SMALL};
@@ -205,9 +206,20 @@ fn a_checkpoint_of_drills_resumes_in_its_model_version() {
         if release.model() == rebound_sim::results::MODEL {
             let table = release.expect(line, &[1]).stdout;
             assert!(table.contains("quick-restart"), "{table}");
+            let judge = &release.json("init-state.json")["content"]["judge"];
+            assert_eq!(*judge, JUDGE_VERSION);
         } else {
             let refusal = release.expect(line, &[2]).stderr;
             assert!(refusal.contains("model version"), "{refusal}");
         }
+    }
+}
+
+/// `.ci/record-release` raises the judge's version, so that this holds for each new release.
+#[test]
+fn the_rows_that_a_release_judged_are_not_reused() {
+    for release in Release::with("shard-test-1.json") {
+        let judge = &release.json("shard-test-1.json")["content"]["judge"];
+        assert_ne!(*judge, JUDGE_VERSION, "{}", release.name);
     }
 }

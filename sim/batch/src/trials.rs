@@ -46,6 +46,9 @@ pub trait TrialOutline: Serialize + DeserializeOwned {
         rows.len()
     }
 
+    /// Notes that a checkpoint's rows are run again, because another release judged them.
+    fn note_other_judge(&mut self) {}
+
     /// Returns the reason why the rows of several shards are not those of one job, with the remedy.
     fn conflict(&self, _rows: &[Self::Row]) -> Option<String> {
         None
@@ -67,6 +70,9 @@ pub struct TrialBatch<O: TrialOutline> {
     /// The indices of all trials, and of those that this shard runs.
     pub all: Seeds,
     pub own: Seeds,
+    /// The `JUDGE_VERSION` of the results. Releases up to `c058098` did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub judge: Option<u32>,
     /// The results of the first trials of `own`.
     pub trials: Vec<O::Row>,
 }
@@ -177,12 +183,22 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
 
     fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
         file.agree([(O::PARTS, &*saved.own.to_string(), &*self.own.to_string())])?;
+        if saved.judge != self.judge && !saved.trials.is_empty() {
+            self.outline.note_other_judge();
+            return Ok(());
+        }
+
         self.trials = saved.trials;
         self.trials.truncate(self.outline.reuse(&self.trials));
         Ok(())
     }
 
     fn sum(mut shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error> {
+        if shards.iter().any(|shard| shard.judge != shards[0].judge) {
+            let why = "different releases judged the shards; run every shard with the same release";
+            return Err(Error::Input(format!("cannot merge: {why}")));
+        }
+
         shards.sort_by_key(|shard| shard.own.0.start);
         let trials: Vec<O::Row> = shards
             .iter_mut()

@@ -7,7 +7,7 @@ use rebound_import::drill::DrillError;
 use rebound_import::variation::AssumedRange;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
-use rebound_trial::judge::TrialResult;
+use rebound_trial::judge::{JUDGE_VERSION, TrialResult};
 use rebound_trial::measure::Trial;
 use serde::{Deserialize, Serialize};
 
@@ -38,15 +38,6 @@ impl TrialOutline for DrillOutline {
     const KIND: &str = "rebound.init-state";
     const JOB: &str = "rehearsal";
     const PARTS: &str = "drills";
-
-    /// Releases up to `cbbd54e` stored no reasons, so their drills run again.
-    fn reuse(&mut self, rows: &[DrillRow]) -> usize {
-        let lacks_evidence =
-            |drill: &DrillOutcome| drill.figures.is_some() && drill.evidence.is_empty();
-        rows.iter()
-            .take_while(|row| !lacks_evidence(&row.outcome))
-            .count()
-    }
 
     fn has_failed(row: &DrillRow) -> bool {
         row.outcome.result == Some(TrialResult::Failed)
@@ -137,6 +128,7 @@ pub fn run(
         // These ranges hold the indices of the drills, and not seeds.
         all: Seeds(0..drills.len() as u64),
         own: Seeds(0..drills.len() as u64),
+        judge: Some(JUDGE_VERSION),
         trials: Vec::new(),
     };
 

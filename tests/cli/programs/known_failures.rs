@@ -1,6 +1,7 @@
 //! The way from a failure of `rebound test` to exit code 0, and the seeds that keep it there.
 
 use serde_json::{Value, json};
+use xxhash_rust::xxh3::xxh3_128;
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
@@ -220,6 +221,36 @@ fn a_resumed_test_notices_a_changed_module() {
     assert_test(&lab, options, 0, &["style.py has changed"]);
     lab.write("handler.py", "raise SystemExit(1)");
     assert_test(&lab, options, 1, &["handler.py has changed"]);
+}
+
+/// Rewrites a checkpoint as releases up to `c058098` wrote it, without the judge's version.
+fn remove_judge_version(lab: &Lab, file: &str) {
+    let mut stored: Value = serde_json::from_str(&lab.read(file)).expect("JSON");
+    let fields = stored["content"].as_object_mut().expect("an object");
+    fields.remove("judge").expect("the judge's version");
+
+    let [schema, origin, content] = ["schema", "origin", "content"].map(|field| &stored[field]);
+    let checksum = xxh3_128(format!("{origin}{content}").as_bytes());
+    let text = format!(
+        r#"{{"schema":{schema},"origin":{origin},"checksum":"{checksum:032x}","content":{content}}}"#
+    );
+    lab.write(file, &text);
+}
+
+#[test]
+fn the_rows_of_another_release_are_neither_resumed_nor_merged_with_ours() {
+    let lab = lab("");
+    let shard =
+        |number| format!("--failover crash,planned --shard {number}/2 --resume {number}.json");
+    assert_test(&lab, &shard(1), 0, &[]);
+    assert_test(&lab, &shard(2), 0, &[]);
+    remove_judge_version(&lab, "1.json");
+
+    let refusal = output(&lab, "merge 1.json 2.json", 2);
+    assert_in_order(&refusal, &["different releases judged the shards"]);
+
+    assert_test(&lab, &shard(1), 0, &["another release judged them"]);
+    assert_test(&lab, &shard(1), 0, &["reused from the checkpoint"]);
 }
 
 #[test]

@@ -25,6 +25,7 @@ use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::judge::JUDGE_VERSION;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
@@ -272,6 +273,7 @@ impl TestOptions {
             inputs: self.checkpoint_inputs(&programs),
             own,
             all,
+            judge: Some(JUDGE_VERSION),
             trials: Vec::new(),
             outline: TestReport {
                 schema: TestReport::SCHEMA.to_owned(),

@@ -92,7 +92,7 @@ impl TrialOutline for TestReport {
         for (index, row) in rows.iter().enumerate() {
             let Some((files, program)) = row.files.as_ref().zip(self.programs.get_mut(row.program))
             else {
-                self.outdated = Some("an earlier release judged them".to_owned());
+                self.note_other_judge();
                 return index;
             };
             self.outdated = files.change(&program.files);
@@ -107,6 +107,10 @@ impl TrialOutline for TestReport {
             }
         }
         rows.len()
+    }
+
+    fn note_other_judge(&mut self) {
+        self.outdated = Some("another release judged them".to_owned());
     }
 
     fn conflict(&self, rows: &[CombinationResult]) -> Option<String> {

@@ -28,6 +28,11 @@ pub use policy::TrialPolicy;
 pub use reason::{ReasonKind, SessionProblem, TrialReason, UnknownFigure};
 pub use result::TrialResult;
 
+/// The version of the facts, rules and advice behind a stored row. A checkpoint's rows are reused
+/// only in the same version. These change in every release, even if the model version stays, so
+/// `.ci/record-release` raises it.
+pub const JUDGE_VERSION: u32 = 1;
+
 /// Judges one failover.
 pub fn judge(facts: &TrialFacts, policy: &TrialPolicy) -> TrialJudgement {
     let remarks = rules::ALL
