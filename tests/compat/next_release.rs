@@ -13,7 +13,7 @@ use crate::interface::Offered;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "cbbd54e";
+const TEMPLATE: &str = "c058098";
 
 /// The files that people or real servers wrote. The commands below write all others.
 const INPUTS: [&str; 7] = [
