@@ -13,16 +13,23 @@ optional_steps=()
 # The steps that run in real time or have real-time limits, such as the limit for a server that
 # hangs. The others yield the processors to them.
 priority_steps=()
-# A step appends the checks that it could not run.
+# A step appends the checks that it could not run. With CI set, any entry fails the step.
 skipped=()
 # The folder that records passed steps. Without one, every step runs every time.
 records=
 first_tree=
+# With records: the commit of the run, for the last line.
+commit=
+# The record of the current step's parts, and the tree to which it applies.
+parts_record=
+step_tree=
 # For each step that has one, the variable that replaces its cases.
 declare -A sample_variables=()
 # The steps of this invocation. Each writes its result to $results/NAME.
 selected=()
-# Steps that the calling script has left out to save time.
+# The number of steps that the command line names.
+named=0
+# Steps that the calling script has left out.
 left_out=()
 results=$scratch/results
 mkdir "$results"
@@ -38,6 +45,7 @@ finish() {
     echo
     for name in "${selected[@]}"; do
         [ -z "$(sample_of "$name")" ] || sampled+=("$name ($(sample_of "$name"))")
+        [ ! -e "$results/$name.resumed" ] || reused+=("$name (in part)")
         # A killed script can exit with code 0, so success requires a result of every step.
         if ! read -r seconds result 2> /dev/null < "$results/$name"; then
             stopped+=("$name")
@@ -48,27 +56,33 @@ finish() {
             [ "$result" = passed ] || failed+=("$name")
         fi
     done
+
     touch "$results/skipped"
     absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$results/skipped")
     [ -z "$first_tree" ] || [ "$(tree_hash)" = "$first_tree" ] || has_changed=true
-    notes+=${has_changed:+; THE FILES CHANGED MEANWHILE}
     rm -rf "$scratch" || true
+
+    notes+=${has_changed:+; THE FILES CHANGED MEANWHILE}
+    [ "$named" -eq 0 ] || notes+="; ONLY: ${selected[*]}"
     [ "${#left_out[@]}" -eq 0 ] || notes+="; LEFT OUT: ${left_out[*]}"
     [ "${#sampled[@]}" -eq 0 ] || notes+="; SAMPLED: ${sampled[*]}"
     [ "${#reused[@]}" -eq 0 ] || notes+="; passed earlier on this tree: ${reused[*]}"
+
+    local span="$SECONDS s${commit:+ on $commit}"
     if [ "${#stopped[@]}" -gt 0 ]; then
-        echo "ci: FAILED, stopped after $SECONDS s, with $(free_disk) of disk free; unfinished: ${stopped[*]}"
+        [[ -z $commit || $named -gt 0 ]] || echo "To resume, repeat the command without changing a file."
+        echo "ci: FAILED, stopped after $span, with $(free_disk) of disk free${failed[*]:+; failed: ${failed[*]}}; unfinished: ${stopped[*]}"
         exit $((code == 0 ? 1 : code))
     elif [ "${#failed[@]}" -gt 0 ]; then
-        echo "ci: FAILED after $SECONDS s in: ${failed[*]}${absent:+; NOT CHECKED: $absent}$notes"
+        echo "ci: FAILED after $span in: ${failed[*]}${absent:+; NOT CHECKED: $absent}$notes"
         exit 1
     elif [ -n "$has_changed" ]; then
-        echo "ci: FAILED after $SECONDS s, because the steps did not check one tree$notes"
+        echo "ci: FAILED after $span, because the steps did not check one tree$notes"
         exit 1
     elif [ -n "$absent" ]; then
-        echo "ci: PASSED in $SECONDS s, BUT NOT CHECKED, because they are absent: $absent$notes"
+        echo "ci: PASSED in $span, BUT NOT CHECKED, because they are absent: $absent$notes"
     else
-        echo "ci: PASSED in $SECONDS s$notes"
+        echo "ci: PASSED in $span$notes"
     fi
 }
 trap finish EXIT
@@ -100,7 +114,8 @@ sample_of() { # NAME
 # A failure does not stop later steps.
 # Do not call this in a condition, which would disable `set -e` in every step.
 run_steps() { # [STEP…]
-    local name lane chosen known=() busy=() named=$# logs=""
+    local name lane chosen known=() busy=() logs=""
+    named=$#
     [ $# -eq 0 ] || lanes[0]+=" ${optional_steps[*]}"
     for lane in "${lanes[@]}"; do
         chosen=""
@@ -119,7 +134,11 @@ run_steps() { # [STEP…]
     rustc --version
     # Fails if Cargo.lock is out of date.
     cargo fetch --locked
-    [ -z "$records" ] || first_tree=$(tree_hash)
+    if [ -n "$records" ]; then
+        first_tree=$(tree_hash)
+        commit=$(git rev-parse --short=7 HEAD)
+        [ -z "$(git status --porcelain)" ] || commit+=" with changes"
+    fi
     read -ra selected <<< "${busy[*]}"
     if [ "${#busy[@]}" -gt 1 ]; then
         logs=$target/step-logs
@@ -145,24 +164,45 @@ run_lane() { # LANE
 # Records a step only if it passes, skips nothing, and the tree has not changed meanwhile. The
 # record names the step's sample, and stands for no other.
 run_and_record_step() { # NAME
-    local tree record sample
-    tree=$(tree_hash)
-    record=$records/$tree/$1 sample="passed $(sample_of "$1")"
+    local record sample
+    step_tree=$(tree_hash)
+    record=$records/$step_tree/$1 sample="passed $(sample_of "$1")"
     if [ "$named" -eq 0 ] && grep -qsxF "$sample" "$record"; then
         echo 0 reused > "$results/$1"
         return
     fi
+
+    mkdir -p "$records/$step_tree"
+    parts_record=$record.parts
     rm -f "$record"
+    [ "$named" -eq 0 ] || rm -f "$parts_record"
     run_step "$1"
-    if grep -q ' passed$' "$results/$1" && [ ! -s "$results/$1.skipped" ] && [ "$(tree_hash)" = "$tree" ]; then
-        mkdir -p "$records/$tree"
+    if grep -q ' passed$' "$results/$1" && [ ! -s "$results/$1.skipped" ] && [ "$(tree_hash)" = "$step_tree" ]; then
         echo "$sample" > "$record"
+    fi
+}
+
+# Runs one part of a long step, so that an interrupted step resumes after its last passed part.
+# The rules for its record are those of a step. Later parts must not depend on its effects.
+part() { # NAME COMMAND…
+    local line
+    line="$1 $(sample_of "$current_step")"
+    if [ -n "$parts_record" ] && grep -qsxF -- "$line" "$parts_record"; then
+        echo "-- $1 passed earlier on this tree"
+        touch "$results/$current_step.resumed"
+        return
+    fi
+
+    echo "-- $1"
+    "${@:2}"
+    if [[ -n $parts_record && ${#skipped[@]} -eq 0 && $(tree_hash) == "$step_tree" ]]; then
+        echo "$line" >> "$parts_record"
     fi
 }
 
 # Runs one step in a subshell, which ends at the step's first failing command.
 run_step() { # NAME
-    local code result=passed started=$SECONDS scratch=$scratch/step-$1
+    local code result=passed current_step=$1 started=$SECONDS scratch=$scratch/step-$1
     # This is not local, because `set -e` leaves the function before the trap runs.
     skipped_file=$results/$1.skipped
     mkdir "$scratch"
@@ -182,7 +222,11 @@ run_step() { # NAME
     set -e
     [ -z "$logs" ] || printf '\n== output of %s\n' "$1" | cat - "$logs/$1"
     cat "$skipped_file" >> "$results/skipped"
-    [ "$code" -eq 0 ] || result="FAILED with exit code $code"
+    if [ "$code" -ne 0 ]; then
+        result="FAILED with exit code $code"
+    elif [[ -n ${CI:-} && -s $skipped_file ]]; then
+        result="FAILED by skipping a check with CI set"
+    fi
     echo "== $1 $result after $((SECONDS - started)) s"
     echo "$((SECONDS - started)) $result" > "$results/$1"
 }
@@ -194,15 +238,27 @@ end_step() { # FILE
     echo "User and system time: $(tail -n 1 "$1.times")"
 }
 
-# Runs a command that exits with 3 if it cannot get a tool. The last line then names the check.
+# Runs a command that exits with 77 if it cannot get a tool, as Automake's tests do. The last line
+# then names the check. Code 3 is a failure: it is Rebound's "inconclusive" and pytest's internal error.
 if_available() { # CHECK COMMAND…
     local code=0
     "${@:2}" || code=$?
     case $code in
     0) ;;
-    3) skipped+=("$1") ;;
+    77) skipped+=("$1") ;;
     *) exit "$code" ;;
     esac
+}
+
+# Runs a script of .ci/lint-exempt for `if_available`. Those report an absent tool with code 3 and a
+# line that begins with "!! ". Without that line, the code is that of a command that has failed.
+exempt_script() { # COMMAND…
+    local code=0
+    "$@" 2>&1 | tee "$scratch/script.log" || code=$?
+    if [ "$code" -eq 3 ] && grep -q '^!! ' "$scratch/script.log"; then
+        return 77
+    fi
+    return "$code"
 }
 
 # Runs a Cargo subcommand of a toolchain component. With CI set, an absent component is installed or
@@ -247,14 +303,25 @@ retry() { # ATTEMPTS COMMAND…
     "${@:2}"
 }
 
-# Sets the array `servers` to the paths of real servers. Fails if there is none.
-get_servers() { # --all|--newest
-    local missing
-    mapfile -t servers < <(.ci/servers "$target/servers" "$@" 2> "$scratch/servers.log")
+# Sets the array `servers` to the paths of real servers. Fails if there is none, so that the step can
+# skip its checks. With CI set, a missing server ends the step.
+get_servers() { # --all|--newest|--old
+    local missing code=0 earlier_skips=${#skipped[@]}
+    .ci/servers "$target/servers" "$@" > "$scratch/servers" 2> "$scratch/servers.log" || code=$?
     cat "$scratch/servers.log"
+    # Code 1 means that there is no server. After a crash, the list would be incomplete.
+    [ "$code" -le 1 ] || exit "$code"
+
+    mapfile -t servers < "$scratch/servers"
     while IFS= read -r missing; do
         skipped+=("server $missing")
     done < <(sed -n 's/^!! NO SERVER \(.*\): it could.*/\1/p' "$scratch/servers.log")
+    [ "${#servers[@]}" -gt 0 ] || skipped+=("real servers")
+
+    if [[ -n ${CI:-} && ${#skipped[@]} -gt $earlier_skips ]]; then
+        echo "!! CI is set, so a missing server is a failure"
+        exit 1
+    fi
     [ "${#servers[@]}" -gt 0 ]
 }
 

@@ -16,11 +16,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # Steps that need the same build share a job. tests/tidy checks that none is missing.
+        # Steps that need the same build share a job. tests/tidy checks that none is missing, except for
+        # `histories`, whose data we may not distribute.
         steps: >-
           ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["dist", "largest_exploration"]' || '[
-            "slow_tests histories properties released_programs record_release",
-            "docs packages peers artefacts presets",
+            "slow_tests properties released_programs record_release",
+            "docs packages peers artefacts presets runners other_platforms",
             "instructions expectations reports profiles browser shards",
             "servers hosted conformance_report",
             "server_expectations known_bugs audits findings drills drill_matrix haproxy",
@@ -50,3 +51,21 @@ jobs:
       - if: ${{ matrix.steps == 'dist' }}
         run: rustup component add llvm-tools
       - run: .ci/full --all ${{ matrix.steps }}
+
+  # The model gives the same traces on every platform of a release.
+  platforms:
+    if: ${{ github.event.schedule != '47 2 * * 0' }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04-arm, macos-15, macos-15-intel]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Compare the trace hash of each regression seed
+        run: cargo run --locked -- check --seeds-per-scenario 1
+      - name: Compare the pinned digests
+        run: cargo test --locked --test compat model_version

@@ -33,11 +33,11 @@ jobs:
           init-shell: none
       - run: rustup component add llvm-tools
       - run: .ci/dist
-      - run: .ci/try-artefacts target/artefacts
+      - run: tests/system/try_artefacts.sh target/artefacts
       - name: Try a real server, and the image
         if: ${{ matrix.runner == 'ubuntu-24.04' }}
         run: |
-          .ci/try-artefacts target/artefacts "$(.ci/servers target/servers --newest)"
+          tests/system/try_artefacts.sh target/artefacts "$(.ci/servers target/servers --newest)"
           docker run --rm localhost/rebound-valkey rebound run handover-slow --server valkey-server
       - uses: actions/upload-artifact@v6
         with:

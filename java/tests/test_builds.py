@@ -1,6 +1,6 @@
 """Runs Maven and Gradle on copies of sample projects, and reads their own reports.
 
-.ci/test-runners installs the jar, names it in REBOUND_JAR, and puts the tools in PATH.
+tests/system/runners/run.sh installs the jar, names it in REBOUND_JAR, and puts the tools in PATH.
 """
 
 import os

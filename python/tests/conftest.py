@@ -1,4 +1,4 @@
-"""Fixtures for the tests of the installed plugin, which `.ci/test-runners` runs."""
+"""Fixtures for the tests of the installed plugin, which `tests/system/runners/run.sh` runs."""
 
 import socket
 import sys

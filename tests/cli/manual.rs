@@ -60,7 +60,7 @@ pages! {
     checks: "docs/checks/README.md",
 }
 
-/// `.ci/test-runners` runs the files that this page quotes.
+/// `tests/system/runners/run.sh` runs the files that this page quotes.
 #[test]
 fn fail_over_in_a_test() {
     let page = read("docs/how-to/fail-over-in-a-test.md");

@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
+use tempfile::TempDir;
+
 use crate::repository::{read, root};
 
 const SCRIPT: &str = r#"
@@ -15,7 +17,7 @@ const SCRIPT: &str = r#"
     helper() { false; echo "went on"; }
     step_breaks() { skipped+=("a tool"); helper; echo "went on"; }
     step_exits() { if_available other sh -c 'exit 5'; echo "went on"; }
-    step_skips() { if_available browser sh -c 'exit 3'; }
+    step_skips() { if_available browser sh -c 'exit 77'; }
     step_extra() { :; }
     run_steps "$@"
 "#;
@@ -60,9 +62,80 @@ fn a_step_stops_at_its_first_failure_and_later_steps_run() {
 fn a_pass_names_the_checks_that_were_skipped() {
     let (code, text) = run(&["skips", "extra"]);
     assert_eq!(code, Some(0), "{text}");
-    let end = "extra passed ci: PASSED in BUT NOT CHECKED, because they are absent: browser";
+    let end = "extra passed ci: PASSED in BUT NOT CHECKED, because they are absent: browser; \
+               ONLY: skips extra";
     assert!(text.ends_with(end), "{text}");
     assert_eq!(run(&["unknown"]).0, Some(2));
+}
+
+/// Steps that check nothing or fail, in a copy of the runner whose `.ci/servers` runs `$SERVERS`.
+const STRICT_SCRIPT: &str = r#"
+    set -euo pipefail
+    mkdir .ci
+    echo "$1" > .ci/steps.sh
+    printf '#!/bin/sh\n%s\n' "${SERVERS:-}" > .ci/servers
+    chmod +x .ci/servers
+    . .ci/steps.sh
+    cargo() { :; }
+    rustc() { :; }
+    lanes=("crash code_3 exempt_code_3 absent exempt_absent servers")
+    step_crash() { if_available runners bash -c 'kill -SEGV $$'; }
+    step_code_3() { if_available runners bash -ec 'sh -c "exit 3"; echo "went on"'; }
+    step_exempt_code_3() { if_available shards exempt_script sh -c 'exit 3'; }
+    step_absent() { if_available runners sh -c 'exit 77'; }
+    step_exempt_absent() { if_available go exempt_script sh -c 'echo "!! go IS ABSENT"; exit 3'; }
+    step_servers() { get_servers --all || return 0; }
+    run_steps "$2"
+"#;
+
+/// Runs one step of [`STRICT_SCRIPT`], and returns the exit code and the last line.
+fn run_strictly(variables: &str, step: &str) -> (i32, String) {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let script = format!("{variables}{STRICT_SCRIPT}");
+    let (code, text) = run_script(&folder, &script, &[&read(".ci/steps.sh"), step]);
+
+    let (_, last_line) = text.rsplit_once("ci: ").expect(&text);
+    (code.expect("an exit code"), last_line.to_owned())
+}
+
+/// Code 3 is pytest's internal error, and Rebound's "inconclusive".
+#[test]
+fn a_crash_or_exit_code_3_is_no_absent_tool() {
+    for variables in ["CI=1", ""] {
+        for step in ["crash", "code_3", "exempt_code_3"] {
+            let expected = format!("FAILED after in: {step}; ONLY: {step}");
+            assert_eq!(run_strictly(variables, step), (1, expected));
+        }
+    }
+}
+
+#[test]
+fn an_absent_tool_or_server_fails_ci_and_is_named_elsewhere() {
+    let missing = r#"echo "!! NO SERVER 9.1.0: it could not be had here" >&2"#;
+    for (servers, step, absent) in [
+        ("", "absent", "runners"),
+        ("", "exempt_absent", "go"),
+        ("", "servers", "real servers"),
+        (missing, "servers", "server 9.1.0"),
+        (&format!("echo 9.0.3; {missing}"), "servers", "server 9.1.0"),
+    ] {
+        let (code, line) = run_strictly(&format!("CI=1 SERVERS='{servers}'"), step);
+        assert_eq!(code, 1, "{line}");
+        assert!(
+            line.starts_with("FAILED") && line.contains(absent),
+            "{line}"
+        );
+
+        let (code, line) = run_strictly(&format!("SERVERS='{servers}'"), step);
+        assert_eq!(code, 0, "{line}");
+        assert!(line.contains(&format!("are absent: {absent}")), "{line}");
+    }
+
+    assert_eq!(run_strictly("CI=1 SERVERS='echo 9.1.0'", "servers").0, 0);
+    assert_eq!(
+        run_strictly("SERVERS='echo 9.0.3; kill $$'", "servers").0,
+        1
+    );
 }
 
 /// A machine without Clippy, on which only `$INSTALLER` works.
@@ -115,7 +188,7 @@ const LINT_SCRIPT: &str = r#"
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs GNU `realpath`")]
 fn an_absent_script_linter_is_skipped_only_outside_ci() {
-    for (ci, expected) in [("true", 1), ("", 3)] {
+    for (ci, expected) in [("true", 1), ("", 77)] {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let (code, text) = run_script(&folder, LINT_SCRIPT, &[&read(".ci/lint"), ci]);
         assert_eq!(code, Some(expected), "{text}");
@@ -148,8 +221,8 @@ fn lanes_run_at_once_and_a_failed_or_killed_one_is_reported() {
         text.contains("a message") && !text.contains("went on"),
         "{text}"
     );
-    let end =
-        "reads passed writes passed breaks FAILED with exit code 1 ci: FAILED after in: breaks";
+    let end = "reads passed writes passed breaks FAILED with exit code 1 \
+               ci: FAILED after in: breaks; ONLY: reads writes breaks";
     assert!(text.ends_with(end), "{text}");
     let (code, text) = run_script(root(), LANES_SCRIPT, &["reads", "writes", "dies", "after"]);
     assert_ne!(code, Some(0), "{text}");
@@ -171,15 +244,20 @@ const RECORDING_SCRIPT: &str = r#"
     run_steps "$@"
 "#;
 
-#[test]
-fn only_a_complete_pass_on_the_same_files_is_reused() {
+/// Creates a repository whose one commit has the step runner.
+fn repository_with_runner() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let create = r#"set -e; mkdir .ci; echo "$1" > .ci/steps.sh; echo /target > .gitignore
         touch tracked; git init; git add .; git -c user.name=a -c user.email=a@b commit -m a"#;
-    assert_eq!(
-        run_script(&folder, create, &[&read(".ci/steps.sh")]).0,
-        Some(0)
-    );
+
+    let (code, text) = run_script(&folder, create, &[&read(".ci/steps.sh")]);
+    assert_eq!(code, Some(0), "{text}");
+    folder
+}
+
+#[test]
+fn only_a_complete_pass_on_the_same_files_is_reused() {
+    let folder = repository_with_runner();
     let all = "breaks skips samples passes";
     for (before, expected, end) in [
         ("CASES=1", all, "a tool; SAMPLED: samples (CASES=1)"),
@@ -197,7 +275,11 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
         ("CASES=9", "breaks skips samples", "on this tree: passes"),
         ("", "breaks skips samples", "on this tree: passes"),
         // A named step always runs, and its failure withdraws the record.
-        ("ACTION=false; set passes", "passes", "in: passes"),
+        (
+            "ACTION=false; set passes",
+            "passes",
+            "in: passes; ONLY: passes",
+        ),
         ("", "breaks skips passes", "on this tree: samples"),
         ("echo >> tracked", all, "a tool"),
         (
@@ -225,6 +307,53 @@ fn only_a_complete_pass_on_the_same_files_is_reused() {
     }
 }
 
+/// With `STOP` set, the second part kills its step and its lane.
+const RESUMING_SCRIPT: &str = r#"
+    set -euo pipefail
+    . .ci/steps.sh
+    cargo() { :; }
+    rustc() { :; }
+    lanes=("first long last")
+    records=$target/passed-steps
+    may_stop() {
+        read -r _ _ _ lane _ < /proc/self/stat
+        [ -z "${STOP:-}" ] || kill -KILL "$lane" "$BASHPID"
+        echo "ran:two"
+    }
+    step_first() { echo "ran:first"; }
+    step_long() { part one echo "ran:one"; part two may_stop; }
+    step_last() { echo "ran:last"; }
+    run_steps "$@"
+"#;
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs /proc")]
+fn an_interrupted_run_resumes_within_its_step() {
+    let folder = repository_with_runner();
+    let resumed = "passed earlier on this tree: first long (in part)";
+
+    for (before, expected_runs, passes, end) in [
+        ("STOP=1", "first one", false, "unfinished: long last"),
+        ("", "two last", true, resumed),
+        ("", "", true, "on this tree: first long last"),
+        ("set long", "one two", true, "ONLY: long"),
+        (
+            "echo >> tracked",
+            "first one two last",
+            true,
+            "with changes",
+        ),
+    ] {
+        let (code, text) = run_script(&folder, &format!("{before}{RESUMING_SCRIPT}"), &[]);
+        let words = text.split(' ');
+        let runs: Vec<&str> = words.filter_map(|word| word.strip_prefix("ran:")).collect();
+
+        assert_eq!(runs.join(" "), expected_runs, "{before}: {text}");
+        assert_eq!(code == Some(0), passes, "{before}: {text}");
+        assert!(text.ends_with(end), "{before}: {text}");
+    }
+}
+
 #[test]
 fn each_step_of_the_full_checks_is_in_one_job_of_the_workflow() {
     let (script, workflow) = (read(".ci/full"), read(".github/workflows/full.yml"));
@@ -234,6 +363,8 @@ fn each_step_of_the_full_checks_is_in_one_job_of_the_workflow() {
     let matrix = workflow["jobs"]["full"]["strategy"]["matrix"]["steps"].as_str();
     let jobs = matrix.expect("an expression").split('"').skip(1).step_by(2);
     let mut listed = Vec::from_iter(jobs.flat_map(str::split_whitespace));
+    // The workflow lacks the data of this step.
+    listed.push("histories");
     defined.sort_unstable();
     listed.sort_unstable();
     assert_eq!(listed, defined);

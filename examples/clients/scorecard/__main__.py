@@ -1,7 +1,7 @@
 """Takes client libraries through failovers, with their defaults and with their recipes.
 
 Exits with 1 if a run is invalid, or if a recipe fails where none of its limits says so, and
-with 3 if a library cannot be installed.
+with 77 if a library cannot be installed.
 """
 
 import argparse

@@ -1,4 +1,4 @@
-//! The reader of `haproxy.cfg`. `.ci/haproxy` compares it with HAProxy itself.
+//! The reader of `haproxy.cfg`. `tests/system/haproxy.py` compares it with HAProxy itself.
 
 use serde_json::{Value, json};
 

@@ -102,7 +102,7 @@ impl Workspace {
 
     /// Returns a shell command in which `$REBOUND` is the program, and `./confine` applies a filter.
     fn shell_with_confine(&self, line: &str) -> Command {
-        self.write("confine.c", include_str!("../../runtimes/confine.c"));
+        self.write("confine.c", include_str!("../../system/runtimes/confine.c"));
         let build = "[ -e confine ] || cc -Wall -Wextra -Werror confine.c -o confine";
         let mut command = Command::new("sh");
         command

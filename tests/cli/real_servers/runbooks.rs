@@ -421,16 +421,6 @@ fn the_steps_for_an_aof_keep_the_data_through_a_crash() {
 #[ignore = "slow: runs two or three drills for each change"]
 fn each_runbook_loses_nothing_and_cures_its_drill() {
     for case in all_cases().into_iter().flat_map(|(_, cases)| cases) {
-        if let Ok(only) = std::env::var("ONLY") {
-            if only
-                .split(',')
-                .any(|o| format!("{:?}", case.change).contains(o))
-            {
-                println!("CASE {:?}", case.change);
-                let _ = std::panic::catch_unwind(|| case.verify());
-            }
-            continue;
-        } //DBG
         case.verify();
     }
 }

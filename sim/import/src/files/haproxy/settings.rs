@@ -1,4 +1,4 @@
-//! The directives of one HAProxy frontend or backend. `.ci/haproxy` compares them with HAProxy.
+//! The directives of one HAProxy frontend or backend. `tests/system/haproxy.py` compares them with HAProxy.
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::ProxyHealthCheck;

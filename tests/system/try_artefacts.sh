@@ -2,10 +2,10 @@
 # Installs the wheel and the archive of .ci/dist as a user would, in an empty folder and without a Rust
 # toolchain, and runs a scenario with each.
 #
-#     .ci/try-artefacts FOLDER [SERVER]        without SERVER, only on the model
+#     tests/system/try_artefacts.sh FOLDER [SERVER]        without SERVER, only on the model
 set -euo pipefail
 
-artefacts=$(cd "${1:?usage: .ci/try-artefacts FOLDER [SERVER]}" && pwd)
+artefacts=$(cd "${1:?usage: tests/system/try_artefacts.sh FOLDER [SERVER]}" && pwd)
 server=${2:+$(realpath "$2")}
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT

@@ -3,7 +3,7 @@
 
 The command of each entry must print the lines that the entry quotes, and the same run must have
 the check and cause that the table of hazards names. Exits with 1 if an entry fails, and otherwise
-with 3 if a server is missing.
+with 77 if a server is missing.
 """
 
 import argparse
@@ -16,7 +16,7 @@ import sys
 from dataclasses import dataclass
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 TABLE = "docs/explanation/findings.md"
 PAGE = "docs/appendix/hazards.md"
 # The page gives every other binary a name that ends with its version.
@@ -146,7 +146,7 @@ def main() -> int:
     if failed:
         print(f"If traces have changed, `rebound sweep` finds another seed for {PAGE}.")
         return 1
-    return 3 if missing else 0
+    return 77 if missing else 0
 
 
 if __name__ == "__main__":

@@ -1,19 +1,19 @@
 #!/usr/bin/env bash
 # Checks that a seed reproduces a program of each supported runtime through a failover.
 #
-#     .ci/programs REBOUND SERVER [PAIRS]        by default 50 pairs of runs for each runtime
+#     tests/system/runtimes/run.sh REBOUND SERVER [PAIRS]        by default 50 pairs of runs for each runtime
 #
 # Two sweeps of the same seeds run at once, from different folders, with different environments and
 # with more jobs than two cores have room for. One is under a seccomp filter like Docker's. Their
 # digests, which cover every trace hash, must be equal. It installs examples/clients, unless
-# REBOUND_EXAMPLES names an installed copy. Exits with 1 if a runtime fails, and otherwise with 3 if
+# REBOUND_EXAMPLES names an installed copy. Exits with 1 if a runtime fails, and otherwise with 77 if
 # one is absent.
 set -euo pipefail
 
-rebound=$(realpath "${1:?usage: .ci/programs REBOUND SERVER [PAIRS]}")
-server=$(realpath "${2:?usage: .ci/programs REBOUND SERVER [PAIRS]}")
+rebound=$(realpath "${1:?usage: tests/system/runtimes/run.sh REBOUND SERVER [PAIRS]}")
+server=$(realpath "${2:?usage: tests/system/runtimes/run.sh REBOUND SERVER [PAIRS]}")
 pairs=${3:-50}
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
+cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 examples=${REBOUND_EXAMPLES:-$PWD/examples/clients}
 PATH=$PATH:${server%/*}
 scratch=$(mktemp -d)
@@ -22,16 +22,17 @@ first=$scratch/first second="$scratch/a deeper/and longer name"
 failed=0 absent=0
 
 if [ -z "${REBOUND_EXAMPLES:-}" ]; then
-    .ci/need /usr/include/hiredis/hiredis.h libhiredis-dev
-    examples/clients/install
+    .ci/need /usr/include/hiredis/hiredis.h libhiredis-dev || exit 77
+    # The installer exits with 3 if it cannot get a library.
+    examples/clients/install || exit $(($? == 3 ? 77 : $?))
 fi
-cp -r tests/runtimes "$first"
+cp -r tests/system/runtimes "$first"
 if .ci/need javac default-jdk-headless; then
     javac "$first/Client.java"
 fi
 mkdir "${second%/*}"
 cp -r "$first" "$second"
-cc tests/runtimes/confine.c -o "$scratch/confine"
+cc tests/system/runtimes/confine.c -o "$scratch/confine"
 
 # Prints the digest of a sweep in which the program was served and did not fail.
 digest() { # FOLDER JOBS COMMAND…
@@ -76,4 +77,4 @@ check valkey-cli sh -c 'until valkey-cli -p 6380 -r 25 -i 0.1 INCR counter; do :
 check Bash bash client.sh
 
 [ "$failed" -eq 0 ] || exit 1
-[ "$absent" -eq 0 ] || exit 3
+[ "$absent" -eq 0 ] || exit 77

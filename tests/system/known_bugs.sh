@@ -3,13 +3,13 @@
 # on the first release, and each seed must be clean on the second. An audit of the scenario must
 # call the first release worse.
 #
-#     .ci/known-bugs REBOUND SERVER…        the servers of `.ci/servers FOLDER --old`
+#     tests/system/known_bugs.sh REBOUND SERVER…        the servers of `.ci/servers FOLDER --old`
 #
-# Exits with 1 if a row fails, and otherwise with 3 if a release is missing.
+# Exits with 1 if a row fails, and otherwise with 77 if a release is missing.
 set -euo pipefail
 
-cd "$(dirname "${BASH_SOURCE[0]}")/.."
-rebound=$(realpath "${1:?usage: .ci/known-bugs REBOUND SERVER…}")
+cd "$(dirname "${BASH_SOURCE[0]}")/../.."
+rebound=$(realpath "${1:?usage: tests/system/known_bugs.sh REBOUND SERVER…}")
 shift
 scratch=$(mktemp -d)
 trap 'rm -rf "$scratch"' EXIT
@@ -72,4 +72,4 @@ if [ "$rows" != "${#scenarios[@]}" ]; then
     exit 1
 fi
 [ "$failed" = 0 ] || exit 1
-[ "$missing" = 0 ] || exit 3
+[ "$missing" = 0 ] || exit 77

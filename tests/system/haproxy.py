@@ -24,7 +24,7 @@ from typing import Any
 
 from plain_servers import HOST, PlainProcess, reserve_port, run_rebound
 
-DIRECTIVES = json.loads((Path(__file__).parents[1] / "tests/haproxy.json").read_text())
+DIRECTIVES = json.loads(Path(__file__).with_name("haproxy.json").read_text())
 # The seconds after which a connection counts as never closed.
 PATIENCE = 8
 

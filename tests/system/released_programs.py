@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Compiles the Rust programs of each release against the current crates, and runs them.
 
-    .ci/released-programs [RELEASE…]        by default those in tests/compat/releases
+    tests/system/released_programs.py [RELEASE…]        by default those in tests/compat/releases
 
 The programs are the examples, benchmarks and documentation examples in the release's commit. They
 are compiled with rustc against the libraries of the test build, because a Cargo project of their
-own would compile every crate again. Exits with 1 if a program fails, and otherwise with 3 if the
+own would compile every crate again. Exits with 1 if a program fails, and otherwise with 77 if the
 clone lacks a release's commit.
 """
 
@@ -17,7 +17,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parent.parent
+ROOT = Path(__file__).resolve().parents[2]
 
 # The arguments of the programs that need some. A benchmark without `--bench` runs once as a test.
 ARGUMENTS = {
@@ -141,7 +141,7 @@ def main() -> int:
             is_incomplete = True
         elif not check_release(release, archive.stdout, flags):
             has_failed = True
-    return 1 if has_failed else 3 if is_incomplete else 0
+    return 1 if has_failed else 77 if is_incomplete else 0
 
 
 if __name__ == "__main__":

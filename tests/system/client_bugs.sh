@@ -2,15 +2,15 @@
 # Runs the table of fixed bugs in examples/clients/README.md on a real server. The row's cause must
 # flag each seed with the library's first release, and each seed must be clean with the second.
 #
-#     .ci/client-bugs REBOUND SERVER
+#     tests/system/client_bugs.sh REBOUND SERVER
 #
-# Exits with 1 if a row fails, and with 3 if a release cannot be installed.
+# Exits with 1 if a row fails, and with 77 if a release cannot be installed.
 set -euo pipefail
 
-usage="usage: .ci/client-bugs REBOUND SERVER"
+usage="usage: tests/system/client_bugs.sh REBOUND SERVER"
 rebound=$(realpath "${1:?$usage}")
 server=$(realpath -s "${2:?$usage}")
-cd "$(dirname "${BASH_SOURCE[0]}")/../examples/clients"
+cd "$(dirname "${BASH_SOURCE[0]}")/../../examples/clients"
 # A version manager's wrapper would run in the simulation too.
 python=$(python3 -c 'import sys; print(sys.executable)')
 rows=0 failed=0
@@ -27,7 +27,7 @@ install_release() { # PROGRAM RELEASE FOLDER
 expect() { # PROGRAM SCENARIO RELEASE EXIT_CODE [CAUSE]
     local seed code report runtime=node folder=$PWD/target/releases/$3
     [[ $1 != *.py ]] || runtime=$python
-    install_release "$1" "$3" "$folder" || { echo "!! $3 could not be installed"; exit 3; }
+    install_release "$1" "$3" "$folder" || { echo "!! $3 could not be installed"; exit 77; }
     for seed in 0 1 2; do
         code=0
         report=$(NODE_PATH=$folder/node_modules PYTHONPATH=$folder "$rebound" run "scenarios/$2.json" \

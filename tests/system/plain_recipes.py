@@ -17,7 +17,7 @@ from pathlib import Path
 
 from plain_servers import HOST, PlainProcess, start_cluster, start_with_sentinels
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "examples/clients/scorecard"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "examples/clients/scorecard"))
 
 from matrix import CLIENTS, SETTINGS, read_libraries
 from outcome import PROGRESS, judge

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the drills of `rebound init` with plain servers that start from the same files.
 
-Each case of tests/drills.json adds lines to the files of a small deployment. Plain servers run the
+Each case of drills.json adds lines to the files of a small deployment. Plain servers run the
 primary-crash drill in real time on the loopback interface. Rebound must agree on whether and when a
 replica is promoted, and on whether all replicas are in sync at the end: with --server, and on the
 model unless that is inconclusive. Exits with 1 if a case differs. The server must be 7.0 or later.
@@ -27,7 +27,7 @@ from plain_servers import (
     start_with_sentinels,
 )
 
-CASES = Path(__file__).resolve().parent.parent / "tests/drills.json"
+CASES = Path(__file__).resolve().with_name("drills.json")
 # The phases of pings, gossip and election delays differ between any two runs.
 TOLERANCE_SECONDS = 2.5
 NEW_PRIMARY = re.compile(r"from ([\d.]+)s, when (\S+) died, until ([\d.]+)s, when (\S+) became one")
