@@ -240,17 +240,20 @@ fn remove_judge_version(lab: &Lab, file: &str) {
 #[test]
 fn the_rows_of_another_release_are_neither_resumed_nor_merged_with_ours() {
     let lab = lab("");
-    let shard =
-        |number| format!("--failover crash,planned --shard {number}/2 --resume {number}.json");
-    assert_test(&lab, &shard(1), 0, &[]);
-    assert_test(&lab, &shard(2), 0, &[]);
+    let run_shard = |number: u8| {
+        let test = "test --behaviour 9.1 --duration 5s --max-time 1h --failover crash";
+        let shard = format!("--shard {number}/2 --resume {number}.json");
+        output(&lab, &format!("{test} {shard} {APP}"), 0)
+    };
+    run_shard(1);
+    run_shard(2);
     remove_judge_version(&lab, "1.json");
 
     let refusal = output(&lab, "merge 1.json 2.json", 2);
     assert_in_order(&refusal, &["different releases judged the shards"]);
 
-    assert_test(&lab, &shard(1), 0, &["another release judged them"]);
-    assert_test(&lab, &shard(1), 0, &["reused from the checkpoint"]);
+    assert_in_order(&run_shard(1), &["another release judged them"]);
+    assert_in_order(&run_shard(1), &["reused from the checkpoint"]);
 }
 
 #[test]
