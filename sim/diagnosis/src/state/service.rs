@@ -322,10 +322,11 @@ impl ServiceHistory {
     }
 
     /// Records a refusal by a node that otherwise seems to serve. The state of any other node
-    /// already explains its errors.
+    /// already explains its errors, and a replaced primary does not excuse a client that stays.
     fn on_rejection(&mut self, at: Time, by: NodeId, peer: HostId, error: ErrorKind) {
         let node = self.node(by, at);
-        let seems_to_serve = node.primary_since.is_some() && node.answers && !node.is_cluster_down;
+        let is_newest = self.newest_primary(node.shard, at) == Some(by);
+        let seems_to_serve = is_newest && node.answers && !node.is_cluster_down;
         let kind = FailureKind::of(CommandOutcome::Error(error), None);
         if seems_to_serve && kind == Some(FailureKind::Refused) {
             let denial = Denial {

@@ -13,7 +13,7 @@ use rebound_diagnosis::diagnosis::owners::FailureKind;
 use rebound_diagnosis::state::service::Demand;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
-use rebound_scenario::results::Owner;
+use rebound_scenario::results::{FindingDetail, Owner};
 use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
 use rebound_server::valkey::{CommandKind, ErrorKind, NodeId};
@@ -138,7 +138,14 @@ impl ErrorSurfacedCheck {
                 kind.description
             ),
         };
-        match &kind.fact {
+
+        // The summary has already quoted a refusal that the application got. The one at `maxclients`
+        // has the code of any error, so it is named all the same.
+        let is_news = |fact: &&DecidingFact| {
+            !matches!(fact.detail(), FindingDetail::Refusal(_, error)
+                if error != ErrorKind::MaxClients && error.code() == kind.code)
+        };
+        match kind.fact.as_ref().filter(is_news) {
             Some(fact) => format!("{summary} {}", Wording(&self.plan).deciding_fact(fact)),
             None => summary,
         }

@@ -125,6 +125,14 @@ fn a_refusal_excuses_the_client_that_retried() {
         emit(&mut history, 29, Event::Node(node, lacks_replicas));
         assert_eq!(owner_of_wait(&history), owner, "{rule}");
     }
+
+    let mut replaced = history(SENTINEL, &[(10, B, Promoted), (10, B, SentinelsSwitchTo)]);
+    let mut refusal = lacks_replicas;
+    if let ServerEvent::Gate { peer, .. } = &mut refusal {
+        *peer = replaced.state.plan.client_host(WRITE.client);
+    }
+    emit(&mut replaced, 29, Event::Node(A, refusal));
+    assert_eq!(owner_of_wait(&replaced), Client);
 }
 
 #[test]
