@@ -163,10 +163,15 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
         let stored = |name| self.inputs.get(name).map_or("", String::as_str);
+        // The hash of a managed service's deployment covers `platform`, which the releases without a
+        // judge's version lacked. None of their results is reused.
+        let is_comparable =
+            |name: &str| name != "deployment" || self.judge.is_some() || expected.judge.is_none();
         file.agree(
             expected
                 .inputs
                 .iter()
+                .filter(|(name, _)| is_comparable(name))
                 .map(|(name, value)| (&**name, stored(name), &**value)),
         )
     }
