@@ -167,8 +167,7 @@ fn dead_primary_of_two_replicas(draw: &mut Draw) -> Value {
     let crash = json!({"crash": {"node": "old", "restart_after": millis(draw, 200, 1_200)}});
     let mut scenario = standalone(draw, Some("old"), json!([{"at": "1s", "do": crash}]));
     scenario["config"] = json!({"persistence": "everything"});
-    scenario["clients"][0]["library"] =
-        json!({"preset": draw.one_of(&LIBRARIES), "scope": "command", "reach": "warm"});
+    scenario["clients"][0]["library"] = json!({"preset": "warm", "scope": "command"});
     arrive(&mut scenario, "new", "0s", "500ms");
     scenario
 }

@@ -6,6 +6,7 @@ use rebound_sim::valkey::{Behaviour, ErrorKind};
 
 use super::bounce::BounceCause;
 use super::change::CandidateChange;
+use super::redirects::RedirectRemedy;
 use super::release::ReleaseFix;
 use super::server::{HandOverProcedure, ServerChange, SettingChange};
 
@@ -45,6 +46,10 @@ pub(crate) fn candidates(
 
     if let Some(cause) = BounceCause::of(data.cause) {
         changes.extend(cause.candidates(plan, behaviour));
+    }
+
+    if data.cause == Cause::Error("REDIRECT") {
+        changes.extend(RedirectRemedy::FollowAll.candidate(plan));
     }
 
     // A client without the redirect capability gets this error from every release.

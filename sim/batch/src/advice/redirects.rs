@@ -3,8 +3,8 @@
 use rebound_diagnosis::report::ClientRemedy;
 use rebound_engine::Duration;
 use rebound_sim::client::{
-    DisconnectAction, ErrorAction, InitialTargetNode, RedirectConnectionMode, RedirectScope,
-    RefreshPolicy, RetryTarget, SelfRedirectAction,
+    DisconnectAction, ErrorAction, InitialTargetNode, RedirectAction, RedirectConnectionMode,
+    RedirectScope, RefreshPolicy, RetryTarget, SelfRedirectAction,
 };
 use rebound_sim::scenario::{ClientGroup, Plan};
 
@@ -16,6 +16,8 @@ use super::client::general_sentence;
 pub(crate) enum RedirectRemedy {
     Reconnect,
     FollowTarget,
+    /// It also follows the redirects that it now reports as errors.
+    FollowAll,
     RememberPrimary,
     StartAtPrimary,
     KeepSlotMap,
@@ -61,7 +63,7 @@ impl RedirectRemedy {
             Self::Reconnect | Self::BackOff => true,
             Self::RememberPrimary | Self::StartAtPrimary => plan.cluster.is_none(),
             Self::KeepSlotMap | Self::RetryAtOwner => plan.cluster.is_some(),
-            Self::FollowTarget | Self::Wait(_) | Self::AskForRoles => false,
+            Self::FollowTarget | Self::FollowAll | Self::Wait(_) | Self::AskForRoles => false,
         }
     }
 
@@ -69,7 +71,8 @@ impl RedirectRemedy {
     fn label(self) -> String {
         let label = match self {
             Self::Reconnect => "reconnect after a self-redirect",
-            Self::FollowTarget => "follow redirects",
+            Self::FollowTarget => "go to the redirect's target",
+            Self::FollowAll => "follow every redirect",
             Self::RememberPrimary => "remember the new primary",
             Self::StartAtPrimary => "connect to the primary",
             Self::KeepSlotMap => "keep a slot map",
@@ -87,6 +90,10 @@ impl RedirectRemedy {
             Self::Reconnect => general_sentence(ClientRemedy::ReconnectOnSelfRedirect),
             Self::FollowTarget => {
                 "Send a redirected command to the redirect's target, not to the same node again."
+            }
+            Self::FollowAll => {
+                "Follow each redirect, also that of a transaction or a pipeline, instead of \
+                 reporting it as an error."
             }
             Self::RememberPrimary => {
                 "After a redirect, send all further commands and retries to its target."
@@ -119,7 +126,7 @@ impl RedirectRemedy {
     fn price(self) -> &'static str {
         match self {
             Self::Reconnect => "Each such redirect costs a lookup and a connection.",
-            Self::FollowTarget | Self::RememberPrimary => {
+            Self::FollowTarget | Self::FollowAll | Self::RememberPrimary => {
                 "The clients must be able to reach every node."
             }
             Self::StartAtPrimary => "The clients need an address that leads to the primary.",
@@ -168,6 +175,14 @@ impl RedirectRemedy {
                 add_if(policy.reach == RedirectConnectionMode::Warm, "reach=dial");
             }
             (Self::FollowTarget, _) => add_if(policy.same_node_only, "same_node_only=false"),
+            (Self::FollowAll, _) => {
+                add_if(
+                    policy.redirect == RedirectAction::Surface,
+                    "redirect=follow",
+                );
+                add_if(!policy.follow_transactions, "follow_transactions=true");
+                add_if(!policy.follow_pipelines, "follow_pipelines=true");
+            }
             (Self::RememberPrimary, None) => {
                 add_if(policy.scope == RedirectScope::Command, "scope=client");
             }
@@ -250,6 +265,7 @@ mod tests {
             ),
             (Reconnect, "", "warm"),
             (FollowTarget, "", "redisson-single-redirect"),
+            (FollowAll, "", "valkey-java"),
             (RememberPrimary, "", "{preset: warm, scope: command}"),
             (StartAtPrimary, "", "warm"),
             (KeepSlotMap, "cluster: {}", "valkey-cli-cluster"),

@@ -173,7 +173,7 @@ impl RunPair {
             Some(format!("the run has a {} finding", gap.name()))
         } else if self.before.has_promotion && !self.after.has_promotion {
             Some("no replica was promoted".to_owned())
-        } else if after.commands.served < before.commands.served / 4 {
+        } else if kept_commands(after) < kept_commands(before) / 4 {
             Some("most commands were not served".to_owned())
         } else if harm.measure != HarmMeasure::LostWrites && self.only_adds_errors() {
             // To refuse writes is a way to keep them safe, but ends no other harm.
@@ -207,6 +207,11 @@ impl RunPair {
             noise: harm.noise(),
         }
     }
+}
+
+/// Returns the commands that were served, apart from writes that were then lost.
+fn kept_commands(report: &RunReport) -> u64 {
+    report.commands.served.saturating_sub(report.writes.lost)
 }
 
 /// The runs of some seeds without and with a change.
