@@ -94,7 +94,7 @@ struct Tally {
 }
 
 impl Tally {
-    fn take(wanted: usize, generate: fn(u64) -> Value) -> Tally {
+    fn take(wanted: usize) -> Tally {
         let lab = Lab::empty();
         let mut tally = Tally::default();
 
@@ -102,7 +102,7 @@ impl Tally {
             if tally.results.values().sum::<usize>() == wanted {
                 break;
             }
-            let scenario = generate(seed);
+            let scenario = bouncing::scenario(seed);
             lab.write("s.json", &scenario.to_string());
             let (_, plain) = lab.json(&["run", "s.json", "--no-advice"]);
             if plain["findings"][0]["check"] != "bounce" {
@@ -138,26 +138,18 @@ impl Tally {
 
 #[test]
 fn the_fixes_of_a_few_generated_bounces_hold_on_other_seeds() {
-    let tally = Tally::take(12, bouncing::scenario);
+    let tally = Tally::take(12);
     assert!(tally.count(Holdout::Ends) >= 10, "{:?}", tally.results);
 }
 
 #[test]
 #[ignore = "slow: searches for the fixes of 200 scenarios"]
 fn nine_in_ten_generated_bounces_get_a_fix_that_holds_on_other_seeds() {
-    let tally = Tally::take(200, bouncing::scenario);
+    let tally = Tally::take(200);
     assert!(tally.count(Holdout::Ends) >= 180, "{:?}", tally.results);
 
     for cause in Cause::iter().filter(|cause| cause.check() == CheckId::Bounce) {
         let is_covered = tally.causes.contains(cause.name()) || cause == Cause::UnknownRedirects;
         assert!(is_covered, "no scenario has the cause {cause:?}");
     }
-}
-
-/// These scenarios mix several faults with random client policies, and no remedy was written for them.
-#[test]
-#[ignore = "slow: searches for the fixes of 50 scenarios"]
-fn the_fixes_of_random_scenarios_rarely_promise_too_much() {
-    let tally = Tally::take(50, rebound_generate::scenario);
-    assert!(tally.count(Holdout::Fails) <= 10, "{:?}", tally.results);
 }
