@@ -97,7 +97,7 @@ fn describe_losses(losses: &PacketLossAblation) -> String {
 
     let effect = losses.describe_effect().unwrap_or_else(|| {
         let with_all = losses.with_all.describe();
-        format!("no few of them were found to decide the {with_all}")
+        format!("no small set of these losses decides the {with_all}")
     });
     text.push_str(&wrap(&effect, "  "));
     let without_any = losses.without_any.describe();

@@ -214,15 +214,13 @@ fn a_malformed_step_is_quoted_as_written() {
 }
 
 #[test]
-fn a_comparison_names_a_higher_load_as_a_cost() {
+fn a_higher_load_that_no_client_feels_is_not_a_cost() {
     let ended =
         Lab::empty().shell("rebound compare blocked-clients --seeds 0..40 --behaviours 8.1,9.1");
     let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
-    let (_, cost) = text.split_once("Its cost relative to 8.1:").expect(&text);
-    assert!(
-        cost.split(". ").next().unwrap().contains("peak load +"),
-        "{text}"
-    );
+
+    assert!(text.contains("Gone: error-surfaced"), "{text}");
+    assert!(!text.contains("peak load"), "{text}");
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rebound_diagnosis::words::join_with_and;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::features::oldest_version;
@@ -201,6 +202,18 @@ impl CandidateChange {
         }
         Some((Arc::new(changed), behaviour))
     }
+}
+
+/// Names the groups of clients that `overrides` change, as in "the clients `web` and `jobs`".
+pub(crate) fn name_clients(overrides: &[String]) -> String {
+    let mut groups = Vec::new();
+    for key in overrides.iter().filter_map(|text| override_key(text)) {
+        if let Some((group, _)) = key.rsplit_once(':') {
+            groups.push(format!("`{group}`"));
+        }
+    }
+    groups.dedup();
+    format!("the clients {}", join_with_and(&groups))
 }
 
 /// Returns the part of a value of `--set` that names its target and setting.

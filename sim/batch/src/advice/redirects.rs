@@ -8,7 +8,7 @@ use rebound_sim::client::{
 };
 use rebound_sim::scenario::{ClientGroup, Plan};
 
-use super::change::CandidateChange;
+use super::change::{CandidateChange, name_clients};
 use super::client::general_sentence;
 
 /// A change to a client that ends or shortens a chain of redirects.
@@ -35,7 +35,11 @@ impl RedirectRemedy {
         let overrides = self.overrides(plan);
         let (description, price) = if !overrides.is_empty() {
             (
-                format!("Change the clients. {}", self.description()),
+                format!(
+                    "Change {}. {}",
+                    name_clients(&overrides),
+                    self.description()
+                ),
                 format!("{} Not every library can do this.", self.price()),
             )
         } else if plan.has_external_clients() && self.suits_programs(plan) {

@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{CheckId, RunReport};
 
 use super::metrics::{Metric, RunMetrics};
 use super::report::{CompareReport, ScenarioComparison};
 use super::variants::{
-    DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantSummary,
-    VariantTally, assemble, pool_for,
+    DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,
+    VariantSummary, VariantTally, assemble, pool_for,
 };
 use crate::advice::change::CandidateChange;
 use crate::advice::rule::{ChangeAssessment, ChangeEffect, OUTAGE_NOISE, removes_most};
@@ -43,6 +43,15 @@ const MAX_SCREENED_SEEDS: u64 = 12;
 
 /// The most changes that run on all seeds.
 const MAX_FINALISTS: usize = 5;
+
+/// The metrics of the comparison's table. A skewed one can hide a gain that the sign test shows.
+const TABULATED: [Metric; 5] = [
+    Metric::LostWrites,
+    Metric::WriteOutage,
+    Metric::ReadOutage,
+    Metric::Failed,
+    Metric::Bounces,
+];
 
 const SMALLER_GAIN: &str = "a smaller gain in screening";
 
@@ -187,7 +196,10 @@ fn harms(compared: &RunsBySeed) -> Vec<TargetHarm> {
     let commonest = counts.into_iter().max_by_key(|(_, runs)| *runs);
 
     let mut harms = HARMS.map(TargetHarm::of_measure).to_vec();
-    if let Some((check, _)) = commonest {
+    // A few errors are often the only finding of a run whose outage matters more.
+    if let Some((check, _)) = commonest
+        && check != CheckId::ErrorSurfaced
+    {
         let main = TargetHarm::of_check(check);
         harms.retain(|harm| harm.measure != main.measure);
         harms.insert(usize::from(main.measure != HarmMeasure::LostWrites), main);
@@ -324,8 +336,11 @@ impl ScenarioChangeSearch<'_> {
         let mut change = candidate.change.clone();
         let gain = assessments.iter().find(|found| found.is_accepted());
         change.recommended = gain.is_some();
+        let lowers_mean = |metric| summary.effect(metric) == Some(VariantMetricVerdict::Lower);
         if gain.is_some_and(|gain| gain.may_be_luck) {
             change.description += " Too few of these seeds have its harm to rule out luck.";
+        } else if gain.is_some() && !TABULATED.into_iter().any(lowers_mean) {
+            change.description += " It improves significantly more seeds than it worsens.";
         }
         summary.change = Some(change);
         Ok(Some(RankedSuggestion {

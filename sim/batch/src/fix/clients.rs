@@ -3,7 +3,7 @@
 use rebound_sim::client::preset;
 use rebound_sim::scenario::Plan;
 
-use crate::advice::change::CandidateChange;
+use crate::advice::change::{CandidateChange, name_clients};
 use crate::advice::client::{
     ModelledRemedy, RecipeChange, imitates_library_with_recipe, preset_name,
 };
@@ -28,10 +28,15 @@ pub(super) fn for_remedy(plan: &Plan, remedy: ModelledRemedy) -> Vec<CandidateCh
         "{} This ran only on a model of the clients, and not every library can do it.",
         remedy.price()
     );
+    let description = format!(
+        "Change {}. {}",
+        name_clients(&overrides),
+        remedy.description()
+    );
     vec![CandidateChange::of_settings(
         remedy.label(),
         overrides,
-        &format!("Change the clients. {}", remedy.description()),
+        &description,
         &price,
     )]
 }
@@ -54,14 +59,18 @@ fn recipes(plan: &Plan) -> Vec<CandidateChange> {
             candidates.push(CandidateChange::of_settings(
                 &label,
                 Vec::new(),
-                &format!("Build the clients as {label} shows."),
-                "The first comment of the recipe states its price.",
+                "",
+                "The recipe states its own price, under \"Price\".",
             ));
             candidates.len() - 1
         });
 
         let change = &mut candidates[position].change;
         change.overrides.extend(recipe.overrides);
+        change.description = format!(
+            "Build {} as {label} shows.",
+            name_clients(&change.overrides)
+        );
         for excerpt in recipe.advice.excerpts {
             if !change.recipes.contains(&excerpt) {
                 change.recipes.push(excerpt);
@@ -90,10 +99,14 @@ fn connect_through_sentinel(plan: &Plan) -> Option<CandidateChange> {
         return None;
     }
 
+    let description = format!(
+        "Make {} ask the Sentinels for the primary.",
+        name_clients(&overrides)
+    );
     Some(CandidateChange::of_settings(
         "connect through Sentinel",
         overrides,
-        "Make clients ask the Sentinels for the primary.",
+        &description,
         "Clients must be able to reach the Sentinels.",
     ))
 }

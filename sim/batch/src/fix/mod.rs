@@ -130,7 +130,7 @@ impl FlaggedRun<'_> {
         }
 
         let mut fix = none_found(finding, tried.len());
-        if reruns.is_exhausted {
+        if reruns.is_exhausted || !tried.is_empty() {
             fix.command = self.suggest_command();
         }
         Ok(fix)

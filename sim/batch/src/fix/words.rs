@@ -160,5 +160,9 @@ fn other_findings(pairs: &PairedRuns, check: CheckId) -> Vec<String> {
     if !remaining.is_empty() {
         sentences.push(format!("Still found: {}.", remaining.join(", ")));
     }
+    if remaining.contains(&CheckId::LostWrite.name()) {
+        sentences
+            .push("`compare --suggest` also searches for a fix of the lost writes.".to_owned());
+    }
     sentences
 }

@@ -147,39 +147,44 @@ pub(super) fn limit_failovers(plan: &Plan) -> Vec<TimelineStepEdit> {
     replacements.into_edits(plan)
 }
 
-/// Replaces the `REPLICAOF` that demotes a primary below its own replica, and any that promotes
+/// Replaces each `REPLICAOF` that demotes a primary below one of its replicas, and any that promotes
 /// that replica, with one `FAILOVER` at the time of the first.
 pub(super) fn fail_over_for_replicaof(plan: &Plan) -> Vec<TimelineStepEdit> {
     let commands = operator_commands(plan);
-    let demotion = commands.iter().find_map(|demotion| {
-        let Command::ReplicaOf(Some(address)) = demotion.command else {
-            return None;
-        };
-        let successor = plan.addresses.node(*address)?;
-        let is_swap = primary_of(plan, demotion.node).is_none()
-            && primary_of(plan, successor) == Some(demotion.node);
-        is_swap.then_some((*demotion, successor))
-    });
-    let Some((demotion, successor)) = demotion else {
-        return Vec::new();
-    };
+    let mut promotions = commands.clone();
+    promotions.retain(|promotion| matches!(promotion.command, Command::ReplicaOf(None)));
 
-    let promotion = commands.iter().find(|promotion| {
-        promotion.node == successor && matches!(promotion.command, Command::ReplicaOf(None))
-    });
+    // The current primary of each initial one, after the swaps so far.
+    let mut primaries = BTreeMap::new();
     let mut replacements = CommandReplacements::default();
-    let mut first = demotion;
-    replacements.remove(demotion);
-    if let Some(&promotion) = promotion {
-        replacements.remove(promotion);
-        if promotion.step < demotion.step {
-            first = promotion;
+    for demotion in commands {
+        let Command::ReplicaOf(Some(address)) = demotion.command else {
+            continue;
+        };
+        let Some(successor) = plan.addresses.node(*address) else {
+            continue;
+        };
+        let root = plan.root_of(successor);
+        let primary = primaries.entry(root).or_insert(root);
+        if demotion.node != *primary || successor == *primary {
+            continue;
         }
-    }
+        *primary = successor;
 
-    let target = host_and_port(plan, successor);
-    let failover = format!("FAILOVER TO {target} {FAILOVER_TIMEOUT}");
-    replacements.replace(first, vec![(demotion.node, failover)]);
+        let mut first = demotion;
+        replacements.remove(demotion);
+        if let Some(index) = promotions.iter().position(|own| own.node == successor) {
+            let promotion = promotions.remove(index);
+            replacements.remove(promotion);
+            if promotion.step < demotion.step {
+                first = promotion;
+            }
+        }
+
+        let target = host_and_port(plan, successor);
+        let failover = format!("FAILOVER TO {target} {FAILOVER_TIMEOUT}");
+        replacements.replace(first, vec![(demotion.node, failover)]);
+    }
     replacements.into_edits(plan)
 }
 

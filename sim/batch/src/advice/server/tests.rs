@@ -149,6 +149,25 @@ fn two_replicaof_commands_become_one_failover_in_either_order() {
 }
 
 #[test]
+fn each_of_two_swaps_becomes_a_failover() {
+    let swaps = [
+        "b: REPLICAOF NO ONE",
+        "a: REPLICAOF b 6379",
+        "c: REPLICAOF b 6379",
+        "c: REPLICAOF NO ONE",
+        "b: REPLICAOF c 6379",
+    ];
+    assert_eq!(
+        rewritten("FAILOVER instead of REPLICAOF", false, &swaps).unwrap(),
+        [
+            "a: FAILOVER TO b 6379 TIMEOUT 5000",
+            "c: REPLICAOF b 6379",
+            "b: FAILOVER TO c 6379 TIMEOUT 5000",
+        ]
+    );
+}
+
+#[test]
 fn the_other_replica_follows_whichever_one_is_promoted() {
     let repointed = |command| rewritten("repoint the other replicas", false, &[command]).unwrap();
     assert_eq!(
