@@ -6,8 +6,8 @@
 use crate::connection::{
     Connection, HandshakeWait, KeepaliveTimer, NagleState, TcpHandshakeTiming, TcpState,
 };
-use crate::losses::LostPacket;
 use crate::network::Network;
+use crate::trace::LostPacket;
 use crate::types::{
     ConnId, ConnectFailure, ConnectionSide, Direction, HostId, NetEvent, NetworkNotification,
     TcpTimeLimits,

@@ -35,9 +35,9 @@ mod types;
 
 #[doc(hidden)]
 pub use compat::*;
-#[doc(hidden)]
-pub use losses::{LostPacket, PacketLoss};
 pub use network::Network;
+#[doc(hidden)]
+pub use trace::{LostPacket, PacketLoss};
 pub use trace::{OutgoingMessage, TcpEvent};
 #[doc(hidden)]
 pub use types::TcpTimeLimits;

@@ -3,48 +3,12 @@
 //! TCP turns a loss into a delay, so the trace has no event for it. The log is for views and
 //! explanations. It is off by default, and never changes a run.
 
-use rebound_engine::{Duration, Time};
+use rebound_engine::Time;
 
 use crate::connection::TcpItemPayload;
 use crate::network::Network;
-use crate::types::{ConnId, ConnectionSide, HostId};
-
-/// A packet whose first transmission is lost.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct PacketLoss<M> {
-    /// The time of the event that sent the packet.
-    pub logged_at: Time,
-    /// The send time, as in the trace. It is after `logged_at` if the sender was still busy.
-    pub sent_at: Time,
-    /// The connection.
-    pub conn: ConnId,
-    /// The sender's end of the connection.
-    pub side: ConnectionSide,
-    /// The sender.
-    pub from: HostId,
-    /// The receiver.
-    pub to: HostId,
-    /// The packet.
-    pub packet: LostPacket<M>,
-    /// The number of consecutive transmissions that are lost.
-    pub times: u32,
-}
-
-/// The content of a lost packet.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum LostPacket<M> {
-    /// The first packet of a handshake, with the delay of the SYN that gets through. There is none
-    /// if the kernel gives up first.
-    Syn(Option<Duration>),
-    /// The answer to a SYN, with the same delay.
-    SynAck(Option<Duration>),
-    /// A segment that begins with this message.
-    Message(M),
-    /// An orderly close.
-    Fin,
-    /// A reset.
-    Reset,
-}
+use crate::trace::{LostPacket, PacketLoss};
+use crate::types::ConnectionSide;
 
 impl<M> From<TcpItemPayload<M>> for LostPacket<M> {
     fn from(payload: TcpItemPayload<M>) -> LostPacket<M> {

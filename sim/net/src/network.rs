@@ -16,8 +16,8 @@
 use std::collections::BTreeMap;
 
 use crate::connection::{Connection, PipeItems, TcpItemPayload, TcpState, TimeLimitedEnd};
-use crate::losses::PacketLoss;
 use crate::path::{NONE, PathTable};
+use crate::trace::PacketLoss;
 use crate::types::{
     CloseReason, ConnId, ConnectionSide, Direction, HostId, LatencyLossProfile, MoreArrivalsHint,
     NetEvent, NetworkNotification, Received, TcpTimers,

@@ -1,8 +1,8 @@
 //! The send path: coalesces writes into TCP segments, and samples their latency and loss.
 
 use crate::connection::{NagleDecision, NagleState, SegmentTiming, TcpItemPayload, TcpState};
-use crate::losses::LostPacket;
 use crate::network::Network;
+use crate::trace::LostPacket;
 use crate::types::{ConnId, ConnectionSide, NetEvent};
 use rebound_engine::{Scheduler, Time};
 
