@@ -435,8 +435,12 @@ fn add_table(
 }
 
 fn add_fix(layout: &mut OneScreenReport, out: &Output, context: &RunOutputExtras<'_>) {
+    // Warnings, lost writes and further reasons for never recovering have ranks below this one.
+    // The fix may not address them, so it must not hide them.
+    const RANK_OF_FIGURES: u8 = 3;
+
     if let Some(fix) = &context.explanation.fix {
-        layout.required(fix::text(out, fix));
+        layout.required_in_place_of(RANK_OF_FIGURES, fix::text(out, fix));
     }
 }
 

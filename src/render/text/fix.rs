@@ -33,6 +33,9 @@ pub fn command_heading(fix: &FindingFix) -> &'static str {
     match &fix.change {
         None => "To search further:",
         Some(change) if change.edits_file() => "To try it, and to print the edits of the scenario:",
+        Some(change) if change.overrides.is_empty() && change.behaviour.is_none() => {
+            "To test the changed program:"
+        }
         Some(_) => "To try it:",
     }
 }

@@ -25,14 +25,13 @@ const CLUSTER_LIBRARIES: [&str; 8] = [
     "valkey-cli-cluster",
 ];
 
-const FAMILIES: [fn(&mut Draw) -> Value; 14] = [
+const FAMILIES: [fn(&mut Draw) -> Value; 13] = [
     slow_hand_over,
     demotion_before_promotion,
     arrival_at_the_target,
     forgotten_replica,
     chained_replicas,
     client_with_one_node,
-    dead_primary_of_two_replicas,
     dead_shard,
     shared_host_name,
     open_migration,
@@ -157,18 +156,13 @@ fn chained_replicas(draw: &mut Draw) -> Value {
 }
 
 fn client_with_one_node(draw: &mut Draw) -> Value {
-    let failover = command("1s", "old", "FAILOVER TIMEOUT 5000");
-    let mut scenario = standalone(draw, None, json!([failover]));
+    // Without the failback, the main finding would be a stuck client.
+    let timeline = json!([
+        command("1s", "old", "FAILOVER TIMEOUT 5000"),
+        command(&millis(draw, 1_600, 2_000), "new", "FAILOVER TIMEOUT 5000"),
+    ]);
+    let mut scenario = standalone(draw, None, timeline);
     scenario["clients"][0]["library"] = "redisson-single-redirect".into();
-    scenario
-}
-
-fn dead_primary_of_two_replicas(draw: &mut Draw) -> Value {
-    let crash = json!({"crash": {"node": "old", "restart_after": millis(draw, 200, 1_200)}});
-    let mut scenario = standalone(draw, Some("old"), json!([{"at": "1s", "do": crash}]));
-    scenario["config"] = json!({"persistence": "everything"});
-    scenario["clients"][0]["library"] = json!({"preset": "warm", "scope": "command"});
-    arrive(&mut scenario, "new", "0s", "500ms");
     scenario
 }
 

@@ -163,8 +163,20 @@ impl CandidateChange {
             return None;
         }
 
-        ours.description = format!("{} {}", ours.description, theirs.description);
-        ours.cost = format!("{} {}", ours.cost, theirs.cost).trim().to_owned();
+        // Two changes of the same clients name them once.
+        let opening = format!("Change {}. ", name_clients(&ours.overrides));
+        let addition = match theirs.description.strip_prefix(&opening) {
+            Some(rest) if ours.description.starts_with(&opening) => rest,
+            Some(_) | None => &theirs.description,
+        };
+        ours.description = format!("{} {addition}", ours.description);
+
+        for sentence in theirs.cost.split_inclusive(". ").map(str::trim) {
+            if !ours.cost.contains(sentence) {
+                ours.cost = format!("{} {sentence}", ours.cost).trim().to_owned();
+            }
+        }
+
         ours.overrides.extend(theirs.overrides);
         ours.behaviour = ours.behaviour.take().or(theirs.behaviour);
         ours.timeline.extend(theirs.timeline);
@@ -219,4 +231,35 @@ pub(crate) fn name_clients(overrides: &[String]) -> String {
 /// Returns the part of a value of `--set` that names its target and setting.
 fn override_key(text: &str) -> Option<&str> {
     text.split_once('=').map(|(key, _)| key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn combined_changes_name_the_same_clients_and_the_same_cost_once() {
+        let change = |setting: &str, description, cost| {
+            CandidateChange::of_settings(setting, vec![setting.to_owned()], description, cost)
+        };
+        let first = change(
+            "a:x=1",
+            "Change the clients `a`. Do X.",
+            "X is slow. It is rare.",
+        );
+        let second = change(
+            "a:y=1",
+            "Change the clients `a`. Do Y.",
+            "It is rare. Y is big.",
+        );
+        let other = change("b:y=1", "Change the clients `b`. Do Y.", "");
+
+        let all = CandidateChange::all_of(&[first, second, other]).unwrap();
+
+        assert_eq!(
+            all.change.description,
+            "Change the clients `a`. Do X. Do Y. Change the clients `b`. Do Y."
+        );
+        assert_eq!(all.change.cost, "X is slow. It is rare. Y is big.");
+    }
 }

@@ -25,12 +25,20 @@ pub struct OneScreenReport {
     index_of_omitted: Option<usize>,
     /// The name of each further finding, and the index of its part if it has one.
     findings: Vec<(String, Option<usize>)>,
+    /// A rank, and the further lines that the parts with a lower rank may use.
+    allowance: (u8, usize),
 }
 
 impl OneScreenReport {
     /// Adds a part that is always printed.
     pub fn required(&mut self, text: impl Into<String>) {
         self.parts.push((None, text.into()));
+    }
+
+    /// Adds a part that is always printed, and that displaces only parts of `rank` or higher.
+    pub fn required_in_place_of(&mut self, rank: u8, text: String) {
+        self.allowance = (rank, height_in_lines(&text));
+        self.required(text);
     }
 
     /// Adds a part that is printed if it fits.
@@ -76,7 +84,14 @@ impl OneScreenReport {
         for index in by_rank {
             let (rank, text) = &self.parts[index];
             let height = height_in_lines(text);
-            if rank.is_none() || used + height <= lines {
+            let (displaced_rank, further_lines) = self.allowance;
+            let limit = if *rank < Some(displaced_rank) {
+                lines.saturating_add(further_lines)
+            } else {
+                lines
+            };
+
+            if rank.is_none() || used + height <= limit {
                 kept[index] = true;
                 used += height;
             }
@@ -111,6 +126,15 @@ mod tests {
             layout.further_findings(1, findings.into_iter());
             assert_eq!(layout.fit(lines), expected);
         }
+    }
+
+    #[test]
+    fn a_part_in_place_of_a_rank_leaves_the_room_of_lower_ranks() {
+        let mut layout = OneScreenReport::default();
+        layout.required_in_place_of(2, "fix\nfix\n".to_owned());
+        layout.optional(1, "warning\n");
+        layout.optional(2, "figures\n");
+        assert_eq!(layout.fit(2), "fix\nfix\nwarning\n");
     }
 
     #[test]

@@ -17,6 +17,7 @@ use rebound_engine::Duration;
 impl Server {
     /// Executes a command and replies.
     #[inline(always)]
+    #[expect(clippy::too_many_lines, reason = "one arm for each command")]
     pub(super) fn execute(
         &mut self,
         slot: ConnSlot,
