@@ -130,6 +130,9 @@ fn explanations() {
         "stale-slot-map",
         "worker-without-timeout",
     ] {
-        assert_explanation(name, &Lab::empty().run(&["run", &input(name)]).stdout);
+        // The command of a fix names the file, whose path depends on the checkout.
+        let lab = Lab::empty();
+        lab.write("s.json", &std::fs::read_to_string(input(name)).unwrap());
+        assert_explanation(name, &lab.run(&["run", "s.json"]).stdout);
     }
 }
