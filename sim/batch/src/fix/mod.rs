@@ -1,6 +1,6 @@
 //! The fix for a finding: a change that its diagnosis proposes, and that reruns confirm.
 //!
-//! This is the [search](crate::advice::search) on one scenario. `compare --suggest` uses the same
+//! This is the [search] on one scenario. `compare --suggest` uses the same
 //! experiment for each of a scenario's harms, without a budget.
 
 mod candidates;

@@ -3,9 +3,9 @@
 //! The owner `scenario` needs such a proof. A fault accounts for the time in which it lasts, and a
 //! command for the instant of its execution. The deployment's time to recover follows both.
 
-use std::cell::OnceCell;
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
@@ -50,7 +50,7 @@ pub(crate) struct Impositions {
     /// By node: it is down, starting, under a fault, or in a state that a setting limits.
     is_impaired: Vec<bool>,
     silent_sentinels: BTreeSet<SentinelId>,
-    recovery_time: OnceCell<Duration>,
+    recovery_time: OnceLock<Duration>,
     /// `true` once something has happened after which correct servers can lose writes. A graceful
     /// failover is not such a thing, whatever the network does.
     pub(crate) can_lose_writes: bool,
@@ -69,7 +69,7 @@ impl Impositions {
             lasting_since: Time::ZERO,
             is_impaired: vec![true; plan.nodes.len()],
             silent_sentinels: BTreeSet::new(),
-            recovery_time: OnceCell::new(),
+            recovery_time: OnceLock::new(),
             can_lose_writes: false,
         }
     }
