@@ -212,7 +212,9 @@ fn replication_settings(plan: &Plan) -> Vec<SettingChange> {
         config.min_replicas_to_write == 0
             || config.min_replicas_max_lag > Duration::secs(MAX_LAG_SECONDS)
     };
-    if configs(plan).any(is_lax) {
+    // A primary without a replica would refuse every write, even before any fault.
+    let all_have_replicas = !replicas_by_primary(plan).iter().any(Vec::is_empty);
+    if all_have_replicas && configs(plan).any(is_lax) {
         changes.push(SettingChange::RequireReplicas {
             count: required.max(1),
             lag_seconds: MAX_LAG_SECONDS,

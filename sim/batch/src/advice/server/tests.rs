@@ -69,6 +69,26 @@ fn only_features_of_the_version_are_suggested() {
 }
 
 #[test]
+fn replicas_are_required_only_if_every_primary_has_one() {
+    let requires_replicas = |last_node: Value| {
+        let scenario = json!({
+            "name": "shards",
+            "version": "9.1",
+            "cluster": {},
+            "nodes": [{"name": "a"}, {"name": "a2", "replica_of": "a"}, {"name": "b"}, last_node],
+        });
+        let plan = parse(&scenario.to_string(), "shards.json").expect("a scenario");
+        let changes = ServerChange::applicable(&plan, plan.behaviour);
+        changes
+            .into_iter()
+            .any(|change| change.phrase(&plan).contains("min-replicas-to-write 1"))
+    };
+
+    assert!(requires_replicas(json!({"name": "b2", "replica_of": "b"})));
+    assert!(!requires_replicas(json!({"name": "a3", "replica_of": "a"})));
+}
+
+#[test]
 fn stopping_a_replica_needs_no_failover() {
     let shutdown = command_at("30s", "b", "SHUTDOWN");
     assert!(labels(&baseline("9.1", "sentinel", &shutdown)).is_empty());
