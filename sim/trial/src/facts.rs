@@ -10,6 +10,7 @@ use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome}
 use rebound_scenario::scenario::Plan;
 
 use crate::figures::FailoverFigures;
+use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
 use crate::tally::{HarmTally, MeasuredOutage};
 
@@ -34,6 +35,8 @@ pub struct TrialFacts {
     pub silences: Vec<(String, RequestSilence)>,
     /// The signs that a client was unserved for longer than the figures show.
     pub hidden_outages: Vec<HiddenOutage>,
+    /// The messages that the fault has added to a program's output, if it also ran without one.
+    pub output: Option<NewOutput>,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
 }

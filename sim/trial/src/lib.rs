@@ -5,7 +5,8 @@
 //! 1. `catalogue` gives the steps of a failover at a `site`, which may be on a managed `platform`.
 //! 2. `measure` has the scenario executed, and `observation` collects what the run shows. If an
 //!    outage lasts as long as its fault, `prolong` gives a second scenario with a longer fault.
-//! 3. `whole_run` collects the `facts`, whose `figures` come from a `tally`.
+//! 3. `whole_run` collects the `facts`, whose `figures` come from a `tally`. `output` adds the
+//!    messages that the fault has added to a program's output.
 //! 4. `judge` turns the facts and the user's `limits` into a result. Read it first.
 //!
 //! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
@@ -33,6 +34,8 @@ pub mod measure;
 pub mod observation;
 #[doc(hidden)]
 pub mod on_request;
+#[doc(hidden)]
+pub mod output;
 #[doc(hidden)]
 pub mod platform;
 mod prolong;

@@ -14,6 +14,9 @@ pub struct HarmLimits {
     pub outage: Option<Duration>,
     pub failed_calls: Option<u64>,
     pub lost_writes: Option<u64>,
+    /// It is left out if it is unset, so that scenarios and checkpoints keep their released form.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub errors: Option<u64>,
 }
 
 /// A figure that can have a limit.
@@ -22,6 +25,7 @@ pub enum LimitKind {
     Outage,
     FailedCalls,
     LostWrites,
+    Errors,
 }
 
 impl LimitKind {
@@ -30,6 +34,7 @@ impl LimitKind {
             LimitKind::Outage => "--max-outage",
             LimitKind::FailedCalls => "--max-failed-calls",
             LimitKind::LostWrites => "--max-lost-writes",
+            LimitKind::Errors => "--max-errors",
         }
     }
 }
@@ -99,6 +104,7 @@ impl HarmLimits {
             outage: self.outage.or(saved.outage),
             failed_calls: self.failed_calls.or(saved.failed_calls),
             lost_writes: self.lost_writes.or(saved.lost_writes),
+            errors: self.errors.or(saved.errors),
         }
     }
 
@@ -133,6 +139,12 @@ impl HarmLimits {
             unmet.push(UnmetLimit::new(LimitKind::LostWrites, limit, evidence));
         }
 
+        if let Some(limit) = self.errors
+            && let Some(evidence) = check_errors(limit, facts)
+        {
+            unmet.push(UnmetLimit::new(LimitKind::Errors, limit, evidence));
+        }
+
         unmet
     }
 }
@@ -165,6 +177,16 @@ fn check_failed_calls(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
     let grows_with_fault = outage.needs_repair() && count > 0;
     let is_cut_short = facts.may_end_early() && !outage.ends();
     (grows_with_fault || is_cut_short).then_some(LimitEvidence::GrowingCount)
+}
+
+/// Only harmful errors count, because even a correct program reports the outage of a crash.
+fn check_errors(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
+    let Some(output) = &facts.output else {
+        return Some(LimitEvidence::UnknownCount);
+    };
+
+    let count = output.harmful_count();
+    (count > limit).then_some(LimitEvidence::HighCount(count))
 }
 
 fn check_lost_writes(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {

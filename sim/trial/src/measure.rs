@@ -11,6 +11,7 @@ use rebound_server::valkey::Behaviour;
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::TrialRun;
+use crate::output::NewOutput;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
 use crate::tally::MeasuredOutage;
@@ -33,6 +34,8 @@ pub struct MeasuredTrial {
     pub followed_for: Option<Duration>,
     /// The kinds of request that a program neglected. The caller adds them.
     pub silences: Vec<(String, RequestSilence)>,
+    /// The messages that the fault has added to a program's output. The caller adds them too.
+    pub output: Option<NewOutput>,
     pub intent: FailoverIntent,
 }
 
@@ -163,6 +166,7 @@ impl Trial {
             figures,
             followed_for,
             silences: Vec::new(),
+            output: None,
             intent: self.intent,
         })
     }

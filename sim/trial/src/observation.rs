@@ -1,6 +1,6 @@
 //! The record of one run of a trial, and the sink that collects it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -49,6 +49,10 @@ pub struct TrialRun {
     /// The first restart of a node.
     pub(crate) restarted_at: Option<Time>,
     pub(crate) has_fault: bool,
+    /// The last start or end of a fault.
+    pub(crate) last_fault_at: Option<Time>,
+    /// The nodes whose processes do not run at the end.
+    pub(crate) stopped_nodes: BTreeSet<NodeId>,
     /// The nodes whose hosts are down at the end.
     pub(crate) dead_hosts: Vec<NodeId>,
     pub(crate) lost_by_probes: u64,
@@ -142,6 +146,8 @@ pub struct TrialObserver {
     pub(crate) promoted_at: Option<Time>,
     restarted_at: Option<Time>,
     has_fault: bool,
+    last_fault_at: Option<Time>,
+    stopped_nodes: BTreeSet<NodeId>,
     dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
 }
@@ -157,6 +163,8 @@ impl TrialObserver {
             promoted_at: None,
             restarted_at: None,
             has_fault: false,
+            last_fault_at: None,
+            stopped_nodes: BTreeSet::new(),
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
         }
@@ -211,6 +219,8 @@ impl TrialObserver {
             promoted_at: self.promoted_at,
             restarted_at: self.restarted_at,
             has_fault: self.has_fault,
+            last_fault_at: self.last_fault_at,
+            stopped_nodes: self.stopped_nodes,
             dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
         })
@@ -257,6 +267,7 @@ impl Sink for TrialObserver {
             }
             Event::Fault { kind, from, .. } => {
                 self.has_fault = true;
+                self.last_fault_at = Some(record.at);
 
                 let node = self.state.plan.node_at(from);
                 if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
@@ -266,6 +277,12 @@ impl Sink for TrialObserver {
                     && let Some(node) = node
                 {
                     self.dead_hosts.push(node);
+                }
+
+                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
+                    self.stopped_nodes.retain(|stopped| Some(*stopped) != node);
+                } else if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
+                    self.stopped_nodes.extend(node);
                 }
             }
             Event::Sentinel { what, .. } => {

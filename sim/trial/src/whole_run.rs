@@ -56,6 +56,7 @@ impl MeasuredTrial {
             is_at_start: habits.is_at_start,
             silences: self.silences.clone(),
             hidden_outages,
+            output: self.output.clone(),
             // The time that a client may take to follow the servers, plus its usual pause.
             patience: first.patience().map(|time| time + habits.think_time),
         }

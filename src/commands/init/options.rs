@@ -157,8 +157,8 @@ impl Arguments {
     pub(super) fn limits(&self) -> HarmLimits {
         HarmLimits {
             outage: self.max_outage,
-            failed_calls: None,
             lost_writes: self.max_lost_writes,
+            ..HarmLimits::default()
         }
     }
 

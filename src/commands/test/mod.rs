@@ -99,6 +99,10 @@ pub struct Arguments {
     /// The most lost writes in one failover
     #[arg(long, value_name = "N", help_heading = LIMITS)]
     max_lost_writes: Option<u64>,
+    /// The most errors that the program prints in one failover and that are harm: those that continue
+    /// after the servers have recovered, and those in a failover that needed none
+    #[arg(long, value_name = "N", conflicts_with = "is_on_request", help_heading = LIMITS)]
+    max_errors: Option<u64>,
     #[command(flatten)]
     jobs: JobsArgument,
     #[command(flatten)]
@@ -201,6 +205,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
             outage: arguments.max_outage,
             failed_calls: arguments.max_failed_calls,
             lost_writes: arguments.max_lost_writes,
+            errors: arguments.max_errors,
         }
         .or_saved_in(&without_steps),
         seed: arguments.seed,

@@ -37,6 +37,8 @@ impl KeptTestResult {
         let mut harms = checks(&row.harms);
         harms.remove(ReasonKind::Outage.name());
         harms.remove(ReasonKind::Paused.name());
+        // A changed log line must not fail a check, unless the test has `--max-errors`.
+        harms.remove(ReasonKind::NewErrors.name());
         harms.extend(
             row.worst
                 .filter(|it| it.outage().needs_repair())

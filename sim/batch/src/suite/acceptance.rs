@@ -25,7 +25,10 @@ fn acceptable_checks() -> impl Iterator<Item = ReasonKind> {
             !matches!(check, CheckId::NotSimulated | CheckId::BudgetExceeded)
         }
         ReasonKind::StoppedEarly | ReasonKind::Paused | ReasonKind::Limit(_) => true,
-        ReasonKind::Missed | ReasonKind::NoFailover | ReasonKind::Outage => false,
+        ReasonKind::Missed
+        | ReasonKind::NoFailover
+        | ReasonKind::Outage
+        | ReasonKind::NewErrors => false,
     })
 }
 

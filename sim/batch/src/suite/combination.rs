@@ -12,6 +12,7 @@ use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
 
+use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
 use crate::advice::client::ClientProfile;
@@ -57,6 +58,7 @@ pub(super) struct ControlRequests {
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
     pub profile: ClientProfile,
+    pub output: ControlOutput,
 }
 
 impl ControlRequests {

@@ -6,6 +6,7 @@
 mod acceptance;
 mod blind_spots;
 mod combination;
+mod control_output;
 mod deployment;
 mod kept;
 mod on_request;
@@ -41,6 +42,7 @@ use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};
 use combination::{Combination, ControlRequests};
+use control_output::ControlOutput;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
 pub use on_request::{OnRequestReport, test_on_request};
@@ -137,7 +139,7 @@ impl TestOptions {
             return Err(TestError::NoCalls(name));
         }
         let first_execution = program.executions.drain(..).next().unwrap_or_default();
-        let used = first_execution.dependencies;
+        let used = &first_execution.dependencies;
         // A client of one fixed address cannot follow a Sentinel failover.
         if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
             return Err(TestError::FixedAddress(name));
@@ -165,7 +167,8 @@ impl TestOptions {
             kinds,
             regular_work,
             files: files.clone(),
-            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, &used),
+            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
+            output: ControlOutput::new(index, &first_execution, works_until),
         };
 
         let results = self.failovers.iter().map(|&failover| {
@@ -205,6 +208,7 @@ impl TestOptions {
             description: script.map(|script| script.description).unwrap_or_default(),
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             accepted: Vec::new(),
             unused_accepts: Vec::new(),
             changes: Vec::new(),

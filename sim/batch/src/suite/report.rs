@@ -11,6 +11,7 @@ use rebound_sim::scenario::scenario_arguments;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::output::NewMessage;
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -166,6 +167,10 @@ pub struct FailoverResult {
     /// The first resend of each kind whose harm only the program can know.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unjudged_repeats: Vec<UnjudgedRepeat>,
+    /// Up to five messages that the fault has added to the program's output, the most serious first.
+    /// They come from the first run that has messages as serious as these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_output: Vec<NewMessage>,
     /// The failures and doubts that `--accept` names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<TestFinding>,
@@ -221,7 +226,8 @@ pub struct TestDiagnosis {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, or the option of a limit.
+    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`, or
+    /// the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use rebound_trial::figures::FailoverFigures;
+use rebound_trial::output::NewMessage;
 
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
@@ -30,6 +31,14 @@ impl FailoverResult {
         if self.runs == 0 || length(trial.figures) > length(self.worst) {
             self.scenario.clone_from(&trial.scenario);
             self.execution.clone_from(&trial.execution);
+        }
+
+        // It also keeps the most serious output of any run that met the program.
+        let seriousness =
+            |output: &[NewMessage]| output.first().map(|first| (first.harm, first.kind));
+        if trial.figures.is_some() && seriousness(&trial.new_output) > seriousness(&self.new_output)
+        {
+            self.new_output.clone_from(&trial.new_output);
         }
 
         self.runs += 1;

@@ -14,6 +14,7 @@ use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
+use rebound_trial::output::NewMessage;
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use rebound_trial::whole_run::ProgramHabits;
 use serde::{Deserialize, Serialize};
@@ -35,6 +36,9 @@ pub(super) const SAVED_BY_TEST: &str = "test";
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
 
+/// The most new messages that a result stores.
+const MAX_MESSAGES: usize = 5;
+
 /// The result of one combination.
 #[derive(Serialize, Deserialize)]
 pub struct CombinationResult {
@@ -50,6 +54,8 @@ pub struct CombinationResult {
     /// The first resend of each kind whose harm only the program can know.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unjudged_repeats: Vec<UnjudgedRepeat>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_output: Vec<NewMessage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -330,6 +336,7 @@ impl Combination<'_> {
             not_judged: None,
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             scenario: Some(scenario.clone()),
             execution: None,
             files: self.opened_files(options, &[]),
@@ -346,7 +353,7 @@ impl Combination<'_> {
             return Ok(result);
         }
 
-        let measured = match self.measure(options, &trial) {
+        let mut measured = match self.measure(options, &trial) {
             Ok(measured) => measured,
             Err(RunError::Job(error)) => return Err(error),
             Err(RunError::Process(why)) => {
@@ -356,6 +363,10 @@ impl Combination<'_> {
                 return Ok(result);
             }
         };
+
+        let output = self.control.output.compare(&measured.runs[0], options)?;
+        result.new_output = output.messages.iter().take(MAX_MESSAGES).cloned().collect();
+        measured.output = Some(output);
 
         let first = &measured.runs[0];
         // The program's traffic can exhaust the run's budget. That is a doubt, which makes the

@@ -6,7 +6,9 @@ use std::path::Path;
 
 use rebound_engine::Time;
 use rebound_kernel::traced::ProcessChange;
-use rebound_sim::scenario::programs::{FailedChild, ProgramExecution};
+use rebound_sim::scenario::programs::{
+    FailedChild, PrintedLine, ProgramDependencies, ProgramExecution,
+};
 use rebound_sim::text::{mask_secret_bytes, mask_secrets, shell_word, truncate};
 
 use super::output_lines::{is_quotable, reports_test_failure, states_error, without_colours};
@@ -26,6 +28,10 @@ const SIGNAL_EXIT_BASE: i32 = 128;
 pub(super) struct ProgramHistory {
     /// The limit on a program's output bounds its size.
     output: String,
+    /// The time of each line of `output`.
+    line_times: Vec<Time>,
+    /// The time of the machine's latest turn.
+    now: Time,
     /// The command and the last message of each living process.
     commands: BTreeMap<u32, String>,
     messages: BTreeMap<u32, String>,
@@ -34,6 +40,10 @@ pub(super) struct ProgramHistory {
 }
 
 impl ProgramHistory {
+    pub(super) fn begin_turn(&mut self, now: Time) {
+        self.now = now;
+    }
+
     pub(super) fn on_change(&mut self, pid: u32, change: ProcessChange) {
         match change {
             ProcessChange::Forked { parent } => self.on_fork(parent, pid),
@@ -70,6 +80,7 @@ impl ProgramHistory {
     pub(super) fn on_line(&mut self, pid: u32, bytes: &[u8]) -> String {
         let line = String::from_utf8_lossy(mask_secret_bytes(bytes).trim_ascii_end()).into_owned();
         self.output.extend([&line, "\n"]);
+        self.line_times.push(self.now);
         let message = without_colours(&line);
         if is_quotable(&message) {
             self.messages.insert(pid, message);
@@ -145,17 +156,29 @@ impl ProgramHistory {
     /// Returns the last `count` lines, each cut to `chars` characters.
     pub(super) fn tail(&self, count: usize, chars: usize) -> Vec<String> {
         let last = self.output.lines().rev().take(count);
-        let mut lines: Vec<_> = last.map(|line| truncate(line, chars)).collect();
+        let mut lines: Vec<_> = last
+            .map(|line| truncate(&without_colours(line), chars))
+            .collect();
         lines.reverse();
         lines
     }
 
     pub(super) fn summarize(&self) -> ProgramExecution {
-        let last_error = self.output.lines().rfind(|line| states_error(line));
+        let printed: Vec<PrintedLine> = (self.output.lines().zip(&self.line_times))
+            .map(|(line, &at)| PrintedLine {
+                at,
+                text: without_colours(line),
+            })
+            .collect();
+        let last_error = printed.iter().rfind(|line| states_error(&line.text));
+
         ProgramExecution {
-            last_error: last_error.map(|line| truncate(line, MAX_LINE_CHARS)),
+            last_error: last_error.map(|line| truncate(&line.text, MAX_LINE_CHARS)),
             last_message: self.last_message(),
-            dependencies: Default::default(),
+            dependencies: ProgramDependencies {
+                printed: printed.into(),
+                ..ProgramDependencies::default()
+            },
             output_lines: self.output.lines().count() as u64,
             output_tail: self.tail(TAIL_LINES, MAX_LINE_CHARS),
             failed_children_total: self.failed_children_total,

@@ -256,6 +256,7 @@ impl ProgramMachine {
     pub fn run_observed(&mut self, now: Time) -> Result<Vec<ProgramActivity>, ProgramError> {
         let mut outputs = Vec::new();
         let mut last_thread = None;
+        self.history.begin_turn(now);
         let turn = self.kernel.run(now);
         for output in turn.map_err(|error| self.with_output(&error))? {
             match output {

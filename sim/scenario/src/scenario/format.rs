@@ -49,6 +49,8 @@ pub struct SavedLimits {
     pub failed_calls: Option<u64>,
     /// `--max-lost-writes`.
     pub lost_writes: Option<u64>,
+    /// `--max-errors`.
+    pub errors: Option<u64>,
 }
 
 /// A scenario: servers, network, clients, faults and expected results.

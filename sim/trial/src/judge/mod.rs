@@ -97,9 +97,13 @@ impl TrialJudgement {
     }
 
     /// Returns the remarks that a report explains. The figures need no explanation of their own if
-    /// another harm has one.
+    /// another harm has one, but the program's errors explain no figure.
     pub fn explained(&self) -> impl Iterator<Item = &TrialRemark> {
-        let has_other_harm = self.reasons(TrialResult::Harm).count() > 1;
+        let has_other_harm = self
+            .reasons(TrialResult::Harm)
+            .filter(|reason| reason.kind() != ReasonKind::NewErrors)
+            .count()
+            > 1;
         self.remarks.iter().filter(move |remark| {
             !(has_other_harm && matches!(remark.reason, TrialReason::MeasuredHarm { .. }))
         })

@@ -108,6 +108,9 @@ impl TrialPolicy {
             ChecksOff(_) => Harm,
             ExcusedExit(..) | OutlastedFault | MeasuredHarm { .. } => Harm,
 
+            // The wording of a message is weaker evidence than the traffic, so only a limit fails it.
+            NewErrors { .. } => Harm,
+
             Session(problem) => severity_of_session(problem),
         }
     }

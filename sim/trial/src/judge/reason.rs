@@ -7,6 +7,7 @@ use strum::VariantArray;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitKind, UnmetLimit};
+use crate::output::{MessageHarm, NewMessage};
 use crate::tally::MeasuredOutage;
 
 /// A reason why a trial is not "ok", with the facts that its explanation needs.
@@ -61,6 +62,14 @@ pub enum TrialReason {
         /// True if a test ended during its outage.
         is_cut_short: bool,
     },
+    /// The program printed errors that the failover does not excuse.
+    NewErrors {
+        /// The most serious of them.
+        example: NewMessage,
+        harm: MessageHarm,
+        /// The number of their occurrences.
+        count: u64,
+    },
     /// A run on request has a problem that belongs to none of its failovers.
     Session(SessionProblem),
 }
@@ -112,6 +121,7 @@ pub enum ReasonKind {
     Missed,
     NoFailover,
     Outage,
+    NewErrors,
 }
 
 impl ReasonKind {
@@ -122,7 +132,12 @@ impl ReasonKind {
         checks
             .chain([Self::StoppedEarly, Self::Paused])
             .chain(limits)
-            .chain([Self::Missed, Self::NoFailover, Self::Outage])
+            .chain([
+                Self::Missed,
+                Self::NoFailover,
+                Self::Outage,
+                Self::NewErrors,
+            ])
     }
 
     /// Returns the released name.
@@ -135,6 +150,7 @@ impl ReasonKind {
             Self::Missed => "missed",
             Self::NoFailover => "no-failover",
             Self::Outage => "outage",
+            Self::NewErrors => "new-errors",
         }
     }
 
@@ -172,6 +188,7 @@ impl TrialReason {
             Self::NotMeasured { check, .. } => ReasonKind::Check(*check),
             Self::ChecksOff(checks) => ReasonKind::Check(checks[0]),
             Self::OutlastedFault | Self::MeasuredHarm { .. } => ReasonKind::Outage,
+            Self::NewErrors { .. } => ReasonKind::NewErrors,
         }
     }
 

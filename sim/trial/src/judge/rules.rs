@@ -10,7 +10,7 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 10] = [
+pub(super) const ALL: [TrialRule; 11] = [
     slow_recovery,
     findings,
     stopped_work,
@@ -20,6 +20,7 @@ pub(super) const ALL: [TrialRule; 10] = [
     unknown_outage,
     unknown_loss,
     measured_harm,
+    new_errors,
     failed_test,
 ];
 
@@ -212,6 +213,23 @@ fn measured_harm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     }
 
     reasons
+}
+
+/// Most services log an error and carry on, so neither their traffic nor their exit code shows it.
+fn new_errors(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    if facts.has_met_fault()
+        && let Some(output) = &facts.output
+        && let Some(example) = output.harmful().next()
+        && let Some(harm) = example.harm
+    {
+        return vec![TrialReason::NewErrors {
+            example: example.clone(),
+            harm,
+            count: output.harmful_count(),
+        }];
+    }
+
+    Vec::new()
 }
 
 /// A test's own assertion sees effects that the traffic does not show.

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use itertools::Itertools;
-use rebound_diagnosis::words::short_span;
+use rebound_diagnosis::words::{count, short_span};
 use rebound_scenario::results::{Cause, CheckId, Owner};
 use rebound_scenario::scenario::truncate;
 
@@ -11,6 +11,7 @@ use super::{SessionProblem, TrialReason, UnknownFigure};
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
+use crate::output::{MessageHarm, NewMessage};
 use crate::prolong::PROLONGATION;
 use crate::tally::MeasuredOutage;
 
@@ -59,6 +60,7 @@ impl TrialReason {
                 longest,
                 is_cut_short,
             } => describe_outage(longest.as_ref(), *is_cut_short),
+            Self::NewErrors { example, harm, .. } => describe_new_errors(example, *harm),
             Self::Session(problem) => describe_session(problem),
         }
     }
@@ -77,6 +79,17 @@ impl TrialReason {
             }
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
             Self::OutlastedFault => Some("recovers only after the fault".into()),
+            Self::NewErrors {
+                harm,
+                count: errors,
+                ..
+            } => Some(match harm {
+                MessageHarm::Continues => format!(
+                    "prints {}, also after the recovery",
+                    count(*errors, "error")
+                ),
+                MessageHarm::Needless => format!("prints {}", count(*errors, "needless error")),
+            }),
             Self::ProgramStopped(_)
             | Self::Limit(_)
             | Self::TestFailed(_)
@@ -146,6 +159,18 @@ fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> Strin
     text
 }
 
+fn describe_new_errors(example: &NewMessage, harm: MessageHarm) -> String {
+    let circumstance = match harm {
+        MessageHarm::Continues => "After the servers had recovered, the program kept printing",
+        MessageHarm::Needless => "The servers only redirected the program, and yet it printed",
+    };
+
+    format!(
+        "{circumstance} this new error: {}",
+        truncate(&example.text, 160)
+    )
+}
+
 fn describe_limit(unmet: &UnmetLimit) -> String {
     use LimitEvidence::*;
 
@@ -153,6 +178,7 @@ fn describe_limit(unmet: &UnmetLimit) -> String {
         LimitKind::Outage => "outage",
         LimitKind::FailedCalls => "number of failed calls",
         LimitKind::LostWrites => "number of lost writes",
+        LimitKind::Errors => "number of errors that were needless or outlasted the failover",
     };
 
     let fact = match unmet.evidence {

@@ -55,7 +55,8 @@ impl ClientAdviser<'_> {
             reason.kind(),
             ReasonKind::Check(CheckId::StuckClient)
                 | ReasonKind::Outage
-                | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls)
+                | ReasonKind::NewErrors
+                | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls | LimitKind::Errors)
         );
         if is_about_time {
             remedies = self.of_delays();

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
+use rebound_engine::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +32,7 @@ pub struct ProgramExecution {
     pub dependencies: ProgramDependencies,
 }
 
-/// The files, libraries and addresses that a program has used. Reports do not store them.
+/// The files, libraries and addresses that a program has used, and its whole output. Reports do not store them.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramDependencies {
@@ -43,6 +45,15 @@ pub struct ProgramDependencies {
     /// True if it dialled a port on `localhost` that always leads to the same server.
     pub dials_fixed_port: bool,
     pub dials_sentinel: bool,
+    pub printed: Arc<[PrintedLine]>,
+}
+
+/// A line of standard output or standard error, without secrets or colour codes.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PrintedLine {
+    pub at: Time,
+    pub text: String,
 }
 
 /// The child processes with one command that ended with the same failing status.

@@ -19,7 +19,7 @@ mod waits;
 
 #[doc(hidden)]
 pub use address_map::AddressMapping;
-pub use execution::{FailedChild, ProgramDependencies, ProgramExecution};
+pub use execution::{FailedChild, PrintedLine, ProgramDependencies, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
 #[doc(hidden)]

@@ -11,6 +11,7 @@ use super::*;
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, ServerOutcome, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::HarmLimits;
+use crate::output::{MessageHarm, MessageKind, NewMessage, NewOutput};
 use crate::rhythm::RequestSilence::{self, Paused, Stopped};
 use crate::tally::MeasuredOutage;
 
@@ -20,6 +21,7 @@ const LIMITS: HarmLimits = HarmLimits {
     outage: Some(Duration::secs(20)),
     failed_calls: Some(5),
     lost_writes: None,
+    errors: None,
 };
 
 /// Returns the facts of a harmless failover, after an edit.
@@ -74,6 +76,19 @@ fn neglect(facts: &mut TrialFacts, silence: RequestSilence) {
     facts.silences.push(("SET a".into(), silence));
 }
 
+fn print(facts: &mut TrialFacts, harm: Option<MessageHarm>) {
+    let message = NewMessage {
+        text: "call failed".into(),
+        new_part: "failed".into(),
+        kind: MessageKind::Error,
+        count: 3,
+        last_at_ns: 0,
+        harm,
+    };
+    let output = facts.output.get_or_insert_with(NewOutput::default);
+    output.messages.push(message);
+}
+
 fn end_in_outage(facts: &mut TrialFacts, program: ProgramOutcome) {
     facts.figures.recovered = false;
     facts.program = program;
@@ -105,6 +120,8 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an unknown loss", |facts| facts.figures.lost_writes = None, [Inconclusive, Inconclusive, Inconclusive, Harm]),
     ("a check that is off", |facts| facts.checks_off.push(CheckId::Bounce), [Harm; 4]),
     ("lost messages", |facts| facts.figures.lost_messages = 64, [Harm; 4]),
+    ("errors during the outage", |facts| print(facts, None), [Ok; 4]),
+    ("errors that continue", |facts| print(facts, Some(MessageHarm::Continues)), [Harm; 4]),
     ("many failed calls", |facts| facts.figures.failed_calls = Some(6), [Ok, Failed, Ok, Ok]),
     ("unknown failed calls", |facts| facts.figures.failed_calls = None, [Ok, Inconclusive, Ok, Ok]),
     ("dials of the old primary", |facts| facts.hidden_outages.push(HiddenOutage::DialsOldPrimary), [Ok, Inconclusive, Ok, Ok]),
@@ -177,6 +194,23 @@ fn a_command_that_the_model_lacks_turns_a_failure_into_a_doubt() {
         });
         assert_eq!(policy.severity(&reason), expected);
     }
+}
+
+#[test]
+fn the_limit_of_errors_counts_only_the_harmful_ones() {
+    let result = |edit, errors| {
+        let limits = HarmLimits {
+            errors: Some(errors),
+            ..HarmLimits::default()
+        };
+        judge(&facts_with(edit), &TrialPolicy::test(limits)).result()
+    };
+
+    assert_eq!(result(|facts| print(facts, None), 0), Ok);
+    let needless: FactEdit = |facts| print(facts, Some(MessageHarm::Needless));
+    assert_eq!(result(needless, 3), Harm);
+    assert_eq!(result(needless, 2), Failed);
+    assert_eq!(result(|_| (), 0), Inconclusive);
 }
 
 #[test]

@@ -80,6 +80,8 @@ fn measure(edit: Edit) -> MeasuredTrial {
             promoted_at: Some(Time(12 * SECOND)),
             restarted_at: None,
             has_fault: true,
+            last_fault_at: None,
+            stopped_nodes: Default::default(),
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
         };
@@ -137,6 +139,7 @@ fn each_rule_gives_its_result() {
         outage: Some(Duration::secs(80)),
         failed_calls: None,
         lost_writes: Some(0),
+        errors: None,
     });
     for (name, edit, expected) in rows {
         let found = [with_loss_limit(None), limited].map(|policy| result(*edit, policy));

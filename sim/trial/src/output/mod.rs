@@ -1,0 +1,218 @@
+//! The messages that a fault has added to a program's output, and the harm that they show.
+//!
+//! Most services log an error and carry on, so their output shows failures that their traffic and
+//! their exit code do not. `message` reads the output, `ordinary` holds that of a run without faults,
+//! and `course` has the facts that tell an unavoidable error from a harmful one.
+
+mod course;
+mod message;
+mod ordinary;
+mod vocabulary;
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::programs::PrintedLine;
+use rebound_scenario::scenario::truncate;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::observation::TrialRun;
+use course::FailoverCourse;
+use message::LoggedMessage;
+pub use message::MessageKind;
+use ordinary::MAX_COMPARED;
+pub use ordinary::OrdinaryOutput;
+
+/// An error continues if it recurs over this time. One stale connection causes a shorter burst.
+const MIN_RECURRENCE: Duration = Duration::secs(1);
+
+const MAX_TEXT_CHARS: usize = 300;
+
+/// A message that the program does not print without the fault, or prints far less often.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMessage {
+    /// Its last occurrence, without colour codes or stack frames.
+    pub text: String,
+    /// The end of `text`, from its first word that the program does not ordinarily print.
+    pub new_part: String,
+    /// Its severity, as its words show it.
+    pub kind: MessageKind,
+    /// The number of its occurrences since the failover began.
+    pub count: u64,
+    /// The virtual time of the last one, in nanoseconds.
+    pub last_at_ns: u64,
+    /// The reason why it is harm, if it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harm: Option<MessageHarm>,
+}
+
+/// The reason why a message is harm. A later one is more serious.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum MessageHarm {
+    /// It reports an error in a failover that needed none.
+    Needless,
+    /// It went on after the servers had recovered.
+    Continues,
+}
+
+/// The new messages of one run, the most serious first.
+#[derive(Clone, Debug, Default)]
+pub struct NewOutput {
+    pub messages: Vec<NewMessage>,
+}
+
+impl NewOutput {
+    /// Compares the output of a run with that of the same program without faults.
+    pub fn of_run(run: &TrialRun, ordinary: &OrdinaryOutput) -> NewOutput {
+        let executions = run.executions();
+        let lines = executions.flat_map(|execution| execution.dependencies.printed.iter());
+        NewOutput::compare(lines, ordinary, FailoverCourse::of(run))
+    }
+
+    fn compare<'a>(
+        lines: impl IntoIterator<Item = &'a PrintedLine>,
+        ordinary: &OrdinaryOutput,
+        course: FailoverCourse,
+    ) -> NewOutput {
+        let (before, after): (Vec<_>, Vec<_>) = LoggedMessage::all(lines)
+            .into_iter()
+            .partition(|message| message.at < course.began_at);
+
+        // The fault has not caused a message that precedes it.
+        let mut ordinary = ordinary.clone();
+        for message in &before {
+            ordinary.add(message);
+        }
+
+        let mut messages: Vec<NewMessage> = group(&after)
+            .iter()
+            .filter(|occurrences| is_new(occurrences, &ordinary))
+            .map(|occurrences| summarize(occurrences, &ordinary, course))
+            .collect();
+        messages.sort_by_key(|message| Reverse((message.harm, message.kind, message.count)));
+        NewOutput { messages }
+    }
+
+    /// Returns the messages that are harm, the most serious first.
+    pub fn harmful(&self) -> impl Iterator<Item = &NewMessage> {
+        self.messages
+            .iter()
+            .filter(|message| message.harm.is_some())
+    }
+
+    /// Returns the number of their occurrences, which is the figure that `--max-errors` limits.
+    pub fn harmful_count(&self) -> u64 {
+        self.harmful().map(|message| message.count).sum()
+    }
+
+    /// Returns the time of the last new message.
+    pub fn last_at(&self) -> Option<Time> {
+        let times = self.messages.iter().map(|message| message.last_at_ns);
+        times.max().map(Time)
+    }
+}
+
+/// Returns the occurrences of each message. Problems that differ only in a name are one message.
+fn group(messages: &[LoggedMessage]) -> Vec<Vec<&LoggedMessage>> {
+    let mut groups: Vec<Vec<&LoggedMessage>> = Vec::new();
+    let mut problems: Vec<usize> = Vec::new();
+    let mut indices = BTreeMap::new();
+
+    for message in messages {
+        let is_problem = message.kind != MessageKind::Notice;
+        let key = (message.kind, &message.wording);
+
+        let mut known = indices.get(&key).copied();
+        if known.is_none() && is_problem {
+            known = problems.iter().take(MAX_COMPARED).copied().find(|index| {
+                let first = groups[*index][0];
+                first.kind == message.kind && first.wording.resembles(&message.wording)
+            });
+        }
+
+        let index = known.unwrap_or(groups.len());
+        if known.is_none() {
+            groups.push(Vec::new());
+            if is_problem {
+                problems.push(index);
+            }
+        }
+        groups[index].push(message);
+        indices.insert(key, index);
+    }
+
+    groups
+}
+
+/// A program may print one error for bad input and for a failover alike. Such an error is new if it
+/// has become more frequent than chance explains.
+fn is_new(occurrences: &[&LoggedMessage], ordinary: &OrdinaryOutput) -> bool {
+    const FACTOR: u64 = 2;
+    const MARGIN: u64 = 5;
+
+    let message = occurrences[0];
+    let usual = ordinary.count(message);
+    let has_multiplied = occurrences.len() as u64 > usual * FACTOR + MARGIN;
+    let states_problem = matches!(message.kind, MessageKind::Warning | MessageKind::Error);
+
+    usual == 0 || (states_problem && has_multiplied)
+}
+
+fn summarize(
+    occurrences: &[&LoggedMessage],
+    ordinary: &OrdinaryOutput,
+    course: FailoverCourse,
+) -> NewMessage {
+    let last = occurrences[occurrences.len() - 1];
+
+    let harm = if continues(occurrences, course) {
+        Some(MessageHarm::Continues)
+    } else if course.needs_no_error && last.kind >= MessageKind::Tally {
+        Some(MessageHarm::Needless)
+    } else {
+        None
+    };
+
+    NewMessage {
+        text: truncate(&last.text, MAX_TEXT_CHARS),
+        new_part: truncate(ordinary.new_part(&last.text), MAX_TEXT_CHARS),
+        kind: last.kind,
+        count: occurrences.len() as u64,
+        last_at_ns: last.at.0,
+        harm,
+    }
+}
+
+/// Returns whether a problem recurs although the servers have recovered.
+fn continues(occurrences: &[&LoggedMessage], course: FailoverCourse) -> bool {
+    let Some(recovered_at) = course.recovered_at else {
+        return false;
+    };
+
+    // A tally does not say when its errors happened.
+    let message = occurrences[0];
+    if matches!(message.kind, MessageKind::Notice | MessageKind::Tally) {
+        return false;
+    }
+
+    // A library rightly keeps warning of a node that it cannot reach.
+    if course.leaves_node_down && message.warns_of_host() {
+        return false;
+    }
+
+    let times = occurrences.iter().map(|occurrence| occurrence.at);
+    let mut late = times.filter(|time| (recovered_at..course.load_until).contains(time));
+    match (late.next(), late.next_back()) {
+        (Some(first), Some(last)) => first + MIN_RECURRENCE <= last,
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests;

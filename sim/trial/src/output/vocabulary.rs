@@ -1,0 +1,116 @@
+//! The words by which a message of a program shows its severity.
+
+/// The level that a logger has given a message.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum LogLevel {
+    /// `INFO`, and every level below it.
+    Info,
+    Warning,
+    Error,
+}
+
+/// The words that state a failure, in lower case.
+const ERROR_WORDS: &str = "err fail fails failed failing failure fatal panic refused rejected \
+    denied aborted unable cannot couldn timeout timed deadline unreachable unavailable broken \
+    missing mismatch exhausted";
+
+/// The codes with which Valkey refuses a request. A redirect is no failure in itself.
+const ERROR_CODES: &str = "READONLY CLUSTERDOWN MASTERDOWN TRYAGAIN LOADING UNBLOCKED NOREPLICAS \
+    NOSCRIPT NOAUTH WRONGPASS EXECABORT EOF ECONNREFUSED ECONNRESET ETIMEDOUT EPIPE EHOSTUNREACH \
+    ENOTFOUND";
+
+/// The phrases that state a failure, although none of their words does.
+const ERROR_PHRASES: [&str; 6] = [
+    "can't",
+    "could not",
+    "giving up",
+    "gave up",
+    "reset by peer",
+    "no route to host",
+];
+
+/// The words with which a program counts its errors.
+const COUNTER_WORDS: &str = "errors errs failures exceptions timeouts";
+
+/// The words with which a program says that it handles a failure, or has done so.
+const RECOVERY_WORDS: &str = "retry retrying attempt reconnect reconnecting resubscribing backoff \
+    backing reconnected recovered restored resumed succeeded";
+
+/// The words with which it says that its retries are over.
+const SURRENDER_WORDS: &str = "giving gave exhausted exceeded final permanently";
+
+/// The values of a field such as `err=<nil>` that deny an error.
+const EMPTY_VALUES: &str = "0 nil null none false undefined";
+
+fn is_listed(word: &str, list: &str) -> bool {
+    list.split(' ')
+        .any(|listed| word.eq_ignore_ascii_case(listed))
+}
+
+/// Returns whether a word is the name of an exception, or a plain `error`.
+pub(super) fn names_exception(word: &str) -> bool {
+    let word = word.to_ascii_lowercase();
+    word.ends_with("error") || word.ends_with("exception")
+}
+
+pub(super) fn is_error_word(word: &str) -> bool {
+    names_exception(word)
+        || is_listed(word, ERROR_WORDS)
+        || ERROR_CODES.split(' ').any(|code| word == code)
+}
+
+pub(super) fn has_error_phrase(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    ERROR_PHRASES.iter().any(|phrase| text.contains(phrase))
+}
+
+pub(super) fn is_counter_word(word: &str) -> bool {
+    is_listed(word, COUNTER_WORDS)
+}
+
+pub(super) fn is_recovery_word(word: &str) -> bool {
+    is_listed(word, RECOVERY_WORDS)
+}
+
+pub(super) fn is_surrender_word(word: &str) -> bool {
+    is_listed(word, SURRENDER_WORDS)
+}
+
+pub(super) fn is_empty_value(word: &str) -> bool {
+    is_listed(word, EMPTY_VALUES)
+}
+
+/// Returns whether `text` begins with an empty list or map, as the common languages print one.
+pub(super) fn is_empty_collection(text: &str) -> bool {
+    let collections = ["{}", "[]", "map[]", "Counter()"];
+    collections.iter().any(|empty| text.starts_with(empty))
+}
+
+/// Returns whether a word is the name of the field that holds a level.
+pub(super) fn is_level_field(word: &str) -> bool {
+    is_listed(word, "level levelname lvl severity")
+}
+
+impl LogLevel {
+    pub(super) fn named(word: &str) -> Option<LogLevel> {
+        if is_listed(word, "trace debug dbg fine info inf notice") {
+            Some(LogLevel::Info)
+        } else if is_listed(word, "warn warning wrn") {
+            Some(LogLevel::Warning)
+        } else if is_listed(word, "error err severe critical crit fatal") {
+            Some(LogLevel::Error)
+        } else {
+            None
+        }
+    }
+
+    /// Reads the numbers of pino and Bunyan.
+    pub(super) fn numbered(word: &str) -> Option<LogLevel> {
+        match word {
+            "10" | "20" | "30" => Some(LogLevel::Info),
+            "40" => Some(LogLevel::Warning),
+            "50" | "60" => Some(LogLevel::Error),
+            _ => None,
+        }
+    }
+}
