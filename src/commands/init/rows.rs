@@ -42,6 +42,7 @@ pub fn row(drill: &DrillOutcome, advice: &[DrillAdvice], verbose: bool) -> Trial
         severity: RowSeverity::new(drill.result, figures),
         explanations,
         notes: chain!(&drill.reason, &drill.notes).cloned().collect(),
+        ..TrialRow::default()
     }
 }
 

@@ -10,7 +10,8 @@ use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation, trial};
 use crate::render::report::{ReportDocument, page};
-use crate::render::text::suite;
+use crate::render::text::suite::{self, ExplanationDetail};
+use crate::render::text::suite_terminal;
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
@@ -27,7 +28,7 @@ pub fn print(
     add_cases(ci_report, report);
     let document = ReportDocument::Test(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    out.report(report, |out| suite::text(out, report))?;
+    out.report(report, |out| suite_terminal::text(out, report))?;
     save_scenarios(report, exit)?;
     Ok(exit)
 }
@@ -54,8 +55,9 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.table = suite::table(report);
 
     for program in &report.programs {
-        let rows = suite::program_table(report, program, false).rows;
+        let rows = suite::program_table(report, program, ExplanationDetail::Full).rows;
         ci_report.explanations += &trial::explanations(&rows);
+        ci_report.explanations += &trial::new_output(&rows);
         for (result, row) in program.failovers.iter().zip(&rows) {
             let case = case(report, program, result, &ci_report.default_location);
             ci_report.cases.push(case.with_row(row));
@@ -65,7 +67,10 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
     ci_report.recipes = report.recipes().into_iter().cloned().collect();
     ci_report.explanations += &trial::recipes(report.recipes());
 
-    let notes = chain!(suite::legend(report), suite::notes(report));
+    let notes = chain!(
+        suite::legend(report),
+        suite::notes(report, ExplanationDetail::Full)
+    );
     ci_report.explanations += &trial::list("Notes", notes);
 }
 

@@ -54,6 +54,18 @@ fn section(explanation: &SharedExplanation<'_>) -> String {
     text
 }
 
+/// Returns a Markdown section with the messages that each failover has added to a program's output.
+pub fn new_output(rows: &[TrialRow]) -> String {
+    let lines = rows
+        .iter()
+        .flat_map(|row| row.quotes().map(|quote| format!("{}: {quote}", row.name)))
+        .collect_vec();
+    if lines.is_empty() {
+        return String::new();
+    }
+    format!("\n### New output\n\n{}", code_block(&lines))
+}
+
 /// Returns a Markdown section of sentences, unless there are none.
 pub fn list(heading: &str, items: impl IntoIterator<Item = String>) -> String {
     let items = items

@@ -4,7 +4,7 @@ use rebound_batch::suite::{FailoverResult, TestReport};
 
 use super::{assets, trial};
 use crate::render::html::{self, Markup, markup};
-use crate::render::text::suite;
+use crate::render::text::suite::{self, ExplanationDetail};
 
 const TITLE: &str = "Failover test";
 
@@ -23,13 +23,13 @@ pub fn page(report: &TestReport) -> String {
             "{}{}",
             name,
             trial::table(
-                &suite::program_table(report, program, false),
+                &suite::program_table(report, program, ExplanationDetail::Full),
                 program.failovers.iter().map(details)
             )
         )
     });
     let notes: Vec<_> = suite::legend(report)
-        .chain([suite::notes(report).join(" ")])
+        .chain([suite::notes(report, ExplanationDetail::Full).join(" ")])
         .collect();
     let parts = [
         html::heading(TITLE, &markup!("{}", suite::title(report))),

@@ -3,16 +3,30 @@
 use itertools::Itertools;
 use rebound_batch::advice::client::{NONE_NEEDED, is_prompt};
 use rebound_batch::baseline::FindingBaselineStatus;
+use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::judge::ReasonKind;
 use rebound_trial::limits::LimitKind;
 
-use super::executions;
 use super::format::short_span;
 use super::row::{NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
-use super::summary::{outages, traffic};
+use super::summary::outages;
+use super::{executions, failed_run_summary as summary};
+
+const NO_REMEDY_FOR_OUTPUT: &str = "None is known, because the traffic does not show the cause. \
+    Test the library's latest version, and read the replay up to the first error.";
+
+/// The amount of evidence in an explanation.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum ExplanationDetail {
+    /// The harm and its cause, for a terminal.
+    Brief,
+    /// The findings' own words and the main phases, for the page and for CI systems.
+    Full,
+    Verbose,
+}
 
 /// The findings of one combination.
 pub struct FailedRun<'a> {
@@ -78,14 +92,23 @@ impl<'a> FailedRun<'a> {
             )
         });
 
+        let has_only_output = self.findings.iter().all(|finding| {
+            matches!(
+                finding.kind(),
+                Some(ReasonKind::NewErrors | ReasonKind::Limit(LimitKind::Errors))
+            )
+        });
+
         if is_only_outage && self.row.worst.is_some_and(is_prompt) {
             NONE_NEEDED
+        } else if has_only_output {
+            NO_REMEDY_FOR_OUTPUT
         } else {
             NO_REMEDY
         }
     }
 
-    pub fn explain(&self, verbose: bool) -> RowExplanation {
+    pub fn explain(&self, detail: ExplanationDetail) -> RowExplanation {
         let first = self.findings[0];
         let diagnosis = first.diagnosis.as_ref();
         let outage = diagnosis.and_then(|facts| {
@@ -96,12 +119,11 @@ impl<'a> FailedRun<'a> {
         });
         let execution = diagnosis.and_then(|facts| facts.execution.as_ref());
 
-        let reasons = self.findings.iter().map(|finding| RowReason {
-            kind: Some(kind(finding)),
-            why: finding.why.clone(),
-        });
-        let mut reasons = reasons.collect_vec();
-        reasons[0].why = explanation(first);
+        let reasons = if detail == ExplanationDetail::Brief {
+            self.brief_reasons(outage)
+        } else {
+            self.reasons()
+        };
 
         let mut remedies = self
             .findings
@@ -125,10 +147,15 @@ impl<'a> FailedRun<'a> {
 
         let mut evidence = Vec::new();
         if let Some(diagnosis) = diagnosis
-            && (is_open || verbose)
+            && (is_open || detail == ExplanationDetail::Verbose)
         {
-            evidence = outage_facts(diagnosis, verbose);
-            let output = self.program_facts(diagnosis, verbose);
+            if detail == ExplanationDetail::Brief {
+                let cause =
+                    outage.and_then(|outage| summary::cause_in_outage(&self.findings, outage));
+                evidence.extend(cause.map(|text| RowFact::prose("cause", &text)));
+            }
+            evidence.extend(outage_facts(diagnosis, detail));
+            let output = self.program_facts(diagnosis, detail);
             evidence.extend(output.map(|text| RowFact::prose("output", &text)));
         }
 
@@ -152,24 +179,64 @@ impl<'a> FailedRun<'a> {
         }
     }
 
+    fn reasons(&self) -> Vec<RowReason> {
+        let reasons = self.findings.iter().map(|finding| RowReason {
+            kind: Some(kind(finding)),
+            why: finding.why.clone(),
+        });
+        let mut reasons = reasons.collect_vec();
+        reasons[0].why = explanation(self.findings[0]);
+        reasons
+    }
+
+    /// Returns one sentence or two for each check.
+    fn brief_reasons(&self, outage: Option<&ExplainedOutage>) -> Vec<RowReason> {
+        let mut reasons = Vec::new();
+
+        for finding in self.findings.iter().unique_by(|finding| &finding.check) {
+            let why = if let Some(sentence) = summary::plain_cause(finding) {
+                sentence.to_owned()
+            } else if let Some(outage) = outage
+                && summary::is_wait(finding)
+            {
+                summary::describe_outage(outage)
+            } else if reasons.is_empty() && finding.kind() != Some(ReasonKind::NewErrors) {
+                explanation(finding)
+            } else {
+                finding.why.clone()
+            };
+
+            // The checks alone tell the reasons of several rows apart here.
+            let kind = RowReasonKind {
+                check: finding.check.clone(),
+                ..RowReasonKind::default()
+            };
+            reasons.push(RowReason {
+                kind: Some(kind),
+                why,
+            });
+        }
+
+        reasons
+    }
+
     /// Returns the failed children and the program's error, unless a finding quotes that.
     fn program_facts(
         &self,
         diagnosis: &TestDiagnosis,
-        verbose: bool,
+        detail: ExplanationDetail,
     ) -> impl Iterator<Item = String> {
         let execution = diagnosis.execution.clone().unwrap_or_default();
-        let mut facts = executions::describe_children(
-            "the program",
-            &execution,
-            if verbose { usize::MAX } else { 2 },
-        );
-        if let Some(message) = diagnosis
-            .traffic
-            .as_ref()
-            .and_then(traffic::repeated_message)
-        {
-            facts.push(message);
+        let most_children = match detail {
+            ExplanationDetail::Brief => 1,
+            ExplanationDetail::Full => 2,
+            ExplanationDetail::Verbose => usize::MAX,
+        };
+        let mut facts = executions::describe_children("the program", &execution, most_children);
+
+        // The terminal's table has already quoted the output.
+        if detail == ExplanationDetail::Brief {
+            return facts.into_iter();
         }
 
         let error = execution.last_error.map(|line| ("error", line));
@@ -204,7 +271,10 @@ fn explanation(finding: &TestFinding) -> String {
     format!("The fault began {moment}. {}", finding.why)
 }
 
-fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<RowFact> {
+fn outage_facts(diagnosis: &TestDiagnosis, detail: ExplanationDetail) -> Vec<RowFact> {
+    let verbose = detail == ExplanationDetail::Verbose;
+    let is_brief = detail == ExplanationDetail::Brief;
+
     let notable = diagnosis
         .outages
         .iter()
@@ -221,9 +291,14 @@ fn outage_facts(diagnosis: &TestDiagnosis, verbose: bool) -> Vec<RowFact> {
         }
         causes.push(cause);
 
-        facts.extend(RowFact::of_outage(outage, verbose));
+        // A brief reason has the first outage itself.
+        if !is_brief {
+            facts.extend(RowFact::of_outage(outage, verbose));
+        } else if causes.len() > 1 {
+            facts.push(RowFact::prose("also", &summary::describe_outage(outage)));
+        }
     }
-    if let Some(time) = diagnosis.followed_ns.map(short_span) {
+    if !is_brief && let Some(time) = diagnosis.followed_ns.map(short_span) {
         let text = format!("In a longer run, the program had not recovered after {time} either.");
         facts.push(RowFact::prose("rerun", &text));
     }

@@ -12,13 +12,12 @@ use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::platform::PlatformReport;
 
+pub use super::failed_run::ExplanationDetail;
 use super::failed_run::FailedRun;
-use super::format::{count, grouped, in_verdict_colour, wrap};
-use super::row::{RowExplanation, RowReason, RowSeverity, SharedExplanation, TrialRow};
-use super::table::{AlignedTable, TextAlign};
+use super::format::{count, grouped};
+use super::row::{RowExplanation, RowReason, RowSeverity, TrialRow};
 use super::trial::TrialTable;
-use super::{executions, programs, recipe, trial, width};
-use crate::output::Output;
+use super::{programs, trial};
 
 /// Returns a table whose rows come from [`row`].
 pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
@@ -44,16 +43,12 @@ pub(super) fn row(
     name: String,
     figures: Option<FailoverFigures>,
     result: TrialResult,
-    mut words: String,
+    words: String,
 ) -> TrialRow {
-    if let Some(unanswered @ 1..) = figures.map(|figures| figures.unanswered_requests) {
-        words += &format!("; {} never answered", count(unanswered, "request"));
-    }
-
     TrialRow {
         name,
         figures: figures.map(figure_cells).unwrap_or_default().into(),
-        result: words,
+        result: with_unanswered(words, figures),
         tone: Some(trial::tone(result)),
         outage: figures.map(FailoverFigures::outage),
         severity: RowSeverity::new(Some(result), figures),
@@ -61,10 +56,21 @@ pub(super) fn row(
     }
 }
 
-pub fn program_table(report: &TestReport, program: &TestedProgram, verbose: bool) -> TrialTable {
+fn with_unanswered(mut words: String, figures: Option<FailoverFigures>) -> String {
+    if let Some(unanswered @ 1..) = figures.map(|figures| figures.unanswered_requests) {
+        words += &format!("; {} never answered", count(unanswered, "request"));
+    }
+    words
+}
+
+pub fn program_table(
+    report: &TestReport,
+    program: &TestedProgram,
+    detail: ExplanationDetail,
+) -> TrialTable {
     table_of(program.failovers.iter().map(|result| {
         let runs = FailedRun::all(result);
-        let mut explanations = runs.iter().map(|run| run.explain(verbose)).collect_vec();
+        let mut explanations = runs.iter().map(|run| run.explain(detail)).collect_vec();
         if let Some(miss) = explain_miss(report, program, result) {
             explanations.insert(0, miss);
         }
@@ -74,14 +80,18 @@ pub fn program_table(report: &TestReport, program: &TestedProgram, verbose: bool
             .iter()
             .map(|repeat| escape(&repeat.why));
         let name = escape(&row_name(report, program, result));
+        let figures = result.worst;
         TrialRow {
             explanations,
+            short_result: Some(with_unanswered(outcome(result, false), figures)),
+            is_accepted: result.result() == TrialResult::Accepted,
+            new_output: result.new_output.clone(),
             notes: blind_spot_note(program)
                 .into_iter()
                 .chain(repeats)
                 .chain(platform_note(report.platform.as_ref()))
                 .collect(),
-            ..row(name, result.worst, result.result(), outcome(result))
+            ..row(name, figures, result.result(), outcome(result, true))
         }
     }))
 }
@@ -198,8 +208,8 @@ pub fn title(report: &TestReport) -> String {
     )
 }
 
-/// Returns the result, with its first finding and that finding's request, or with the harm.
-fn outcome(result: &FailoverResult) -> String {
+/// Returns the result, with its first finding or with the harm.
+fn outcome(result: &FailoverResult, names_request: bool) -> String {
     let first = result
         .failures
         .iter()
@@ -207,7 +217,11 @@ fn outcome(result: &FailoverResult) -> String {
         .chain(&result.accepted)
         .next();
     let reason = first.map_or(String::new(), |finding| {
-        format!("{}, {}", finding.check, finding.request)
+        if names_request {
+            format!("{}, {}", finding.check, finding.request)
+        } else {
+            finding.check.clone()
+        }
     });
     let mut harm = if result.failures.is_empty() {
         result.harm()
@@ -279,7 +293,7 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
 /// Returns a header, and a row for each failover. Several programs get one column each.
 pub fn table(report: &TestReport) -> Vec<Vec<String>> {
     if let [only] = &report.programs[..] {
-        return program_table(report, only, false).cells();
+        return program_table(report, only, ExplanationDetail::Full).cells();
     }
 
     let mut rows = vec![vec!["failover".to_owned()]];
@@ -356,8 +370,8 @@ fn unjudged_repeats(report: &TestReport) -> Vec<String> {
 }
 
 /// Returns the sentences that say what the test has covered, and what it has not.
-pub fn notes(report: &TestReport) -> Vec<String> {
-    let mut notes = coverage_notes(report);
+pub fn notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String> {
+    let mut notes = coverage_notes(report, detail);
     notes.extend(unknown_figure_notes(report));
     if !report.real_servers {
         notes.push("For real servers, install valkey-server or pass --server.".to_owned());
@@ -369,7 +383,7 @@ pub fn notes(report: &TestReport) -> Vec<String> {
 }
 
 /// Says which faults were tried at which requests, and which were left out or not judged.
-fn coverage_notes(report: &TestReport) -> Vec<String> {
+fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String> {
     let sum = |figure: fn(&FailoverResult) -> u64| {
         report
             .results()
@@ -385,12 +399,20 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
         .unique()
         .collect_vec();
     let more = if requests.len() > 8 { ", …" } else { "" };
+    let places = if detail == ExplanationDetail::Brief {
+        String::new()
+    } else {
+        format!(
+            ", at {} of request: {}{more}",
+            count(requests.len() as u64, "kind"),
+            requests.iter().take(8).join(", ")
+        )
+    };
+
     let mut notes = vec![format!(
-        "Tried {} of {} of a fault and a request, at {} of request: {}{more}.",
+        "Tried {} of {} of a fault and a request{places}.",
         grouped(runs),
         count(combinations, "combination"),
-        count(requests.len() as u64, "kind"),
-        requests.iter().take(8).join(", ")
     )];
     if runs < combinations {
         notes.push("A longer --max-time covers more.".to_owned());
@@ -456,53 +478,4 @@ pub fn reuse_notes(report: &TestReport) -> impl Iterator<Item = String> {
 fn row_name(report: &TestReport, program: &TestedProgram, result: &FailoverResult) -> String {
     let name = (report.programs.len() > 1).then_some(&*program.name);
     name.into_iter().chain([result.failover.name()]).join(", ")
-}
-
-/// Returns the terminal output: the verdict and the table and, unless it is quiet, the advice, the
-/// notes and the explanations.
-pub fn text(out: &Output, report: &TestReport) -> String {
-    let verdict = format!(
-        "{}, {}",
-        title(report),
-        in_verdict_colour(out, tone(report), &headline(report))
-    );
-
-    let mut text = worst_harm(report).map_or(String::new(), |harm| wrap(&harm, "")) + "\n";
-    if let [only] = &report.programs[..] {
-        text += &program_table(report, only, false).text(out);
-    } else {
-        let mut aligned = AlignedTable::new(0, vec![TextAlign::Left; report.programs.len() + 1]);
-        for row in table(report) {
-            aligned.push(row);
-        }
-        text += &aligned.render_split(out, width::table());
-    }
-    for line in legend(report) {
-        text += &wrap(&line, "  ");
-    }
-    if out.quiet() {
-        return format!("{verdict}\n{text}");
-    }
-
-    if let Some(change) = best_change(report) {
-        text += &format!("\n{}", wrap(&change, ""));
-    }
-    text += &format!("\n{}", wrap(&notes(report).join(" "), ""));
-    for program in &report.programs {
-        let table = program_table(report, program, out.verbose());
-        text += &SharedExplanation::text_of(&table.rows, out);
-    }
-
-    if out.verbose() {
-        for (program, result) in report.results() {
-            if result.findings().next().is_none()
-                && let Some(execution) = &result.execution
-            {
-                let name = format!("{} in {}", escape(&program.name), result.failover.name());
-                text += &executions::output_tail(&name, execution, true);
-            }
-        }
-    }
-    text += &recipe::text(out, report.recipes());
-    trial::between_verdicts(&verdict, &text)
 }

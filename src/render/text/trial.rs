@@ -11,7 +11,7 @@ use super::format::{count, in_verdict_colour, wrap_to};
 use super::row::TrialRow;
 use super::table::AlignedTable;
 use super::table::TextAlign::{Left, Right};
-use super::width;
+use super::{new_output, width};
 use crate::output::{Output, Style};
 
 /// The size of the smallest usual terminal.
@@ -184,7 +184,13 @@ impl TrialTable {
 
     /// Returns the result of a row, followed by each count that has no column and is not zero. One
     /// that is unknown in every row is left to the report's notes.
-    fn full_result(&self, row: &TrialRow, shown: &[usize], has_notes: bool) -> String {
+    fn full_result(
+        &self,
+        result: &str,
+        row: &TrialRow,
+        shown: &[usize],
+        has_notes: bool,
+    ) -> String {
         let is_known = |index: usize| {
             self.rows
                 .iter()
@@ -197,7 +203,7 @@ impl TrialTable {
                 && cell.contains(|character| matches!(character, '1'..='9' | '?'))
         });
         chain!(
-            [row.result.clone()],
+            [result.to_owned()],
             others.map(|(index, cell)| format!("{} {cell}", self.columns[index + 1]))
         )
         .join("; ")
@@ -232,15 +238,49 @@ impl TrialTable {
                 row.tone
                     .map_or(part.to_owned(), |tone| in_verdict_colour(out, tone, part))
             };
-            let result = self.full_result(row, &shown, !out.quiet());
-            let (head, rest) = split_phrases(&result, width.saturating_sub(start));
+            let mut room = width.saturating_sub(start);
+            let mut result = self.full_result(&row.result, row, &shown, !out.quiet());
+            if let Some(short) = &row.short_result
+                && display_width(&result) > room
+            {
+                result = self.full_result(short, row, &shown, !out.quiet());
+                // Without a terminal, a line as long as the prose is better than a second line.
+                room = width
+                    .max(width::text().min(width::table()))
+                    .saturating_sub(start);
+            }
+
+            // The user has judged an accepted row, so it takes no second line.
+            let (head, rest) = if row.is_accepted {
+                (&*result, "")
+            } else {
+                split_phrases(&result, room)
+            };
             text += (line + &paint(head)).trim_end();
             if !rest.is_empty() {
                 text += &format!("\n{}", paint(wrap_to(rest, "    ", width).trim_end()));
             }
             text.push('\n');
+            text += &quoted_output(row, out);
         }
         text
+    }
+}
+
+/// Quotes the most serious new message of a row, or all of them with `--verbose`.
+pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
+    let messages = row.new_output.iter();
+    if out.verbose() {
+        messages
+            .map(|message| new_output::line(message, usize::MAX))
+            .collect()
+    } else if row.is_accepted {
+        String::new()
+    } else {
+        messages
+            .take(1)
+            .map(|message| new_output::line(message, width::text()))
+            .collect()
     }
 }
 

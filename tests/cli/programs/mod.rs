@@ -15,6 +15,7 @@ mod jvm;
 mod known_failures;
 pub mod managed;
 pub mod network;
+mod new_output;
 pub mod observing;
 pub mod on_request;
 pub mod one_judge;

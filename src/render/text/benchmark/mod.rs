@@ -161,6 +161,7 @@ fn table_row(comparison: &BuildComparison, row: &BenchmarkRow) -> TrialRow {
         severity: RowSeverity::new(rank, None),
         explanations,
         notes,
+        ..TrialRow::default()
     }
 }
 

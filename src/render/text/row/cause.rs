@@ -101,7 +101,7 @@ fn is_same_obstacle(phase: &OutagePhase, other: &OutagePhase) -> bool {
 
 /// Returns a phase of the obstacle that took the most time. The client's obstacles come first if
 /// they took a fifth of the outage, because the remedies are for those.
-fn main_phase(outage: &ExplainedOutage) -> Option<&OutagePhase> {
+pub fn main_phase(outage: &ExplainedOutage) -> Option<&OutagePhase> {
     let mut totals: Vec<(&OutagePhase, u64)> = Vec::new();
     for phase in &outage.phases {
         match totals

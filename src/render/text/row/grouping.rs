@@ -57,6 +57,28 @@ impl<'a> SharedExplanation<'a> {
         text
     }
 
+    /// Explains each cause in a few lines, with one command that replays it. The command that keeps
+    /// a run differs only in its file, so the first cause has it for all.
+    pub fn brief_text_of(rows: &'a [TrialRow], out: &Output) -> String {
+        let groups = Self::group(rows, |explanation| !explanation.is_minor);
+
+        let mut text = String::new();
+        for (index, group) in groups.iter().enumerate() {
+            let mut facts = group.account();
+            let first = group.first();
+            if let Some(replay) = first.replay.first() {
+                facts.push(RowFact::command("replay", replay));
+            }
+            if index == 0
+                && let Some(keep) = &first.keep
+            {
+                facts.push(RowFact::command("keep", keep));
+            }
+            text += &group.text_with(&facts, out);
+        }
+        text
+    }
+
     fn first(&self) -> &'a RowExplanation {
         self.0[0].1
     }
@@ -82,8 +104,8 @@ impl<'a> SharedExplanation<'a> {
         ))
     }
 
-    /// Returns the first row's account, what the others add to it, and the commands of all.
-    pub fn facts(&self) -> Vec<RowFact> {
+    /// Returns the first row's account, what the others add to it, and the options that accept them.
+    fn account(&self) -> Vec<RowFact> {
         let mut facts = self.reasons();
         facts.extend(self.remedies());
 
@@ -95,6 +117,12 @@ impl<'a> SharedExplanation<'a> {
         if !accept.is_empty() {
             facts.push(RowFact::command("accept", &accept));
         }
+        facts
+    }
+
+    /// Returns the account, and the commands of all rows.
+    pub fn facts(&self) -> Vec<RowFact> {
+        let mut facts = self.account();
         for replay in self
             .explanations()
             .flat_map(|explanation| &explanation.replay)
@@ -108,10 +136,14 @@ impl<'a> SharedExplanation<'a> {
         facts
     }
 
-    /// The figures in a reason are those of one run, so a shared reason names its row.
+    /// The figures in a reason are those of one run, so a reason names its row if another differs.
     fn reasons(&self) -> Vec<RowFact> {
         let (first_name, first) = self.0[0];
-        let is_shared = self.names(|_| true).len() > 1;
+        let is_shared = self.names(|_| true).len() > 1
+            && !self
+                .explanations()
+                .map(|explanation| explanation.reasons.first().map(|reason| &reason.why))
+                .all_equal();
 
         let mut facts = Vec::new();
         for (index, RowReason { why, .. }) in first.reasons.iter().enumerate() {
@@ -160,8 +192,12 @@ impl<'a> SharedExplanation<'a> {
     }
 
     fn text(&self, out: &Output) -> String {
+        self.text_with(&self.facts(), out)
+    }
+
+    fn text_with(&self, facts: &[RowFact], out: &Output) -> String {
         let mut text = format!("\n{}\n", out.paint(Style::Bold, &self.heading()));
-        for fact in self.facts() {
+        for fact in facts {
             let label = format!("  {}", fact.label);
             if fact.is_command {
                 text += &format!("{label:COLUMN$}{}\n", fact.text);

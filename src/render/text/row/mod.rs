@@ -10,10 +10,12 @@ use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::TrialResult;
+use rebound_trial::output::NewMessage;
 
 use super::format::short_span;
+use super::new_output;
 use super::summary::outages;
-pub use cause::{RowCause, RowReasonKind};
+pub use cause::{RowCause, RowReasonKind, main_phase};
 pub use grouping::SharedExplanation;
 
 /// The remedy of a row that has none.
@@ -27,6 +29,12 @@ pub struct TrialRow {
     pub name: String,
     pub figures: Vec<String>,
     pub result: String,
+    /// The result without details, for a terminal in which `result` would take a second line.
+    pub short_result: Option<String>,
+    /// True if `--accept` names each of its failures.
+    pub is_accepted: bool,
+    /// The messages that the failover has added to a program's output, the most serious first.
+    pub new_output: Vec<NewMessage>,
     /// The verdict whose colour the result has, if any.
     pub tone: Option<Verdict>,
     /// The length of its bar.
@@ -42,10 +50,17 @@ impl TrialRow {
     /// Returns all that is known about this row, without reference to others.
     pub fn facts(&self) -> Vec<RowFact> {
         let explanations = self.explanations.iter();
+        let quotes = self.quotes();
         explanations
             .flat_map(|explanation| SharedExplanation::of_one(&self.name, explanation).facts())
+            .chain(quotes.map(|quote| RowFact::prose("printed", &quote)))
             .chain(self.notes.iter().map(|note| RowFact::prose("note", note)))
             .collect()
+    }
+
+    /// Returns each new message with its count and its last time.
+    pub fn quotes(&self) -> impl Iterator<Item = String> {
+        self.new_output.iter().map(new_output::quote)
     }
 }
 

@@ -1,0 +1,99 @@
+//! The short account of a finding of `rebound test`: its harm and its cause, without the evidence.
+
+use rebound_batch::explain::ExplainedOutage;
+use rebound_batch::suite::TestFinding;
+use rebound_sim::results::{Cause, CheckId};
+use rebound_trial::judge::ReasonKind;
+
+use super::format::short_span;
+use super::row::main_phase;
+use super::summary::outages;
+
+/// The sentences that replace those of findings whose evidence is offsets and microseconds.
+const PLAIN_CAUSES: [(Cause, &str); 7] = [
+    (
+        Cause::TwoHistories,
+        "The program wrote to one of two primaries, which later discarded those writes.",
+    ),
+    (
+        Cause::Promotion,
+        "A replica was promoted without writes that the primary had acknowledged.",
+    ),
+    (
+        Cause::Crash,
+        "The primary died with acknowledged writes that had not reached its replica.",
+    ),
+    (
+        Cause::Snapshot,
+        "A full resync replaced the data with a dataset that lacked acknowledged writes.",
+    ),
+    (
+        Cause::Restart,
+        "A server restarted without writes that it had acknowledged.",
+    ),
+    (
+        Cause::EffectAgain,
+        "The client resent a write that had already executed, so the write took effect again.",
+    ),
+    (
+        Cause::LostPop,
+        "A pop removed an element, and its reply never reached the program. The element is gone.",
+    ),
+];
+
+/// Returns the harm of a finding in one sentence, if its own explanation has more than that.
+pub(super) fn plain_cause(finding: &TestFinding) -> Option<&'static str> {
+    let is_own =
+        |cause: Cause| cause.name() == finding.cause && cause.check().name() == finding.check;
+    let found = PLAIN_CAUSES.iter().find(|(cause, _)| is_own(*cause));
+    found.map(|(_, sentence)| *sentence)
+}
+
+/// Returns whether a finding says only that the program was not served, as its outage does.
+pub(super) fn is_wait(finding: &TestFinding) -> bool {
+    matches!(
+        finding.kind(),
+        Some(ReasonKind::Outage | ReasonKind::Check(CheckId::StuckClient))
+    )
+}
+
+/// Returns the obstacle behind findings such as an error or an exit, unless a wait already states it.
+pub(super) fn cause_in_outage(
+    findings: &[&TestFinding],
+    outage: &ExplainedOutage,
+) -> Option<String> {
+    let is_stated = findings.iter().any(|finding| is_wait(finding));
+
+    // An outage explains no loss and no repeat.
+    let is_symptom = plain_cause(findings[0]).is_none()
+        && !matches!(
+            findings[0].kind(),
+            Some(ReasonKind::Check(
+                CheckId::LostWrite | CheckId::DuplicateWrite | CheckId::StaleRead
+            ))
+        );
+
+    if is_symptom && !is_stated {
+        describe_obstacle(outage)
+    } else {
+        None
+    }
+}
+
+/// Returns the length of an outage, and its main obstacle.
+pub(super) fn describe_outage(outage: &ExplainedOutage) -> String {
+    let mut text = outages::headline(outage);
+    if let Some(obstacle) = describe_obstacle(outage) {
+        text += &format!(" {obstacle}");
+    }
+    text
+}
+
+/// Returns the obstacle that took the most time, as a sentence.
+fn describe_obstacle(outage: &ExplainedOutage) -> Option<String> {
+    let phase = main_phase(outage)?;
+    let alike = outage.phases.iter().filter(|other| other.why == phase.why);
+    let nanos = alike.map(|other| other.length_ns).sum();
+
+    Some(format!("For {}, {}.", short_span(nanos), phase.why))
+}
