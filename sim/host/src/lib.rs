@@ -20,6 +20,8 @@
 //! servers, connects them to the simulated network, and derives trace events from their replies and
 //! logs. That needs Linux on x86-64; elsewhere `behaviour` returns an error.
 
+#[doc(hidden)]
+pub mod build_release;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod call_logs;
 #[doc(hidden)]

@@ -78,9 +78,9 @@ impl ServerBinary {
     /// Returns whether the binary's own version is at least `major.minor`, whatever behaviour is
     /// forced.
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
-        let mut parts = self.label.split('.').map_while(|part| part.parse().ok());
-        let own: (u32, u32) = (parts.next().unwrap_or(0), parts.next().unwrap_or(0));
-        own >= (major, minor)
+        let is_redis = self.version.starts_with("Redis");
+        let executable = || std::fs::read(&self.path).unwrap_or_default();
+        rebound_host::build_release::release_of(&self.label, is_redis, executable) >= (major, minor)
     }
 }
 

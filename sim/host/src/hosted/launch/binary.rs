@@ -28,6 +28,7 @@ use super::modules::ServerModule;
 use super::probe::ProbedProgram;
 use super::run_files::{self, write_error};
 use super::setting_table;
+use crate::build_release::{ReleaseNumber, release_of};
 use crate::coverage::WatchedLines;
 use crate::program::{binary_hash, find_server};
 use crate::script_folder::ScriptFolder;
@@ -51,6 +52,7 @@ pub(crate) struct VerifiedServerBinary {
     /// The lines whose coverage its processes measure.
     pub(crate) watched_lines: Option<Arc<WatchedLines>>,
     pub(super) modules: Arc<[ServerModule]>,
+    release: ReleaseNumber,
     reworded_topics: BTreeSet<LogTopic>,
     modified_at: Option<SystemTime>,
     commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
@@ -194,6 +196,7 @@ impl VerifiedServerBinary {
                 .filter(|lines| lines.hash == build.hash)
                 .cloned(),
             build,
+            release: release_of(version, product == "redis", || &contents),
             reworded_topics: reworded_topics(&contents),
             modified_at: modification_time(&executable),
             executable,
@@ -212,13 +215,9 @@ impl VerifiedServerBinary {
         self.reworded_topics.contains(&topic)
     }
 
+    /// Returns whether the binary has the features of that release.
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
-        let mut numbers = self
-            .build
-            .version
-            .split('.')
-            .map(|part| part.parse().unwrap_or(0));
-        (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0)) >= (major, minor)
+        self.release >= (major, minor)
     }
 
     /// Returns the server's commands. The first call asks a process that belongs to no run, so that
