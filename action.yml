@@ -63,7 +63,7 @@ inputs:
     description: "compare: fail if a case is slower by more than this, such as 1s, or newly loses writes, bounces or fails to recover"
     default: ""
   diff:
-    description: "audit: the patch as a unified diff, to report which of its lines were reached"
+    description: "compare, audit: the patch as a unified diff, to report which of its lines were reached"
     default: ""
   suite:
     description: "audit: a test suite to run on both builds first, such as ./runtest --single unit/expire"
@@ -209,8 +209,8 @@ runs:
             if [ -z "$SERVER" ] || [ -z "$BASELINE" ]; then
                 refuse "The input server or baseline is missing: the benchmark is of two builds."
             fi
-            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$DIFF$SUITE" ]; then
-                refuse "The benchmark has its own cases: remove scenario, program, programs, behaviour, diff and suite."
+            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$SUITE" ]; then
+                refuse "The benchmark has its own cases: remove scenario, program, programs, behaviour and suite."
             fi
             ;;
         test)
@@ -377,6 +377,7 @@ runs:
             option --max-regression "$MAX_REGRESSION"
             option --server "$BASELINE"
             option --server "$SERVER"
+            option --diff "$DIFF"
             option --seeds "$SEEDS"
             option --max-time "$MAX_TIME"
             ;;

@@ -38,9 +38,10 @@ jobs:
         if: github.event_name == 'pull_request'
         run: >
           rebound compare --server ../baseline/src/valkey-server --server src/valkey-server
-          --label base,patch --max-regression 2s --summary "$GITHUB_STEP_SUMMARY"
+          --label base,patch --diff patch.diff --max-regression 2s --summary "$GITHUB_STEP_SUMMARY"
+      # The benchmark exits with 3 for a patch that no failover reaches. Its tests must still run.
       - name: Run its tests on both builds
-        if: github.event_name == 'pull_request'
+        if: always() && github.event_name == 'pull_request'
         run: >
           rebound audit --server src/valkey-server --baseline ../baseline/src/valkey-server
           --suite-only --diff patch.diff --summary "$GITHUB_STEP_SUMMARY"
@@ -60,4 +61,6 @@ jobs:
       - uses: actions/upload-artifact@v6
         if: failure()
         with:
-          path: rebound-audit
+          path: |
+            rebound-audit
+            rebound-benchmark

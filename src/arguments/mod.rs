@@ -9,6 +9,7 @@ mod jobs;
 mod load;
 mod overrides;
 mod owners;
+pub mod patch;
 pub mod paths;
 pub mod platform;
 mod programs;

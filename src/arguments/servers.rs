@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use clap::Args;
 use itertools::{Either, Itertools};
 use rebound_engine::{Duration, Time};
+use rebound_host::coverage::WatchedLines;
 use rebound_host::{DebuggerAttachPoint, ServerBinarySelection};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
@@ -67,6 +68,9 @@ pub struct RealServerArguments {
     /// The instant of `--stop-at`, for the commands that have it.
     #[arg(skip)]
     pub stop_at: Option<Duration>,
+    /// The lines whose coverage each `--server PATH` measures, from the last one backwards.
+    #[arg(skip)]
+    watched_lines: Vec<Arc<WatchedLines>>,
 }
 
 /// Splits `NODE=PATH`. A path that contains `=` needs a directory in front, such as `./`.
@@ -134,6 +138,17 @@ impl RealServerArguments {
             .collect()
     }
 
+    /// Returns these servers with line coverage. The first of `lines` is for the last `--server PATH`,
+    /// and the second for the one before it.
+    pub fn watching(&self, lines: Vec<Arc<WatchedLines>>) -> RealServerArguments {
+        RealServerArguments {
+            watched_lines: lines,
+            probed: Arc::default(),
+            probed_together: Arc::default(),
+            ..self.clone()
+        }
+    }
+
     /// Returns whether `--logs` was given.
     pub fn keeps_logs(&self) -> bool {
         self.logs.is_some()
@@ -191,6 +206,8 @@ impl RealServerArguments {
             selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
             selection.overrides.clone_from(&overrides);
             selection.modules.clone_from(&self.modules);
+            let from_last = defaults.len().div_ceil(group) - number;
+            selection.watched_lines = self.watched_lines.get(from_last).cloned();
             self.scripts.add_to(&mut selection)?;
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
             // With several behaviours, each logs to a folder of its own.

@@ -105,6 +105,10 @@ fn a_result_without_a_difference_says_what_it_could_have_seen() {
         many.starts_with("No difference was found") && many.contains("at most 50ms"),
         "{many}"
     );
+    assert!(
+        many.contains("unknown whether the cases executed"),
+        "{many}"
+    );
     assert!(text(&lab, &format!("{alike} --max-time 0"), 0).starts_with("Too few seeds"));
 }
 
@@ -172,6 +176,11 @@ fn a_mistake_names_its_option_and_the_fix() {
         (&format!("{PAIR} --case absent.yaml"), "absent.yaml"),
         ("clean-failover --max-regression 1s", "need two builds"),
         ("clean-failover --label a,b --suggest", "remove either"),
+        (&format!("{PAIR} --diff absent.diff"), "absent.diff"),
+        (
+            "clean-failover --diff a.diff --seeds 2 --resume r.json",
+            "remove either",
+        ),
         ("cluster/crash", "write --case cluster/crash"),
         ("--server old=a --server new=b", "--label OLD,NEW"),
         ("clean-failover --case cluster", "cannot be used with"),
@@ -266,9 +275,57 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
 }
 
 #[test]
-fn two_builds_that_both_lack_a_fix_pass() {
-    let options = format!("{PAIR} --case stale-epoch --seeds 2 --max-regression 1s");
-    assert!(text(&Lab::empty(), &options, 0).contains("neither recovers"));
+fn two_builds_that_both_lack_a_fix_pass_only_beside_a_failover_that_was_compared() {
+    let lab = Lab::empty();
+    let options = format!("{PAIR} --case stale-epoch --seeds 2");
+
+    let alone = text(&lab, &options, 3);
+    assert!(
+        alone.starts_with("No failover could be compared."),
+        "{alone}"
+    );
+    let beside = text(&lab, &format!("{options} --case cluster/planned"), 0);
+    assert!(beside.contains("neither recovers"), "{beside}");
+}
+
+#[test]
+fn the_headline_names_the_cases_that_could_not_be_measured() {
+    let lab = Lab::empty();
+    let scenario = "{name: s, nodes: [{name: a}], clients: [{name: app}], \
+        timeline: [{at: 1s, do: {command: {node: a, run: [FAILOVER]}}}]}";
+    lab.write("s.yaml", scenario);
+
+    let text = text(
+        &lab,
+        &format!("{PAIR} --case s.yaml,cluster/planned --seeds 1"),
+        3,
+    );
+    let opening = "A run could not be measured in 1 of 2 cases, such as s.yaml on 8.0.0-rc1: ";
+    assert!(text.starts_with(opening), "{text}");
+}
+
+#[test]
+fn a_pause_is_measured_although_no_client_meets_it() {
+    let lab = Lab::empty();
+    let scenario = "{name: s, cluster: {shards: 3}, network: {latency: 20ms}, \
+        clients: [{name: app, workload: {mix: {get: 1}, pace: {closed: {think: 200ms}}}}], \
+        timeline: [{at: 1s, do: {command: {node: shard-0-1, run: [CLUSTER FAILOVER]}}}]}";
+    lab.write("s.yaml", scenario);
+
+    let report = json(&lab, &format!("compare {PAIR} --case s.yaml --seeds 1"));
+    let run = &report["comparisons"][0]["cases"][0]["runs"][0][1]["measured"];
+
+    let story = lab
+        .shell("rebound replay s.yaml --seed 0 --behaviour 8.0.1")
+        .stdout;
+    let micros_of = |event: &str| -> u64 {
+        let mut lines = story.lines();
+        let line = lines.find(|line| line.contains("shard-0-0  ") && line.contains(event));
+        let (seconds, _) = line.unwrap().trim().split_once('s').unwrap();
+        seconds.replace('.', "").parse().unwrap()
+    };
+    let pause = micros_of("ends the manual failover") - micros_of("pauses writes");
+    assert_eq!(run["pause_ns"], pause * 1_000, "{run}");
 }
 
 #[test]

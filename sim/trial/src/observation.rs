@@ -16,7 +16,7 @@ use rebound_scenario::results::{
 };
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
-use rebound_server::valkey::{NodeId, Role};
+use rebound_server::valkey::NodeId;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -131,9 +131,8 @@ pub fn last_contact(plan: &Plan) -> Time {
 
 /// The sink that collects a [`TrialRun`].
 pub struct TrialObserver {
-    /// The nodes until the first promotion, or the whole deployment if it `follows_state`.
+    /// The nodes until the first promotion.
     state: DeploymentState,
-    follows_state: bool,
     /// The worst outages, each with the time since which its client has been busy with failures.
     pub(crate) outages: Vec<(ClientOutage, Time)>,
     /// The end of each outage including think time, by its client, kind and start.
@@ -150,7 +149,6 @@ impl TrialObserver {
     pub fn new(plan: &Arc<Plan>) -> TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.behaviour),
-            follows_state: false,
             outages: Vec::new(),
             served_again: BTreeMap::new(),
             step_times: BTreeMap::new(),
@@ -160,23 +158,6 @@ impl TrialObserver {
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
         }
-    }
-
-    pub(crate) fn with_final_state(plan: &Arc<Plan>) -> TrialObserver {
-        TrialObserver {
-            follows_state: true,
-            ..TrialObserver::new(plan)
-        }
-    }
-
-    /// Returns the number of running primaries in each shard.
-    pub(crate) fn primaries_by_shard(&self) -> Vec<u32> {
-        let mut primaries = BTreeMap::<_, u32>::new();
-        for (id, node) in self.state.nodes() {
-            *primaries.entry(self.state.plan.shard_of(id)).or_default() +=
-                u32::from(node.up && node.is.role == Role::Primary);
-        }
-        primaries.into_values().collect()
     }
 
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.
@@ -243,7 +224,7 @@ impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
         let may_be_promotion =
             self.promoted_at.is_none() && matches!(record.event, Event::Node(..));
-        if self.follows_state || may_be_promotion {
+        if may_be_promotion {
             self.state.observe(record);
         }
 

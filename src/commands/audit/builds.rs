@@ -4,13 +4,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use rebound_batch::audit::{AuditOptions, WatchedSourceFile};
-use rebound_batch::files;
+use rebound_batch::audit::AuditOptions;
 use rebound_host::ServerBinarySelection;
-use rebound_host::coverage::{ChangedLines, LineSelection, WatchedLines};
+use rebound_host::coverage::{LineSelection, WatchedLines};
 use rebound_sim::scenario::shell_path;
 
-use crate::arguments::stdin;
+use crate::arguments::patch::{read_diff, source_files};
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::print_message;
@@ -46,9 +45,8 @@ impl BuildArguments {
         options.changes_only_code = watched
             .as_ref()
             .is_some_and(|lines| lines.changes_only_code);
-        for file in watched.iter().flat_map(|watched| watched.files()) {
-            let file = WatchedSourceFile::new(file.path.clone(), file.changed, file.lines.clone());
-            options.watched.push(file);
+        if let Some(watched) = &watched {
+            options.watched = source_files(watched);
         }
         if let Some(program) = &self.baseline {
             let baseline = binary_selection(program).behaviour();
@@ -75,17 +73,6 @@ impl BuildArguments {
         let watched = WatchedLines::load(&self.server, &selection).map_err(Failure::usage)?;
         Ok(Some(Arc::new(watched)))
     }
-}
-
-fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
-    let refuse = |why: String| Failure::usage(format!("--diff {}: {why}", path.display()));
-    let text = if path == Path::new(stdin::ARGUMENT) {
-        String::from_utf8_lossy(stdin::bytes().map_err(refuse)?).into_owned()
-    } else {
-        // A patch keeps the encoding of each source file.
-        files::read_text_lossily(path)?
-    };
-    ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
 }
 
 fn binary_selection(program: &Path) -> ServerBinarySelection {

@@ -13,11 +13,14 @@ use rebound_sim::valkey::Behaviour;
 use rebound_trial::benchmark::{BENCHMARK_CASES, BenchmarkCase, PreparedCase, RegressionCheck};
 use xxhash_rust::xxh3::xxh3_64;
 
+use super::coverage::watch_patch;
 use super::{Arguments, TableFormat};
-use crate::arguments::{behaviour_named, check_runnable, load_plan, parse_wall_time};
+use crate::arguments::{
+    RealServerArguments, behaviour_named, check_runnable, load_plan, parse_wall_time,
+};
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::{report, text};
 use crate::writer;
@@ -45,6 +48,10 @@ pub struct BenchmarkArguments {
     /// recover
     #[arg(long, value_name = "DURATION", value_parser = rebound_engine::Duration::parse, help_heading = HEADING)]
     max_regression: Option<rebound_engine::Duration>,
+    /// The patch of the last build as a unified diff, or - for standard input: name the changed lines
+    /// that no case executed, and exit with 3 if none was executed
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    diff: Option<PathBuf>,
     /// Start no further seed after this much wall time; each case runs at least once [default: 4m for
     /// each build, divided by --jobs, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time, conflicts_with = "scenarios", help_heading = HEADING)]
@@ -57,7 +64,7 @@ pub struct BenchmarkArguments {
 impl BenchmarkArguments {
     /// Returns whether an option makes the command's scenarios the cases of a benchmark.
     pub fn takes_scenarios(&self) -> bool {
-        !self.labels.is_empty() || self.max_regression.is_some()
+        !self.labels.is_empty() || self.max_regression.is_some() || self.diff.is_some()
     }
 }
 
@@ -121,7 +128,14 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// Checks the arguments, and returns the builds, the cases and the limits that they select.
 fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
     check_options(arguments)?;
-    let builds = builds(arguments)?;
+    let (servers, patch) = match &arguments.benchmark.diff {
+        Some(diff) => {
+            let (servers, patch) = watch_patch(diff, &arguments.servers)?;
+            (servers, Some(patch))
+        }
+        None => (arguments.servers.clone(), None),
+    };
+    let builds = builds(arguments, &servers)?;
     let labels = labels(arguments, builds.len())?;
 
     let threads = arguments.jobs.threads();
@@ -154,6 +168,7 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
         max_time,
         stops_when_settled: arguments.seeds.is_none(),
         max_regression: arguments.benchmark.max_regression,
+        patch,
         threads,
     })
 }
@@ -177,31 +192,44 @@ fn check_options(arguments: &Arguments) -> Result<(), Failure> {
         return Ok(());
     };
 
-    // With scenarios, only `--label` or `--max-regression` can have selected the benchmark.
+    // With scenarios, only `--label`, `--max-regression` or `--diff` can have selected the benchmark.
     Err(Failure::usage(if arguments.scenarios.is_empty() {
         format!(
             "{option} needs a scenario: name one, or leave it out to run the benchmark of builds"
         )
     } else {
-        format!("--label and --max-regression cannot be used with {option}: remove either")
+        format!("--label, --max-regression and --diff cannot be used with {option}: remove either")
     }))
 }
 
 /// Returns the modelled versions and then the real servers. There must be at least two in all.
-fn builds(arguments: &Arguments) -> Result<Vec<&'static Behaviour>, Failure> {
+fn builds(
+    arguments: &Arguments,
+    servers: &RealServerArguments,
+) -> Result<Vec<&'static Behaviour>, Failure> {
     let modelled = arguments
         .behaviours
         .iter()
         .map(|name| behaviour_named(name.trim()));
     let mut builds: Vec<_> = modelled.try_collect()?;
-    builds.extend(arguments.servers.each()?);
+    builds.extend(servers.each()?);
 
     if builds.len() < 2 {
         return Err(Failure::usage(if arguments.scenarios.is_empty() {
             "there is nothing to compare: name a scenario, or benchmark two builds with --server OLD --server NEW"
         } else {
-            "--label and --max-regression need two builds: add --server OLD --server NEW"
+            "--label, --max-regression and --diff need two builds: add --server OLD --server NEW"
         }));
+    }
+
+    if let [.., old, new] = &builds[..]
+        && arguments.benchmark.diff.is_some()
+        && old.name == new.name
+    {
+        print_message(&format!(
+            "warning: both servers are the same build, {}; was the patch compiled?",
+            new.name
+        ));
     }
     Ok(builds)
 }

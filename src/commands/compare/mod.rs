@@ -1,6 +1,7 @@
 //! `rebound compare`: runs several server versions, or scenario variants, on the same seeds.
 
 mod benchmark;
+mod coverage;
 mod harm_table;
 mod overview;
 mod table;

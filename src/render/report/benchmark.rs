@@ -24,8 +24,12 @@ pub fn markdown(report: &BenchmarkReport) -> String {
         let rows: Vec<_> = rows
             .map(|row| row.iter().map(|cell| escape(cell)).collect())
             .collect();
+        let mut reach = String::new();
+        for line in words::reach::details(comparison) {
+            reach += &format!("{}\n\n", escape(&line));
+        }
         format!(
-            "## {TITLE}: {}\n\n**{}** {}\n\n{}\n{}\n{}",
+            "## {TITLE}: {}\n\n**{}** {}\n\n{reach}{}\n{}\n{}",
             escape(&words::title(comparison)),
             escape(&headline(comparison)),
             words::totals(comparison),
@@ -78,10 +82,16 @@ pub fn page(report: &BenchmarkReport) -> String {
             markup!("{}{}", bars, distributions(comparison, row))
         });
 
+        let reach = words::reach::details(comparison).into_iter();
+        let reach: Markup = reach
+            .map(|line| markup!("<p class=\"prose\">{}</p>\n", line))
+            .collect();
+
         let body = markup!(
-            "{}{}{}{}<p class=\"note\">{} The bar in a row is the second build's median.</p>\n",
-            trial::verdict(table.tone(), &headline(comparison)),
+            "{}{}{}{}{}<p class=\"note\">{} The bar in a row is the second build's median.</p>\n",
+            trial::verdict(words::tone(comparison, &table), &headline(comparison)),
             trial::paragraphs([words::totals(comparison)]),
+            reach,
             changed,
             trial::table(&table, details),
             words::legend(report, comparison)

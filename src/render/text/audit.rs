@@ -337,7 +337,8 @@ fn describe_command_coverage(
     }
 }
 
-fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> String) -> String {
+/// Counts the changed lines of a file that ran, and gives those that did not to `list`.
+pub fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> String) -> String {
     if file.lines == 0 {
         return format!("{}: no changed line has code in this binary", file.path);
     }

@@ -5,6 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// Changed lines that are further apart are separate changes, and so form no stretch.
+const MAX_CHANGE_GAP: u32 = 10;
+
 /// The watched lines of one source file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -84,10 +87,13 @@ impl WatchedSourceFile {
     }
 
     /// Summarizes the file, given the IDs of the lines that were `reached`.
-    pub(super) fn summarize(&self, reached: &BTreeSet<u32>) -> SourceFileCoverage {
+    pub(crate) fn summarize(&self, reached: &BTreeSet<u32>) -> SourceFileCoverage {
         let lines = self.lines.iter();
         let lines: Vec<(u32, bool)> = lines.map(|(at, id)| (*at, reached.contains(id))).collect();
-        let stretches = lines.chunk_by(|line, next| line.1 == next.1);
+        let stretches = lines.chunk_by(|line, next| {
+            let is_other_change = self.changed && next.0 - line.0 > MAX_CHANGE_GAP;
+            line.1 == next.1 && !is_other_change
+        });
         let missed = stretches.filter(|stretch| !stretch[0].1);
         SourceFileCoverage {
             path: self.path.clone(),
@@ -118,6 +124,13 @@ pub struct SourceFileCoverage {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn distant_changes_are_named_separately() {
+        let file = WatchedSourceFile::new("a.c".to_owned(), true, [(657, 0), (3259, 1)].into());
+        let summary = file.summarize(&BTreeSet::new());
+        assert_eq!(summary.not_reached, [[657, 657], [3259, 3259]]);
+    }
 
     #[test]
     fn a_line_without_code_does_not_split_a_stretch() {

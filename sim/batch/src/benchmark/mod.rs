@@ -1,8 +1,10 @@
 //! Runs the benchmark of builds, and spends its seeds on the cases whose answer is still open.
 
+mod reach;
 mod rule;
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
@@ -19,6 +21,8 @@ use crate::error::RunError;
 use crate::pool::{Pool, ResultOrder};
 use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
+
+pub use reach::{PatchReach, WatchedPatch};
 
 /// The seeds of each case before its results affect its share.
 const FIRST_SEEDS: usize = 2;
@@ -41,6 +45,8 @@ pub struct BenchmarkOptions {
     /// True if a case stops once further seeds would change nothing.
     pub stops_when_settled: bool,
     pub max_regression: Option<rebound_engine::Duration>,
+    /// The patch that leads to the last build, from the one before it.
+    pub patch: Option<WatchedPatch>,
     pub threads: usize,
 }
 
@@ -77,6 +83,9 @@ pub struct BuildComparison {
     pub builds: [BenchmarkedBuild; 2],
     /// One entry for each case.
     pub cases: Vec<BenchmarkRow>,
+    /// The lines of `--diff` that the cases executed. Null, which means unknown, without that option
+    /// and for all but the last comparison.
+    pub reach: Option<PatchReach>,
 }
 
 /// Two builds in one case.
@@ -104,22 +113,39 @@ pub struct BenchmarkRow {
 }
 
 impl BenchmarkReport {
-    /// Returns the worst check of any case. An interrupted benchmark does not pass.
+    /// Returns the worst check of any comparison. An interrupted benchmark does not pass.
     pub fn check(&self) -> RegressionCheck {
         let best = if self.interrupted {
             RegressionCheck::Undecided
         } else {
             RegressionCheck::Passed
         };
-        let rows = self
-            .comparisons
-            .iter()
-            .flat_map(|comparison| &comparison.cases);
-        rows.map(|row| row.check).fold(best, Ord::max)
+        let checks = self.comparisons.iter().map(BuildComparison::check);
+        checks.fold(best, Ord::max)
     }
 }
 
 impl BuildComparison {
+    /// Returns the worst check of any case. Cases that say nothing about the second build do not pass.
+    pub fn check(&self) -> RegressionCheck {
+        let best = if self.has_compared_failover() && !self.misses_patch() {
+            RegressionCheck::Passed
+        } else {
+            RegressionCheck::Undecided
+        };
+        self.cases.iter().map(|row| row.check).fold(best, Ord::max)
+    }
+
+    /// Returns whether either build has completed a failover in a seed that was measured on both.
+    pub fn has_compared_failover(&self) -> bool {
+        self.cases.iter().any(|row| row.result.has_any_recovery())
+    }
+
+    /// Returns whether there is a patch, and no case has executed a line of it.
+    pub fn misses_patch(&self) -> bool {
+        (self.reach.as_ref()).is_some_and(|reach| reach.reached() == 0)
+    }
+
     /// Returns the largest loss and then the largest gain, each with the index of its case.
     pub fn leading_differences(&self) -> Vec<(usize, BuildDifference)> {
         let all = self.cases.iter().enumerate().flat_map(|(index, row)| {
@@ -145,23 +171,57 @@ struct CaseRuns {
     seeds: Vec<Vec<BenchmarkRun>>,
     /// The events of all runs, as a measure of cost that does not depend on the machine.
     events: u64,
+    /// The IDs of the patch's lines that each of the last two builds has executed.
+    reached_lines: [BTreeSet<u32>; 2],
     /// Its claim to further seeds, or `None` if seeds have finished since that was computed.
     share: Option<f64>,
 }
 
-/// Also returns the number of events.
-fn execute(trial: &Trial, seed: u64) -> Result<(BenchmarkRun, u64), Error> {
+impl CaseRuns {
+    /// Adds the runs of one seed, in the order of the builds.
+    fn add(&mut self, builds: Vec<ExecutedRun>) {
+        // A line counts only if the run that executed it takes part in the comparison.
+        if let [.., old, new] = &builds[..]
+            && old.run.sample().is_some()
+            && new.run.sample().is_some()
+        {
+            self.reached_lines[0].extend(&old.reached_lines);
+            self.reached_lines[1].extend(&new.reached_lines);
+        }
+
+        self.events += builds.iter().map(|build| build.events).sum::<u64>();
+        let runs = builds.into_iter().map(|build| build.run);
+        self.seeds.push(runs.collect());
+        self.share = None;
+    }
+}
+
+/// One seed on one build.
+struct ExecutedRun {
+    run: BenchmarkRun,
+    events: u64,
+    reached_lines: BTreeSet<u32>,
+}
+
+fn execute(trial: &Trial, seed: u64) -> Result<ExecutedRun, Error> {
     let mut events = 0;
-    let run = BenchmarkRun::measure(trial, |plan, observer| {
+    let mut reached_lines = BTreeSet::new();
+    let measured = BenchmarkRun::measure(trial, &mut reached_lines, |plan, observer| {
         let (report, _) = RunSpec::new(plan, trial.behaviour, seed).try_run(observer)?;
         events += report.events;
         Ok(report)
     });
-    match run {
-        Ok(run) => Ok((run, events)),
-        Err(RunError::Process(why)) => Ok((BenchmarkRun::NotMeasured(why.to_string()), 0)),
-        Err(RunError::Job(error)) => Err(error),
-    }
+
+    let run = match measured {
+        Ok(run) => run,
+        Err(RunError::Process(why)) => BenchmarkRun::NotMeasured(why.to_string()),
+        Err(RunError::Job(error)) => return Err(error),
+    };
+    Ok(ExecutedRun {
+        run,
+        events,
+        reached_lines,
+    })
 }
 
 impl BenchmarkOptions {
@@ -260,10 +320,21 @@ impl BenchmarkOptions {
         }
     }
 
+    fn reach(&self, finished: &[CaseRuns]) -> Option<PatchReach> {
+        let patch = self.patch.as_ref()?;
+        let reached = [0, 1].map(|build| {
+            let lines = finished.iter().flat_map(|runs| &runs.reached_lines[build]);
+            lines.copied().collect()
+        });
+        Some(patch.summarize(&reached))
+    }
+
     fn report(&self, finished: &[CaseRuns], interrupted: bool) -> BenchmarkReport {
         let comparisons = (1..self.builds.len()).map(|new| {
             let cases = self.cases.iter().zip(finished);
+            let is_last = new == self.builds.len() - 1;
             BuildComparison {
+                reach: if is_last { self.reach(finished) } else { None },
                 builds: [new - 1, new].map(|build| self.builds[build].clone()),
                 cases: cases
                     .map(|(case, runs)| self.row(case, runs, new))
@@ -298,7 +369,7 @@ pub fn benchmark(
             .trials
             .iter()
             .map(|trial| execute(trial, options.seeds.0.start + seed as u64));
-        Ok((case, runs.collect::<Result<(Vec<_>, Vec<_>), Error>>()?))
+        Ok((case, runs.collect::<Result<Vec<_>, Error>>()?))
     };
 
     let mut finished = vec![CaseRuns::default(); options.cases.len()];
@@ -322,10 +393,8 @@ pub fn benchmark(
             Err(error) => return (options.report(&finished, true), Err(error)),
             Ok(results) if results.is_empty() => break,
             Ok(results) => {
-                for (case, (runs, events)) in results {
-                    finished[case].seeds.push(runs);
-                    finished[case].share = None;
-                    finished[case].events += events.iter().sum::<u64>();
+                for (case, builds) in results {
+                    finished[case].add(builds);
                 }
             }
         }

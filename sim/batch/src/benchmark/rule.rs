@@ -39,7 +39,7 @@ pub(super) fn find_responsible(
         };
         let mut remainder = 0;
         for (seed, old_outage, _) in &outages {
-            let (run, _) = execute(&mixed, *seed).ok()?;
+            let run = execute(&mixed, *seed).ok()?.run;
             remainder += run.sample()?.outage_ns.abs_diff(*old_outage);
             if remainder > difference / 2 {
                 return None;

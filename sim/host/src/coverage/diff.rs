@@ -17,8 +17,8 @@ pub(super) struct ChangedFile {
     pub(super) after_deletions: BTreeSet<u32>,
     /// The added lines that have more than a comment or a brace.
     pub(super) added_statements: BTreeSet<u32>,
-    /// True if it deletes more such lines in some place than it adds there.
-    pub(super) deletes_statements: bool,
+    /// Such lines of the old version, by their old numbers, wherever it deletes more than it adds.
+    pub(super) deleted_statements: BTreeSet<u32>,
     /// The old and new lines of all hunks, with their context and the names of their functions.
     pub(super) hunk_text: String,
 }
@@ -35,21 +35,37 @@ fn is_statement(line: &str) -> bool {
 }
 
 impl ChangedFile {
+    /// Records the statements of each run of changed lines that deletes more of them than it adds.
+    fn add_deletions(&mut self, hunk: &Hunk<'_, str>) {
+        let mut number = u32::try_from(hunk.old_range().start()).unwrap_or(u32::MAX);
+        for changed_run in hunk.lines().split(|line| matches!(line, Line::Context(_))) {
+            let mut deleted = Vec::new();
+            let mut added = 0;
+            for line in changed_run {
+                if let Line::Delete(text) = line {
+                    if is_statement(text) {
+                        deleted.push(number);
+                    }
+                    number = number.saturating_add(1);
+                } else if matches!(line, Line::Insert(text) if is_statement(text)) {
+                    added += 1;
+                }
+            }
+
+            if deleted.len() > added {
+                self.deleted_statements.extend(deleted);
+            }
+            // One line of context follows the run.
+            number = number.saturating_add(1);
+        }
+    }
+
     /// Records the text of a hunk, and the lines that it changes by their numbers in the new file.
     fn add_hunk(&mut self, hunk: &Hunk<'_, str>) {
         self.hunk_text
             .extend([hunk.function_context().unwrap_or_default(), "\n"]);
 
-        // A run of changed lines removes statements if it deletes more of them than it adds.
-        for changed_run in hunk.lines().split(|line| matches!(line, Line::Context(_))) {
-            let deleted = changed_run
-                .iter()
-                .filter(|line| matches!(line, Line::Delete(text) if is_statement(text)));
-            let added = changed_run
-                .iter()
-                .filter(|line| matches!(line, Line::Insert(text) if is_statement(text)));
-            self.deletes_statements |= deleted.count() > added.count();
-        }
+        self.add_deletions(hunk);
 
         let range = hunk.new_range();
         // An empty range names the line before it.
@@ -120,7 +136,7 @@ impl ChangedLines {
                 after_deletions: BTreeSet::new(),
                 hunk_text: String::new(),
                 added_statements: BTreeSet::new(),
-                deletes_statements: false,
+                deleted_statements: BTreeSet::new(),
             };
 
             let path = &file.path.text;
@@ -142,6 +158,31 @@ impl ChangedLines {
             files.push(file);
         }
         Ok(ChangedLines { files })
+    }
+
+    /// Returns the statements that the patch deletes, as lines of the build without the patch.
+    #[doc(hidden)]
+    pub fn deletions(&self) -> Option<ChangedLines> {
+        let mut files = self.files.clone();
+        files.retain(|file| !file.deleted_statements.is_empty());
+        for file in &mut files {
+            file.added_statements = std::mem::take(&mut file.deleted_statements);
+            file.added_lines.clone_from(&file.added_statements);
+            file.after_deletions.clear();
+        }
+        (!files.is_empty()).then_some(ChangedLines { files })
+    }
+
+    /// Returns the patch without its [deletions](Self::deletions), for which no neighbouring line then
+    /// stands in.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_deletions(mut self) -> ChangedLines {
+        for file in &mut self.files {
+            file.deleted_statements.clear();
+            file.after_deletions.clear();
+        }
+        self
     }
 }
 
@@ -210,6 +251,15 @@ new file mode 100644
         let expected = ["src/a.c {11, 12} {14}", "new.c {1} {}"];
         assert_eq!(changes(GIT), expected);
         assert_eq!(changes(&GIT.replace('\n', "\r\n")), expected);
+    }
+
+    #[test]
+    fn deletions_have_the_numbers_of_the_old_side_and_leave_out_replaced_lines() {
+        let patch = ChangedLines::parse(GIT).unwrap();
+        let deletions = patch.deletions().unwrap();
+        assert_eq!(deletions.files.len(), 1);
+        assert_eq!(deletions.files[0].added_lines, BTreeSet::from([13]));
+        assert!(patch.without_deletions().deletions().is_none());
     }
 
     #[test]

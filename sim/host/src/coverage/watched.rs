@@ -61,7 +61,7 @@ impl WatchedFile {
                 .iter()
                 .any(|suffix| self.path.ends_with(suffix));
         is_test_or_text
-            || (!change.deletes_statements
+            || (change.deleted_statements.is_empty()
                 && change
                     .added_statements
                     .iter()

@@ -9,9 +9,9 @@ use serde::Serialize;
 use strum::VariantArray;
 
 use super::difference::BenchmarkMeasure::{
-    self, Bounces, LongDelay, LostWrites, NoRecovery, Outage,
+    self, Bounces, LongDelay, LostWrites, NoRecovery, Outage, Pause,
 };
-use super::difference::BuildDifference;
+use super::difference::{BuildDifference, NEGLIGIBLE};
 use super::mean_test::may_be_timer_shift;
 use super::outage_change::{MeanChange, PhaseChange, TailChange, largest_part};
 use super::sample::{BenchmarkRun, SamplePair};
@@ -24,9 +24,13 @@ const ERROR_RATE: f64 = 0.05;
 /// The evidence of a single test, without a correction for the others.
 pub(super) const WEAK_EVIDENCE: f64 = 1.0 / ERROR_RATE;
 
+/// The measures that every case has. Only a few have a pause, whose test adds at most a fifth to the
+/// error rate.
+const MEASURES_PER_ROW: usize = BenchmarkMeasure::VARIANTS.len() - 1;
+
 /// Returns the evidence that a difference needs in a benchmark with this many rows (Bonferroni).
 pub fn required_evidence(rows: usize) -> f64 {
-    (rows * BenchmarkMeasure::VARIANTS.len()) as f64 / ERROR_RATE
+    (rows * MEASURES_PER_ROW) as f64 / ERROR_RATE
 }
 
 /// The standard by which the runs of one case are compared.
@@ -56,13 +60,17 @@ pub struct CaseComparison {
     pub outage_change_ns: Option<[i64; 2]>,
     /// The mean outage. Null if the builds never both recovered.
     pub mean_outage: Option<MeanChange>,
+    /// The mean pause of a hand-over, measured at the primary. Null if there was no such pause in a
+    /// seed in which both builds recovered.
+    pub mean_pause: Option<MeanChange>,
     /// The phases that occur. Their means add up to the mean outage.
     pub phases: Vec<PhaseChange>,
     /// The runs of both builds, for each seed from the first.
     pub runs: Vec<[BenchmarkRun; 2]>,
     #[serde(skip)]
     pub tail: Option<TailChange>,
-    /// A change of the mean outage that only a test without the correction for other rows confirms.
+    /// A change of the mean outage or pause that only a test without the correction for other rows
+    /// confirms.
     #[serde(skip)]
     pub likely_change: Option<BuildDifference>,
     /// Each kind of harm that is new in the second build, whether it is significant or not.
@@ -87,10 +95,12 @@ impl CaseComparison {
 
         let phases = PhaseChange::all(&pairs, required);
         let mean_outage = MeanChange::of_outage(&pairs, &phases, criteria.pace, required);
+        let mean_pause = MeanChange::of_pause(&pairs, required);
         let tail = TailChange::new(&pairs);
 
         let is_confirmed = |difference: &BuildDifference| match difference.measure {
             Outage => mean_outage.is_some_and(|mean| mean.is_significant()),
+            Pause => mean_pause.is_some_and(|mean| mean.is_significant()),
             NoRecovery | LongDelay => difference.evidence() >= required,
             LostWrites | Bounces => {
                 // A periodic timer that merely runs later in one build can look like a steady
@@ -105,6 +115,7 @@ impl CaseComparison {
             .collect_vec();
         let (mut differences, unconfirmed): (Vec<_>, Vec<_>) =
             all.iter().copied().partition(is_confirmed);
+        drop_pause_within_outage(&mut differences);
         differences.sort_by_key(|difference| Reverse(difference.size()));
 
         // A shift of all outages also counts as a long delay. Without a change of the tail (the
@@ -118,12 +129,15 @@ impl CaseComparison {
         }
 
         // `WEAK_EVIDENCE` is the threshold of a single test, without the correction for other rows.
-        let is_likely = MeanChange::of_outage(&pairs, &phases, criteria.pace, WEAK_EVIDENCE)
-            .is_some_and(|mean| mean.is_significant());
-        let open_outage = unconfirmed
-            .iter()
-            .copied()
-            .find(|difference| difference.measure == Outage);
+        let is_likely = |difference: &BuildDifference| {
+            let mean = match difference.measure {
+                Outage => MeanChange::of_outage(&pairs, &phases, criteria.pace, WEAK_EVIDENCE),
+                Pause => MeanChange::of_pause(&pairs, WEAK_EVIDENCE),
+                NoRecovery | LongDelay | LostWrites | Bounces => None,
+            };
+            mean.is_some_and(|mean| mean.is_significant())
+        };
+        let likely_change = unconfirmed.iter().copied().find(is_likely);
 
         let mut new_harm = all;
         new_harm.retain(|difference| is_new_harm(difference, &pairs, tail));
@@ -135,20 +149,24 @@ impl CaseComparison {
             suspicion: new_harm.iter().copied().find(|harm| !is_confirmed(harm)),
             outage_change_ns: median_interval(&Outage.changes(&pairs), required),
             mean_outage,
+            mean_pause,
             phases,
             runs,
             tail,
-            likely_change: if is_likely { open_outage } else { None },
+            likely_change,
             new_harm,
             unconfirmed,
             criteria,
         }
     }
 
-    /// Returns the size beyond which a change of the mean outage would have shown.
+    /// Returns the size beyond which a change of the mean outage or pause would have shown.
     pub fn resolution_ns(&self) -> Option<u64> {
-        let [low, high] = self.mean_outage?.interval_ns?;
-        Some(low.unsigned_abs().max(high.unsigned_abs()))
+        let of_outage = self.mean_outage?.resolution_ns()?;
+        match self.mean_pause {
+            Some(pause) => Some(of_outage.max(pause.resolution_ns()?)),
+            None => Some(of_outage),
+        }
     }
 
     /// Returns the phase that has changed most in the direction of `change`.
@@ -172,6 +190,19 @@ impl CaseComparison {
     }
 }
 
+/// Removes a change of the pause that the change of the outage already includes.
+fn drop_pause_within_outage(differences: &mut Vec<BuildDifference>) {
+    let mut all = differences.iter().copied();
+    let Some(outage) = all.find(|difference| difference.measure == Outage) else {
+        return;
+    };
+    differences.retain(|difference| {
+        let is_included = difference.is_worse() == outage.is_worse()
+            && difference.change.unsigned_abs() <= outage.change.unsigned_abs() + NEGLIGIBLE.0;
+        difference.measure != Pause || !is_included
+    });
+}
+
 /// Returns whether the second build does a kind of harm that the first does not.
 ///
 /// That is too serious for "no difference", even in one run. A rare mishap of the first build does not
@@ -183,7 +214,7 @@ fn is_new_harm(
 ) -> bool {
     let is_frequent = difference.evidence() >= WEAK_EVIDENCE;
     let is_new = match difference.measure {
-        Outage => false,
+        Outage | Pause => false,
         NoRecovery => difference.better == 0 || is_frequent,
         // Any build loses an election now and then.
         LongDelay => {

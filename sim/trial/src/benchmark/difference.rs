@@ -11,10 +11,10 @@ use super::mean_test::mean;
 use super::sample::{BenchmarkSample, SamplePair};
 use super::sign_test::evidence;
 use super::summary::median;
-use BenchmarkMeasure::{Bounces, LongDelay, LostWrites, NoRecovery, Outage};
+use BenchmarkMeasure::{Bounces, LongDelay, LostWrites, NoRecovery, Outage, Pause};
 
-/// Outages that are this close are equal. A few more system calls already move one by microseconds.
-const NEGLIGIBLE: Duration = Duration::millis(5);
+/// Times that are this close are equal. A few more system calls already move one by microseconds.
+pub(super) const NEGLIGIBLE: Duration = Duration::millis(5);
 
 /// Counts that are this close are equal. A split brain loses a write more if it lasts 50 ms longer.
 const NEGLIGIBLE_PERCENT: i64 = 5;
@@ -32,6 +32,8 @@ pub enum BenchmarkMeasure {
     Outage,
     /// Its outage was over 2 s longer. This finds a change of the tail that the mean leaves open.
     LongDelay,
+    /// Both recovered, and its primary held writes for longer during a hand-over.
+    Pause,
     /// It lost more writes.
     LostWrites,
     /// It had more bounces.
@@ -44,6 +46,7 @@ impl BenchmarkMeasure {
         let figure = match self {
             NoRecovery => u64::from(!sample.recovered),
             Outage | LongDelay => sample.outage_ns,
+            Pause => sample.pause_ns,
             LostWrites => sample.lost_writes?,
             Bounces => sample.bounces,
         };
@@ -53,7 +56,7 @@ impl BenchmarkMeasure {
     /// Returns the figures of both builds, for the seeds in which they can be compared.
     pub(super) fn figures(self, pairs: &[SamplePair]) -> Vec<[i64; 2]> {
         let is_comparable = |[old, new]: &&SamplePair| match self {
-            Outage | LongDelay => old.recovered && new.recovered,
+            Outage | LongDelay | Pause => old.recovered && new.recovered,
             NoRecovery | LostWrites | Bounces => true,
         };
         let comparable = pairs.iter().filter(is_comparable);
@@ -67,7 +70,7 @@ impl BenchmarkMeasure {
         let change = |[old, new]: [i64; 2]| {
             let negligible = match self {
                 NoRecovery => 0,
-                Outage => NEGLIGIBLE.0 as i64,
+                Outage | Pause => NEGLIGIBLE.0 as i64,
                 LongDelay => LONG_DELAY.0 as i64,
                 LostWrites | Bounces => old.max(new) * NEGLIGIBLE_PERCENT / 100,
             };
@@ -88,7 +91,7 @@ impl BenchmarkMeasure {
     fn weight(self) -> Duration {
         match self {
             NoRecovery => Duration::secs(3600),
-            Outage | LongDelay => Duration(1),
+            Outage | LongDelay | Pause => Duration(1),
             LostWrites => THINK_TIME,
             Bounces => Duration::millis(1),
         }
@@ -106,7 +109,7 @@ pub struct BuildDifference {
     pub worse: usize,
     /// The seeds in which the figure could be compared.
     pub seeds: usize,
-    /// The mean change for `outage`, and otherwise the median change in the seeds that differ. A
+    /// The mean change for `outage` and `pause`, and otherwise the median change in the seeds that differ. A
     /// time is in nanoseconds. More is worse.
     pub change: i64,
     /// The sum of the changes.
@@ -122,7 +125,7 @@ impl BuildDifference {
         changes.retain(|change| *change != 0);
 
         let mut change = median(&changes)?;
-        if measure == Outage {
+        if matches!(measure, Outage | Pause) {
             let exact = measure
                 .figures(pairs)
                 .into_iter()

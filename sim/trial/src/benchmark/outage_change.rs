@@ -1,4 +1,5 @@
-//! The change of the outage between two builds: its mean, its phases and its tail.
+//! The change of the outage between two builds: its mean, its phases, its tail, and the pause
+//! of a hand-over.
 
 use itertools::Itertools;
 use rebound_diagnosis::diagnosis::FailoverPhase;
@@ -8,8 +9,8 @@ use serde::Serialize;
 use strum::VariantArray;
 
 use super::cases::THINK_TIME;
-use super::difference::BenchmarkMeasure::Outage;
-use super::difference::LONG_DELAY;
+use super::difference::BenchmarkMeasure::{Outage, Pause};
+use super::difference::{LONG_DELAY, NEGLIGIBLE};
 use super::mean_test::{margin, may_be_timer_shift, mean};
 use super::sample::SamplePair;
 use super::summary::{median, percentile};
@@ -26,12 +27,13 @@ pub struct MeanChange {
 }
 
 impl MeanChange {
-    fn new(times: &[[i64; 2]], required: f64) -> Option<MeanChange> {
+    /// The interval reaches at least `precision` to each side.
+    fn new(times: &[[i64; 2]], precision: Duration, required: f64) -> Option<MeanChange> {
         let [old, new] =
             [0, 1].map(|build| mean(&times.iter().map(|pair| pair[build]).collect_vec()));
         let changes = times.iter().map(|[old, new]| new - old).collect_vec();
         let change_ns = mean(&changes)?;
-        let margin = margin(&changes, required).map(|margin| margin.max(THINK_TIME.0 as i64));
+        let margin = margin(&changes, required).map(|margin| margin.max(precision.0 as i64));
 
         Some(MeanChange {
             means_ns: [old?, new?],
@@ -47,7 +49,7 @@ impl MeanChange {
         pace: Duration,
         required: f64,
     ) -> Option<MeanChange> {
-        let mut outage = MeanChange::new(&Outage.figures(pairs), required)?;
+        let mut outage = MeanChange::new(&Outage.figures(pairs), THINK_TIME, required)?;
 
         // Only the phase that changed can hold a shifted timer, however much the others vary.
         let is_doubtful = largest_part(phases, outage.change_ns)
@@ -56,6 +58,28 @@ impl MeanChange {
             outage.widen_to(pace);
         }
         Some(outage)
+    }
+
+    /// Compares the pauses of hand-overs, if there are any. No client's pace limits their precision.
+    pub(super) fn of_pause(pairs: &[SamplePair], required: f64) -> Option<MeanChange> {
+        let times = Pause.figures(pairs);
+        let mut pause = MeanChange::new(&times, NEGLIGIBLE, required)?;
+        if may_be_timer_shift(&times) {
+            pause.widen_to(NEGLIGIBLE);
+        }
+        (pause.means_ns != [0, 0]).then_some(pause)
+    }
+
+    /// Returns the size beyond which a change would have shown.
+    pub(super) fn resolution_ns(&self) -> Option<u64> {
+        let [low, high] = self.interval_ns?;
+        Some(low.unsigned_abs().max(high.unsigned_abs()))
+    }
+
+    /// Returns whether the mean is known to have grown by no more than `limit`.
+    pub(super) fn is_within(&self, limit: Duration) -> bool {
+        self.interval_ns
+            .is_some_and(|[_, high]| high.max(0) as u64 <= limit.0)
     }
 
     /// Makes the interval include every change up to `size`, in both directions.
@@ -86,7 +110,7 @@ impl PhaseChange {
     pub(super) fn all(pairs: &[SamplePair], required: f64) -> Vec<PhaseChange> {
         let compare = |&phase: &FailoverPhase| {
             let times = times_in(phase, pairs);
-            let mut mean = MeanChange::new(&times, required)?;
+            let mut mean = MeanChange::new(&times, THINK_TIME, required)?;
             if may_be_timer_shift(&times) {
                 mean.widen_to(THINK_TIME);
             }

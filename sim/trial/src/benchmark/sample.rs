@@ -1,18 +1,21 @@
 //! The figures of one run of the benchmark.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_diagnosis::diagnosis::{DiagnosedOutage, FailoverPhase};
 use rebound_diagnosis::events::Sink;
 use rebound_diagnosis::state::recording::OutageRecorder;
+use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 use strum::{EnumCount, VariantArray};
 
+use super::pause::WritePauseTimer;
 use super::recording::RecordingObserver;
+use super::recovery::{RECOVERY_CHECKS, final_state, with_strict_checks};
 use crate::facts::{FindingFact, ServerOutcome, TrialFacts, TrialMiss};
 use crate::judge::{TrialPolicy, TrialResult, judge};
 use crate::measure::Trial;
@@ -33,6 +36,9 @@ pub(super) type SamplePair = [BenchmarkSample; 2];
 pub struct BenchmarkSample {
     /// The client's longest outage. It is a lower bound unless the run `recovered`.
     pub outage_ns: u64,
+    /// The longest time for which a primary held writes for a hand-over or a shutdown, whether or
+    /// not a client wrote to it.
+    pub pause_ns: u64,
     /// False if the client was not served again, if no replica took over where one should have, if
     /// a requested failover did not finish, or if a shard is left with two primaries or none.
     pub recovered: bool,
@@ -64,11 +70,14 @@ pub enum BenchmarkRun {
 impl BenchmarkRun {
     /// Measures one seed, which `execute` runs. A run that has ended early without a recovery is
     /// repeated with a longer load, to tell a late recovery from none.
+    ///
+    /// It adds the ID of each watched source line that the servers execute to `reached_lines`.
     pub fn measure<E>(
         trial: &Trial,
+        reached_lines: &mut BTreeSet<u32>,
         mut execute: impl FnMut(Arc<Plan>, &mut dyn Sink) -> Result<RunReport, E>,
     ) -> Result<BenchmarkRun, E> {
-        let (run, report) = Self::observe(trial, &mut execute)?;
+        let (run, report) = Self::observe(trial, reached_lines, &mut execute)?;
         let has_waited = report.commands.unfinished > 0;
         let is_down = run.sample().is_some_and(|sample| !sample.recovered);
 
@@ -76,7 +85,7 @@ impl BenchmarkRun {
             && !has_waited
             && let Some(longer) = trial.with_longer_load()
         {
-            let (longer_run, _) = Self::observe(&longer, &mut execute)?;
+            let (longer_run, _) = Self::observe(&longer, reached_lines, &mut execute)?;
             return Ok(longer_run);
         }
         Ok(run)
@@ -84,24 +93,24 @@ impl BenchmarkRun {
 
     fn observe<E>(
         trial: &Trial,
+        reached_lines: &mut BTreeSet<u32>,
         execute: &mut impl FnMut(Arc<Plan>, &mut dyn Sink) -> Result<RunReport, E>,
     ) -> Result<(BenchmarkRun, RunReport), E> {
-        let plan = &trial.plan;
-        let mut observer = TrialObserver::with_final_state(plan);
+        let plan = &with_strict_checks(&trial.plan);
+        let mut observer = TrialObserver::new(plan);
+        let mut pauses = WritePauseTimer::new(plan);
         let mut recorder = OutageRecorder::of_all_clients(plan);
 
         // With many clients, a second run that records only the longest outage needs far less
         // memory.
         let is_recorded = plan.clients() <= MAX_RECORDED_CLIENTS;
-        let report = if is_recorded {
-            let mut both = RecordingObserver {
-                observer: &mut observer,
-                recorder: &mut recorder,
-            };
-            execute(Arc::clone(plan), &mut both)?
-        } else {
-            execute(Arc::clone(plan), &mut observer)?
+        let mut sink = RecordingObserver {
+            observer: &mut observer,
+            pauses: &mut pauses,
+            recorder: is_recorded.then_some(&mut recorder),
+            reached_lines,
         };
+        let report = execute(Arc::clone(plan), &mut sink)?;
 
         let mut phases_ns = PhaseNanos::default();
         let outages = observer.outages.iter().map(|(outage, _)| outage);
@@ -114,10 +123,11 @@ impl BenchmarkRun {
         }
 
         let facts = collect_facts(trial, &observer, &report);
-        Ok((Self::new(&facts, phases_ns), report))
+        let pause = pauses.longest(Time(report.virtual_ns));
+        Ok((Self::new(&facts, pause, phases_ns), report))
     }
 
-    fn new(facts: &TrialFacts, phases_ns: PhaseNanos) -> BenchmarkRun {
+    fn new(facts: &TrialFacts, pause: Duration, phases_ns: PhaseNanos) -> BenchmarkRun {
         let judgement = judge(facts, &TrialPolicy::benchmark());
         let mut remarks = judgement.remarks.iter();
 
@@ -131,6 +141,7 @@ impl BenchmarkRun {
 
         Self::Measured(BenchmarkSample {
             outage_ns: facts.figures.outage_ns,
+            pause_ns: pause.0,
             recovered: facts.figures.recovered && facts.servers == ServerOutcome::Recovered,
             lost_writes: facts.figures.lost_writes,
             bounces: facts.figures.bounces,
@@ -160,16 +171,10 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
     let lacks_promotion = trial.intent.moves_primary && observer.promoted_at.is_none();
 
     // The client may not use a dead shard, so only the final state shows one.
-    let primaries = observer.primaries_by_shard();
-    let servers = if primaries.contains(&0) {
-        ServerOutcome::NoPrimary
-    } else if primaries.iter().any(|count| *count > 1) {
-        ServerOutcome::TwoPrimaries
-    } else if lacks_promotion || is_unfinished {
-        ServerOutcome::NotPromoted
-    } else {
-        ServerOutcome::Recovered
-    };
+    let mut servers = final_state(report);
+    if servers == ServerOutcome::Recovered && (lacks_promotion || is_unfinished) {
+        servers = ServerOutcome::NotPromoted;
+    }
 
     let outages = observer
         .outages
@@ -186,11 +191,16 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
         figures.lost_writes = None;
     }
 
+    // Every failover has findings of the strict checks, and `servers` has what they mean.
+    let findings = (report.findings.iter())
+        .filter(|finding| !RECOVERY_CHECKS.contains(&finding.check))
+        .map(FindingFact::new);
+
     let never_served = (report.commands.served == 0).then_some(TrialMiss::NeverServed);
     TrialFacts {
         figures,
         runs: vec![tally.into()],
-        findings: report.findings.iter().map(FindingFact::new).collect(),
+        findings: findings.collect(),
         checks_off: report.checks_off.clone(),
         miss: missed_step.or(never_served),
         moves_primary: trial.intent.moves_primary,

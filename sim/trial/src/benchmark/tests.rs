@@ -46,6 +46,7 @@ fn outage(millis: i64) -> BenchmarkSample {
     phases_ns[FailoverPhase::FirstPing as usize] = outage_ns;
     BenchmarkSample {
         outage_ns,
+        pause_ns: 0,
         recovered: millis >= 0,
         lost_writes: Some(0),
         bounces: 0,
@@ -288,4 +289,43 @@ fn seeds_go_where_they_can_change_the_verdict() {
         claims[0] <= 0.0 && claims.is_sorted_by(|one, next| one < next),
         "{claims:?}"
     );
+}
+
+fn pausing(outage_millis: i64, pause_millis: i64) -> BenchmarkSample {
+    BenchmarkSample {
+        pause_ns: pause_millis.unsigned_abs() * 1_000_000,
+        ..outage(outage_millis)
+    }
+}
+
+/// This is the effect of removing Redis's pull request 7948 on `cluster/planned`.
+#[test]
+fn a_longer_pause_counts_although_the_client_misses_it() {
+    let mut random = SyntheticOutages(4);
+    let pairs: Vec<_> = (0..12)
+        .map(|_| [pausing(0, 1), pausing(0, 60 + random.below(100))])
+        .collect();
+
+    let comparison = compare(&pairs, None);
+    assert_eq!(comparison.verdict(), Worse);
+    assert_eq!(comparison.differences[0].measure, BenchmarkMeasure::Pause);
+    assert_eq!(compare(&pairs, Some(80)).check(), Failed);
+    assert_eq!(compare(&pairs, Some(500)).check(), Passed);
+}
+
+#[test]
+fn a_pause_that_varies_widens_the_bound_and_leaves_a_limit_undecided() {
+    let pairs = [[1, 900], [900, 1]].map(|pauses| pauses.map(|pause| pausing(0, pause)));
+    let comparison = compare(&pairs.repeat(6), Some(200));
+
+    assert!(comparison.resolution_ns() > Some(Duration::millis(200).0));
+    assert_eq!(comparison.check(), Undecided);
+}
+
+#[test]
+fn a_pause_is_listed_only_if_it_adds_to_the_outage() {
+    for (pause, expected) in [(300, 1), (400, 2)] {
+        let pairs = [[pausing(0, 0), pausing(300, pause)]; 12];
+        assert_eq!(compare(&pairs, None).differences.len(), expected);
+    }
 }

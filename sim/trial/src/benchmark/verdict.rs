@@ -4,8 +4,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::comparison::{CaseComparison, WEAK_EVIDENCE};
-use super::difference::BenchmarkMeasure::{LongDelay, Outage};
-use super::difference::BuildDifference;
+use super::difference::BenchmarkMeasure::{LongDelay, Outage, Pause};
+use super::difference::{BuildDifference, NEGLIGIBLE};
 
 /// This many seeds show an event of one run in twenty, and so the tail, with a probability of 95%.
 const TAIL_SEEDS: usize = 60;
@@ -122,10 +122,12 @@ impl CaseComparison {
             return RegressionCheck::Failed;
         }
 
-        // A pass claims that the change is within the limit, as far as the client can measure it.
-        let interval = self.mean_outage.and_then(|mean| mean.interval_ns);
-        let is_bounded =
-            interval.is_some_and(|[_, high]| high.max(0) as u64 <= limit.max(self.criteria.pace).0);
+        // A pass claims that each change is within the limit, as far as it can be measured.
+        let is_outage_bounded =
+            (self.mean_outage).is_some_and(|mean| mean.is_within(limit.max(self.criteria.pace)));
+        let is_pause_bounded =
+            (self.mean_pause).is_none_or(|mean| mean.is_within(limit.max(NEGLIGIBLE)));
+        let is_bounded = is_outage_bounded && is_pause_bounded;
         // Nothing is slower than a baseline that never recovers.
         let lacks_baseline = self
             .builds
@@ -195,7 +197,7 @@ impl CaseComparison {
             .max((baseline * MINOR_PERCENT / 100) as u64);
 
         self.unconfirmed.iter().any(|difference| {
-            if difference.measure == Outage {
+            if matches!(difference.measure, Outage | Pause) {
                 self.resolution_ns() > Some(minor)
             } else {
                 self.differences.is_empty() && difference.evidence() > 2.0

@@ -1,5 +1,6 @@
 //! The table of the benchmark of builds, which all of its formats share.
 
+pub mod reach;
 pub mod sentences;
 
 use std::cmp::Reverse;
@@ -7,6 +8,7 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_batch::benchmark::{BenchmarkReport, BenchmarkRow, BuildComparison};
 use rebound_batch::verify::RunSpec;
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::benchmark::BenchmarkMeasure::{LongDelay, LostWrites, NoRecovery};
 use rebound_trial::benchmark::{
@@ -80,8 +82,8 @@ fn result_cell(row: &BenchmarkRow) -> String {
         CaseVerdict::Mixed => "MIXED".to_owned(),
         CaseVerdict::Inconclusive => "inconclusive".to_owned(),
         CaseVerdict::NeitherRecovers => "neither recovers".to_owned(),
-        // The resolution is the size beyond which a change of the mean outage would have shown. An
-        // open case has too few seeds for such a bound, or to confirm a likely change.
+        // The resolution is the size beyond which a change of the mean outage or pause would have
+        // shown. An open case has too few seeds for such a bound, or to confirm a likely change.
         CaseVerdict::Unchanged | CaseVerdict::Open => match result.resolution_ns() {
             Some(nanos) if row.verdict == CaseVerdict::Unchanged => {
                 format!("within {}", mean_span(nanos as i64))
@@ -178,6 +180,13 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
     reasons.extend(sentences::of_suspicion(row));
 
     let mut evidence = Vec::new();
+    if let Some(pause) = &result.mean_pause {
+        let [old, new] = pause.means_ns.map(|nanos| short_span(nanos.unsigned_abs()));
+        if old != new {
+            let text = format!("at the primary: {old} → {new}, {}", with_interval(pause));
+            evidence.push(RowFact::prose("pause", &text));
+        }
+    }
     for part in &result.phases {
         let [old, new] = part.mean.means_ns.map(mean_span);
         if old != new {
@@ -263,6 +272,16 @@ pub fn table(comparison: &BuildComparison) -> TrialTable {
             .iter()
             .map(|row| table_row(comparison, row))
             .collect(),
+    }
+}
+
+/// Returns the colour of the headline. Rows that all pass can still say nothing about the build.
+pub fn tone(comparison: &BuildComparison, table: &TrialTable) -> Option<Verdict> {
+    let of_rows = table.tone();
+    if comparison.check() == RegressionCheck::Undecided && of_rows != Some(Verdict::Flagged) {
+        Some(Verdict::Inconclusive)
+    } else {
+        of_rows
     }
 }
 
@@ -367,12 +386,16 @@ pub fn text(out: &Output, report: &BenchmarkReport) -> String {
         let table = table(comparison);
         let headline = headline(comparison);
         let verdict = wrap(&format!("{headline} ({})", title(comparison)), "");
-        let verdict = match table.tone() {
+        let verdict = match tone(comparison, &table) {
             Some(tone) => in_verdict_colour(out, tone, verdict.trim_end()),
             None => verdict.trim_end().to_owned(),
         };
 
-        let mut body = format!("{}\n{}", wrap(&totals(comparison), ""), table.text(out));
+        let mut body = wrap(&totals(comparison), "");
+        for line in reach::details(comparison) {
+            body += &wrap(&line, "");
+        }
+        body += &format!("\n{}", table.text(out));
         if !out.quiet() || report.check() != RegressionCheck::Passed {
             body += &format!("\n{}", wrap(&legend(report, comparison), ""));
             body += &SharedExplanation::text_of(&table.rows, out);

@@ -4,15 +4,20 @@ use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_batch::benchmark::{BenchmarkRow, BuildComparison};
-use rebound_sim::scenario::escape;
+use rebound_sim::scenario::{escape, truncate};
 use rebound_trial::benchmark::BenchmarkMeasure::{
-    Bounces, LongDelay, LostWrites, NoRecovery, Outage,
+    Bounces, LongDelay, LostWrites, NoRecovery, Outage, Pause,
 };
 use rebound_trial::benchmark::{
-    BuildDifference, CaseVerdict, FailoverPhase, LONG_DELAY, MeanChange, RegressionCheck,
+    BenchmarkRun, BuildDifference, CaseVerdict, FailoverPhase, LONG_DELAY, MeanChange,
+    RegressionCheck,
 };
 
+use super::reach;
 use crate::render::text::format::{count, short_span};
+
+/// The most characters of a run's error in the headline. Its row has all of it.
+const MAX_REASON: usize = 200;
 
 pub fn phase_name(phase: FailoverPhase) -> &'static str {
     match phase {
@@ -67,6 +72,14 @@ pub(super) fn change(difference: &BuildDifference) -> String {
     let change = match difference.measure {
         NoRecovery => return format!("{number} runs that never recover"),
         Outage => return format!("{} {time}", mean_span(difference.change)),
+        Pause => {
+            let length = if difference.is_worse() {
+                "longer"
+            } else {
+                "shorter"
+            };
+            return format!("{} {length} pause", short_span(size));
+        }
         LongDelay => format!("over {LONG_DELAY} {time}"),
         LostWrites => count(size, &format!("{number} lost write")),
         Bounces => count(size, &format!("{number} bounce")),
@@ -113,6 +126,13 @@ pub(super) fn of_difference(row: &BenchmarkRow, difference: &BuildDifference) ->
             cause(row, difference)
         ),
         LongDelay => format!("{event} {change} ({case}).{}", cause(row, difference)),
+        Pause => {
+            let means = result.mean_pause.iter().flat_map(|pause| pause.means_ns);
+            let means = means
+                .map(|nanos| short_span(nanos.unsigned_abs()))
+                .join(" → ");
+            format!("The primary holds writes for {means} on average in a hand-over ({case}).")
+        }
         LostWrites | Bounces => format!("A run of {case} has {change}."),
         NoRecovery => {
             let builds = result.builds.iter().flatten();
@@ -185,11 +205,6 @@ fn without_difference(rows: &[BenchmarkRow]) -> String {
             || row.result.tail.is_some()
     }) {
         "No difference is confirmed.".to_owned()
-    } else if !rows
-        .iter()
-        .any(|row| row.result.is_measured() && row.result.has_any_recovery())
-    {
-        "No failover could be compared.".to_owned()
     } else if let Some(&coarsest) = resolutions.iter().max() {
         format!(
             "No difference was found. The mean change of the outage is at most {} in {} of {}.",
@@ -200,6 +215,34 @@ fn without_difference(rows: &[BenchmarkRow]) -> String {
     } else {
         "Too few seeds were measured to see a difference of any size.".to_owned()
     }
+}
+
+/// Counts the cases with a run that was not measured, and gives the first reason.
+fn of_unmeasured(comparison: &BuildComparison) -> Option<String> {
+    let first_obstacle = |row: &BenchmarkRow| {
+        let runs = row.result.runs.iter();
+        let mut runs = runs.flat_map(|pair| pair.iter().zip(&comparison.builds));
+        runs.find_map(|(run, build)| match run {
+            BenchmarkRun::Measured(_) => None,
+            BenchmarkRun::NotMeasured(why) => {
+                let why = truncate(why.lines().next().unwrap_or_default(), MAX_REASON);
+                let why = why.trim_end_matches(['.', ':']);
+                Some(format!("{} on {}: {why}.", row.case, build.label))
+            }
+        })
+    };
+
+    let obstacles = comparison
+        .cases
+        .iter()
+        .filter_map(first_obstacle)
+        .collect_vec();
+    let first = obstacles.first()?;
+    Some(format!(
+        "A run could not be measured in {} of {}, such as {first}",
+        obstacles.len(),
+        count(comparison.cases.len() as u64, "case")
+    ))
 }
 
 /// Names the largest change of a phase in a case whose other phases hide it, or make up for it.
@@ -244,6 +287,26 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
     })
 }
 
+/// Explains a comparison that has no confirmed difference. A reason why it could not have found one
+/// comes first.
+fn without_result(comparison: &BuildComparison) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if !comparison.has_compared_failover() {
+        sentences.push("No failover could be compared.".to_owned());
+        sentences.extend(of_unmeasured(comparison));
+        return sentences;
+    }
+
+    sentences.extend(of_unmeasured(comparison));
+    if !comparison.misses_patch() {
+        sentences.push(without_difference(&comparison.cases));
+    }
+    sentences.extend(reach::of_patch(comparison));
+    sentences.extend(of_hidden_phase(&comparison.cases));
+    sentences.extend(reach::of_unknown_reach(comparison));
+    sentences
+}
+
 /// Returns the largest loss and the largest gain, and then any doubts.
 pub fn headline(comparison: &BuildComparison) -> String {
     let rows = &comparison.cases;
@@ -253,9 +316,12 @@ pub fn headline(comparison: &BuildComparison) -> String {
         .map(|(index, difference)| of_difference(&rows[index], &difference))
         .collect_vec();
     let has_failed = rows.iter().any(|row| row.check == RegressionCheck::Failed);
-    if sentences.is_empty() && !has_failed {
-        sentences.push(without_difference(rows));
-        sentences.extend(of_hidden_phase(rows));
+    let has_result = !sentences.is_empty() || has_failed;
+    if has_result {
+        sentences.extend(reach::of_patch(comparison));
+        sentences.extend(of_unmeasured(comparison));
+    } else {
+        sentences = without_result(comparison);
     }
 
     // A suspicion is new harm in too few seeds to be significant. The mean leaves out the runs that

@@ -1,0 +1,30 @@
+//! The patch of `--diff`, which `audit` and the benchmark watch in a server.
+
+use std::path::Path;
+
+use rebound_batch::audit::WatchedSourceFile;
+use rebound_batch::files;
+use rebound_host::coverage::{ChangedLines, WatchedLines};
+
+use super::stdin;
+use crate::exit::Failure;
+
+/// Reads a unified diff from a file, or from standard input.
+pub fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
+    let refuse = |why: String| Failure::usage(format!("--diff {}: {why}", path.display()));
+    let text = if path == Path::new(stdin::ARGUMENT) {
+        String::from_utf8_lossy(stdin::bytes().map_err(refuse)?).into_owned()
+    } else {
+        // A patch keeps the encoding of each source file.
+        files::read_text_lossily(path)?
+    };
+    ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
+}
+
+/// Returns the watched files, in the form from which reports summarize their coverage.
+pub fn source_files(watched: &WatchedLines) -> Vec<WatchedSourceFile> {
+    let files = watched.files().iter();
+    files
+        .map(|file| WatchedSourceFile::new(file.path.clone(), file.changed, file.lines.clone()))
+        .collect()
+}

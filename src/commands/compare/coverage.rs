@@ -1,0 +1,67 @@
+//! `rebound compare --diff`: the lines of a patch that the last two builds watch.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_batch::benchmark::WatchedPatch;
+use rebound_host::coverage::{ChangedLines, CoverageError, LineSelection, WatchedLines};
+
+use crate::arguments::RealServerArguments;
+use crate::arguments::patch::{read_diff, source_files};
+use crate::exit::Failure;
+use crate::output::print_message;
+
+/// Returns the `servers` with coverage of the patch in `diff`, and the lines that they watch.
+pub fn watch_patch(
+    diff: &Path,
+    servers: &RealServerArguments,
+) -> Result<(RealServerArguments, WatchedPatch), Failure> {
+    let mut changed = read_diff(diff)?;
+    let mut paths = servers.paths();
+    let Some(patched) = paths.pop() else {
+        return Err(Failure::usage(
+            "--diff needs the patched build: add --server OLD --server NEW",
+        ));
+    };
+
+    // Only the baseline has the deleted code. The nearest line that is left may be in another branch.
+    let deleted = paths
+        .last()
+        .and_then(|baseline| watch_deletions(baseline, &changed));
+    if deleted.is_some() {
+        changed = changed.without_deletions();
+    }
+    let added = load(&patched, changed).map_err(Failure::usage)?;
+
+    let mut patch = WatchedPatch {
+        files: source_files(&added),
+        baseline_files: Vec::new(),
+        changes_only_code: added.changes_only_code,
+    };
+    let mut watched = vec![added];
+    if let Some(deleted) = deleted {
+        patch.baseline_files = source_files(&deleted);
+        patch.changes_only_code &= deleted.changes_only_code;
+        watched.push(deleted);
+    }
+    Ok((servers.watching(watched), patch))
+}
+
+/// Returns the deleted statements in `baseline`, unless the patch deletes nothing that it can show.
+fn watch_deletions(baseline: &str, changed: &ChangedLines) -> Option<Arc<WatchedLines>> {
+    match load(baseline, changed.deletions()?) {
+        Ok(lines) => Some(lines),
+        Err(error) => {
+            print_message(&format!(
+                "warning: a deletion counts as the nearest line of the patched build ({error})"
+            ));
+            None
+        }
+    }
+}
+
+fn load(server: &str, changed: ChangedLines) -> Result<Arc<WatchedLines>, CoverageError> {
+    let mut selection = LineSelection::default();
+    selection.changed = Some(changed);
+    WatchedLines::load(Path::new(server), &selection).map(Arc::new)
+}
