@@ -144,6 +144,27 @@ fn a_finding_remains_if_only_another_seed_has_it() {
 }
 
 #[test]
+fn a_harm_that_only_other_seeds_have_is_new_unless_the_kept_version_has_it_too() {
+    let (lab, _) = lab_with_kept_seed();
+    let timeout = "--set web:command_timeout=1s";
+    let options = format!("--behaviour 8.0.1 {timeout}");
+
+    assert_remains(&lab, &options, "error-surfaced is new; bounce is gone");
+    assert_remains(&lab, &options, "the kept seed misses it, but seed ");
+
+    // Seed 5 has no error under either version, so only its bounce is kept.
+    let lab = Lab::empty();
+    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+    lab.shell(&format!(
+        "rebound check lossy.yaml --bless --seed 5 {timeout}"
+    ));
+    assert_eq!(exit_code_of_run(&lab, 4, &options), 1);
+    let (code, report) = retest(&lab, "--behaviour 8.0.1");
+    assert_eq!(code, 0, "{report}");
+    assert_eq!(report["retested"][0]["gone"], json!(["bounce"]));
+}
+
+#[test]
 fn a_seed_that_shows_nothing_is_not_gone() {
     let (lab, _) = lab_with_kept_seed();
     let scenario = lab.read("lossy.yaml");

@@ -119,7 +119,10 @@ impl SeedRetest<'_> {
     fn kept_names(&self) -> BTreeSet<String> {
         match &self.entry.test {
             Some(result) => result.problems(),
-            None => self.kept_checks().map(|it| it.name().to_owned()).collect(),
+            None => self
+                .kept_checks()
+                .map(|check| check.name().to_owned())
+                .collect(),
         }
     }
 
@@ -285,5 +288,8 @@ fn why_inconclusive(run: &RunReport) -> Option<String> {
 
     let mut findings = run.findings.iter();
     let finding = findings.find(|finding| finding.check.is_inconclusive());
-    Some(finding.map_or("the run is inconclusive".to_owned(), |it| it.why.clone()))
+    Some(match finding {
+        Some(finding) => finding.why.clone(),
+        None => "the run is inconclusive".to_owned(),
+    })
 }

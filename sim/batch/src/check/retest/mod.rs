@@ -75,7 +75,10 @@ fn assemble(
         seeds.push(seed);
     }
 
-    let results: Vec<_> = items.iter().map(|(_, it)| it.item.clone()).collect();
+    let results: Vec<_> = items
+        .iter()
+        .map(|(_, result)| result.item.clone())
+        .collect();
     let results = RegressionCheckResults {
         report: ScenarioTestReport {
             schema: ScenarioTestReport::SCHEMA.to_owned(),

@@ -28,16 +28,17 @@ pub struct RetestedSeed {
     pub gone: Vec<String>,
     /// The kept findings that the seed, its schedule or another seed still has.
     pub remaining: Vec<String>,
-    /// The findings of the seed or its schedule that were not kept.
+    /// The findings of the seed or its schedule that were not kept, and those of other seeds that the
+    /// kept version lacks.
     pub new: Vec<String>,
     /// The kept findings that the runs could not have shown.
     pub not_judged: Vec<String>,
-    /// The reason why the runs could have missed a finding. Missing if there is none.
+    /// The reason why the runs could have missed a finding. Missing if nothing casts doubt on them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
     /// True if the kept schedule was run too, and any of its choices applied.
     pub ran_schedule: bool,
-    /// The number of other seeds that were searched for the kept findings.
+    /// The number of other seeds that were searched, and had a conclusive run.
     pub other_seeds: u64,
     /// The command that tests the same change on more seeds.
     pub wider_command: String,
