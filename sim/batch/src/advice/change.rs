@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use rebound_diagnosis::words::join_with_and;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::features::oldest_version;
@@ -10,6 +9,7 @@ use rebound_trial::features::oldest_version;
 use super::release::{ReleaseFix, describe_upgrade};
 use super::report::SuggestedScenarioChange;
 use super::server::{ScenarioPatch, ServerChange};
+use super::wording::{ChangeWording, override_key};
 
 /// The reason why a change is tried.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,6 +27,8 @@ pub(crate) enum ChangeBasis {
 pub(crate) struct CandidateChange {
     pub label: String,
     pub change: SuggestedScenarioChange,
+    /// The source of the description and the cost in `change`.
+    wording: ChangeWording,
     pub basis: ChangeBasis,
     pub is_upgrade: bool,
     /// The release that takes the place of the run's behaviour.
@@ -51,11 +53,27 @@ impl CandidateChange {
         description: &str,
         cost: &str,
     ) -> CandidateChange {
+        Self::new(label, overrides, ChangeWording::new(description, &[cost]))
+    }
+
+    /// Creates a change of the clients that `overrides` name. Each of the `costs` is stated once in a
+    /// combination of changes.
+    pub fn of_clients(
+        label: &str,
+        overrides: Vec<String>,
+        instruction: &str,
+        costs: &[&str],
+    ) -> CandidateChange {
+        let wording = ChangeWording::of_clients(&overrides, instruction, costs);
+        Self::new(label, overrides, wording)
+    }
+
+    fn new(label: &str, overrides: Vec<String>, wording: ChangeWording) -> CandidateChange {
         CandidateChange {
             label: label.to_owned(),
             change: SuggestedScenarioChange {
-                description: description.to_owned(),
-                cost: cost.to_owned(),
+                description: wording.description(),
+                cost: wording.cost(),
                 recommended: false,
                 overrides,
                 behaviour: None,
@@ -65,6 +83,7 @@ impl CandidateChange {
                 runbooks: Vec::new(),
                 recipes: Vec::new(),
             },
+            wording,
             basis: ChangeBasis::Diagnosis,
             is_upgrade: false,
             release: None,
@@ -143,7 +162,7 @@ impl CandidateChange {
         CandidateChange { basis, ..self }
     }
 
-    /// Returns `changes` as one, unless there is none or two of them conflict.
+    /// Returns `changes` as one, unless the list is empty or two of them conflict.
     pub fn all_of(changes: &[CandidateChange]) -> Option<CandidateChange> {
         let (first, others) = changes.split_first()?;
         others.iter().try_fold(first.clone(), Self::combined)
@@ -163,19 +182,9 @@ impl CandidateChange {
             return None;
         }
 
-        // Two changes of the same clients name them once.
-        let opening = format!("Change {}. ", name_clients(&ours.overrides));
-        let addition = match theirs.description.strip_prefix(&opening) {
-            Some(rest) if ours.description.starts_with(&opening) => rest,
-            Some(_) | None => &theirs.description,
-        };
-        ours.description = format!("{} {addition}", ours.description);
-
-        for sentence in theirs.cost.split_inclusive(". ").map(str::trim) {
-            if !ours.cost.contains(sentence) {
-                ours.cost = format!("{} {sentence}", ours.cost).trim().to_owned();
-            }
-        }
+        self.wording.extend(&other.wording);
+        ours.description = self.wording.description();
+        ours.cost = self.wording.cost();
 
         ours.overrides.extend(theirs.overrides);
         ours.behaviour = ours.behaviour.take().or(theirs.behaviour);
@@ -216,45 +225,20 @@ impl CandidateChange {
     }
 }
 
-/// Names the groups of clients that `overrides` change, as in "the clients `web` and `jobs`".
-pub(crate) fn name_clients(overrides: &[String]) -> String {
-    let mut groups = Vec::new();
-    for key in overrides.iter().filter_map(|text| override_key(text)) {
-        if let Some((group, _)) = key.rsplit_once(':') {
-            groups.push(format!("`{group}`"));
-        }
-    }
-    groups.dedup();
-    format!("the clients {}", join_with_and(&groups))
-}
-
-/// Returns the part of a value of `--set` that names its target and setting.
-fn override_key(text: &str) -> Option<&str> {
-    text.split_once('=').map(|(key, _)| key)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn combined_changes_name_the_same_clients_and_the_same_cost_once() {
-        let change = |setting: &str, description, cost| {
-            CandidateChange::of_settings(setting, vec![setting.to_owned()], description, cost)
+        let change = |setting: &str, instruction, costs: &[&str]| {
+            CandidateChange::of_clients(setting, vec![setting.to_owned()], instruction, costs)
         };
-        let first = change(
-            "a:x=1",
-            "Change the clients `a`. Do X.",
-            "X is slow. It is rare.",
-        );
-        let second = change(
-            "a:y=1",
-            "Change the clients `a`. Do Y.",
-            "It is rare. Y is big.",
-        );
-        let other = change("b:y=1", "Change the clients `b`. Do Y.", "");
+        let first = change("a:x=1", "Do X.", &["X is slow.", "It is rare."]);
+        let other = change("b:y=1", "Do Y.", &[]);
+        let second = change("a:y=1", "Do Y.", &["It is rare.", "Y is big."]);
 
-        let all = CandidateChange::all_of(&[first, second, other]).unwrap();
+        let all = CandidateChange::all_of(&[first, other, second]).unwrap();
 
         assert_eq!(
             all.change.description,

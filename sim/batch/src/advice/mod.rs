@@ -19,3 +19,4 @@ pub mod report;
 pub mod rule;
 pub mod search;
 pub mod server;
+pub(crate) mod wording;

@@ -8,7 +8,7 @@ use rebound_sim::client::{
 };
 use rebound_sim::scenario::{ClientGroup, Plan};
 
-use super::change::{CandidateChange, name_clients};
+use super::change::CandidateChange;
 use super::client::general_sentence;
 
 /// A change to a client that ends or shortens a chain of redirects.
@@ -33,31 +33,27 @@ impl RedirectRemedy {
     /// Returns it as a change, unless every client is known to have it or to have no use for it.
     pub fn candidate(self, plan: &Plan) -> Option<CandidateChange> {
         let overrides = self.overrides(plan);
-        let (description, price) = if !overrides.is_empty() {
-            (
-                format!(
-                    "Change {}. {}",
-                    name_clients(&overrides),
-                    self.description()
-                ),
-                format!("{} Not every library can do this.", self.price()),
-            )
-        } else if plan.has_external_clients() && self.suits_programs(plan) {
-            (
-                format!("{} The program may do so already.", self.description()),
-                self.price().to_owned(),
-            )
-        } else {
-            return None;
-        };
-
         let label = self.label();
-        Some(CandidateChange::of_settings(
-            &label,
-            overrides,
-            &description,
-            &price,
-        ))
+
+        if !overrides.is_empty() {
+            let costs = [self.price(), "Not every library can do this."];
+            Some(CandidateChange::of_clients(
+                &label,
+                overrides,
+                &self.description(),
+                &costs,
+            ))
+        } else if plan.has_external_clients() && self.suits_programs(plan) {
+            let description = format!("{} The program may do so already.", self.description());
+            Some(CandidateChange::of_settings(
+                &label,
+                overrides,
+                &description,
+                self.price(),
+            ))
+        } else {
+            None
+        }
     }
 
     /// Returns whether it can apply to a program, whose settings are unknown. One that has not

@@ -3,10 +3,11 @@
 use rebound_sim::client::preset;
 use rebound_sim::scenario::Plan;
 
-use crate::advice::change::{CandidateChange, name_clients};
+use crate::advice::change::CandidateChange;
 use crate::advice::client::{
     ModelledRemedy, RecipeChange, imitates_library_with_recipe, preset_name,
 };
+use crate::advice::wording::name_clients;
 
 /// Returns the changes that are worth a run whatever the diagnosis: a recipe for each library, and
 /// the use of Sentinels that the clients ignore.
@@ -24,61 +25,51 @@ pub(super) fn for_remedy(plan: &Plan, remedy: ModelledRemedy) -> Vec<CandidateCh
         return recipes(plan);
     }
 
-    let price = format!(
-        "{} This ran only on a model of the clients, and not every library can do it.",
-        remedy.price()
-    );
-    let description = format!(
-        "Change {}. {}",
-        name_clients(&overrides),
-        remedy.description()
-    );
-    vec![CandidateChange::of_settings(
+    let caveat = "This ran only on a model of the clients, and not every library can do it.";
+    vec![CandidateChange::of_clients(
         remedy.label(),
         overrides,
-        &description,
-        &price,
+        remedy.description(),
+        &[remedy.price(), caveat],
     )]
 }
 
 /// Returns one change for each library that has a recipe, which covers all of its groups.
 fn recipes(plan: &Plan) -> Vec<CandidateChange> {
-    let mut candidates: Vec<CandidateChange> = Vec::new();
-
+    let mut by_library: Vec<Vec<RecipeChange>> = Vec::new();
     for index in 0..plan.modelled_groups().len() {
-        if !imitates_library_with_recipe(plan, index) {
-            continue;
+        if imitates_library_with_recipe(plan, index)
+            && let Some(recipe) = RecipeChange::of_group(plan, index)
+        {
+            let mut libraries = by_library.iter_mut();
+            match libraries.find(|groups| groups[0].phrase() == recipe.phrase()) {
+                Some(groups) => groups.push(recipe),
+                None => by_library.push(vec![recipe]),
+            }
         }
-        let Some(recipe) = RecipeChange::of_group(plan, index) else {
-            continue;
-        };
+    }
+    by_library.into_iter().map(combine_groups).collect()
+}
 
-        let label = recipe.phrase();
-        let position = candidates.iter().position(|other| other.label == label);
-        let position = position.unwrap_or_else(|| {
-            candidates.push(CandidateChange::of_settings(
-                &label,
-                Vec::new(),
-                "",
-                "The recipe states its own price, under \"Price\".",
-            ));
-            candidates.len() - 1
-        });
-
-        let change = &mut candidates[position].change;
-        change.overrides.extend(recipe.overrides);
-        change.description = format!(
-            "Build {} as {label} shows.",
-            name_clients(&change.overrides)
-        );
-        for excerpt in recipe.advice.excerpts {
-            if !change.recipes.contains(&excerpt) {
-                change.recipes.push(excerpt);
+/// Returns the change that applies one recipe to each of the `groups` that use its library.
+fn combine_groups(groups: Vec<RecipeChange>) -> CandidateChange {
+    let label = groups[0].phrase();
+    let mut overrides = Vec::new();
+    let mut excerpts = Vec::new();
+    for group in groups {
+        overrides.extend(group.overrides);
+        for excerpt in group.advice.excerpts {
+            if !excerpts.contains(&excerpt) {
+                excerpts.push(excerpt);
             }
         }
     }
 
-    candidates
+    let description = format!("Build {} as {label} shows.", name_clients(&overrides));
+    let cost = "The recipe states its own price, under \"Price\".";
+    let mut candidate = CandidateChange::of_settings(&label, overrides, &description, cost);
+    candidate.change.recipes = excerpts;
+    candidate
 }
 
 /// Returns the change that gives each group a client for Sentinel, if any group lacks one. That is its
