@@ -3,10 +3,10 @@
 //! A finding is usually rare and its counts are skewed, so a t test of their means misses even a
 //! complete fix. McNemar's exact test needs only each run's verdict.
 
-use rebound_sim::results::{CheckId, JudgedExtent, RunReport, StepReport, Verdict};
+use rebound_sim::results::{CheckId, JudgedExtent, RunReport, Verdict};
 use rebound_sim::scenario::Plan;
 
-/// The probability with which the test may report a difference where there is none.
+/// The probability with which the test may report a difference between equal versions.
 const LEVEL: f64 = 0.05;
 
 /// The seeds whose two runs disagree about a finding. Seeds whose runs agree say nothing about the
@@ -54,15 +54,49 @@ impl PairedVerdicts {
     pub fn is_significant(&self) -> bool {
         self.p_value() <= LEVEL
     }
+
+    /// Returns whether the finding is significantly rarer after the change. That takes five seeds.
+    ///
+    /// A comparison reports either direction, and so needs [`Self::is_significant`]. A search for a
+    /// fix has chosen its direction before these seeds ran, so its test is one-sided.
+    pub(crate) fn is_significant_gain(&self) -> bool {
+        self.gone > self.new && self.p_value() / 2.0 <= LEVEL
+    }
+
+    /// Returns the same seeds, with the runs before and after the change swapped.
+    pub(crate) fn reversed(self) -> PairedVerdicts {
+        PairedVerdicts {
+            gone: self.new,
+            new: self.gone,
+        }
+    }
+}
+
+/// A reason why a run can miss a finding.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(crate) enum EvidenceGap<'r> {
+    /// The action of a step that did not take effect.
+    FailedStep(&'r str),
+    /// A finding which says that the run was cut short, or escaped its checks.
+    Finding(CheckId),
+}
+
+/// Returns the gaps of a run, those of its steps first.
+pub(crate) fn evidence_gaps(run: &RunReport) -> Vec<EvidenceGap<'_>> {
+    let failed = run.steps.iter().filter(|step| step.failed());
+    let checks = run.found().filter_map(CheckId::named);
+    let inconclusive = checks.filter(|check| check.is_inconclusive());
+
+    failed
+        .map(|step| EvidenceGap::FailedStep(&step.action))
+        .chain(inconclusive.map(EvidenceGap::Finding))
+        .collect()
 }
 
 /// Returns whether every step of a run took effect, and nothing stopped it or escaped its checks.
 /// A flagged run's verdict does not tell.
 pub(crate) fn is_conclusive(run: &RunReport) -> bool {
-    let mut checks = run.found().filter_map(CheckId::named);
-    run.verdict != Verdict::Inconclusive
-        && !checks.any(CheckId::is_inconclusive)
-        && !run.steps.iter().any(StepReport::failed)
+    run.verdict != Verdict::Inconclusive && evidence_gaps(run).is_empty()
 }
 
 /// Returns whether a run of `plan` shows that `check` has nothing to find. A run whose failover
@@ -114,6 +148,14 @@ mod tests {
         ] {
             let verdicts = PairedVerdicts { gone, new };
             assert_eq!(verdicts.is_significant(), expected, "{verdicts:?}");
+        }
+    }
+
+    #[test]
+    fn five_seeds_are_the_fewest_that_show_a_gain() {
+        for (gone, new, expected) in [(4, 0, false), (5, 0, true), (0, 5, false)] {
+            let verdicts = PairedVerdicts { gone, new };
+            assert_eq!(verdicts.is_significant_gain(), expected, "{verdicts:?}");
         }
     }
 

@@ -82,7 +82,8 @@ pub struct SuggestedScenarioChange {
     pub description: String,
     /// The cost that the runs do not measure, in a sentence.
     pub cost: String,
-    /// True if it reduces a harm, and loses no more writes. It may still have a price.
+    /// True if runs show that it reduces a harm, loses no more writes, and adds no outage that never
+    /// ends. It may still have a price. In a `fix`, only the status `confirmed` sets it.
     pub recommended: bool,
     /// The settings, as `KEY=VALUE` for `--set`.
     pub overrides: Vec<String>,

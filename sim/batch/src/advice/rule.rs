@@ -1,7 +1,8 @@
 //! The rule that accepts a change, for `run`, `sweep`, `compare --suggest` and the drills.
 //!
 //! A change is offered if it removes a fifth of a harm or more. Any other harm that it adds is its
-//! price, except for lost data: a change that loses more is withheld.
+//! price, with two exceptions. A change is withheld if it loses more data, or if it adds an outage
+//! that never ends.
 
 use std::cmp::Ordering;
 
@@ -43,6 +44,8 @@ pub fn removes_most(before: u64, after: u64) -> bool {
 pub enum ChangeEffect {
     /// It loses more data, so no gain counts.
     LosesMore,
+    /// It adds an outage that never ends, so no gain counts unless a further change ends that.
+    StopsService,
     NoGain,
     /// It removes a fifth of the harm or more.
     Partial,
@@ -117,7 +120,17 @@ impl ChangedFigures {
 
     /// Returns whether the change must not be offered, whatever it gains.
     pub fn withholds(self) -> bool {
+        self.loses_more() || self.stops_service()
+    }
+
+    fn loses_more(self) -> bool {
         loses_more(self.before, self.after) && !self.is_price_of_failover()
+    }
+
+    /// A server that refuses every write loses none, so no saved write excuses such an outage.
+    fn stops_service(self) -> bool {
+        let never_ends = |figures: FailoverFigures| figures.outage() == OutageLength::NeverEnds;
+        never_ends(self.after) && !never_ends(self.before)
     }
 
     fn has_price(self) -> bool {
@@ -134,8 +147,10 @@ impl ChangedFigures {
 
     /// Applies the rule to a change that has these figures, and these `amounts` of one harm.
     pub fn assess(self, amounts: HarmAmounts) -> ChangeAssessment {
-        let effect = if self.withholds() {
+        let effect = if self.loses_more() {
             ChangeEffect::LosesMore
+        } else if self.stops_service() {
+            ChangeEffect::StopsService
         } else {
             amounts.effect()
         };
@@ -288,6 +303,14 @@ fn exceeds(old: u64, new: u64) -> bool {
     new > old + old / 2 + 1
 }
 
+/// Returns whether a report states the growth of a count.
+///
+/// This threshold is lower than that of a price. A price decides between changes, which noise must not
+/// do. A sentence decides nothing, and the reader may mind a smaller growth.
+pub(crate) fn is_notable_growth(old: u64, new: u64) -> bool {
+    new > old + old / 10
+}
+
 fn lasts_longer(before: OutageLength, after: OutageLength) -> bool {
     match (before.known_ns(), after.known_ns()) {
         (Some(old), Some(new)) => new > old + OUTAGE_NOISE.0.max(old / 5),
@@ -400,13 +423,14 @@ mod tests {
     }
 
     #[test]
-    fn a_partial_gain_is_offered_with_its_price_and_only_a_loss_is_withheld() {
+    fn a_partial_gain_is_offered_with_its_price_and_a_loss_or_an_endless_outage_is_withheld() {
         use ChangeEffect::*;
         for (kind, after, effect, has_price) in [
             (Loss, harm(0, secs(10)), Complete, false),
             (Loss, harm(213, secs(10)), Partial, false),
             (Loss, harm(213, secs(30)), Partial, true),
-            (Loss, harm(0, NeverEnds), Complete, true),
+            (Loss, harm(0, UntilRestarted), Complete, true),
+            (Loss, harm(0, NeverEnds), StopsService, true),
             (Loss, harm(300, secs(10)), NoGain, false),
             (Outage, harm(353, secs(7)), Partial, false),
             (Outage, harm(353, secs(8)), NoGain, false),
@@ -423,6 +447,19 @@ mod tests {
     }
 
     #[test]
+    fn an_outage_that_never_ended_anyway_withholds_nothing() {
+        assert!(assess(Loss, harm(100, NeverEnds), harm(0, NeverEnds)).is_accepted());
+    }
+
+    #[test]
+    fn a_report_states_every_growth_that_is_a_price() {
+        for old in 0..50 {
+            let price = (old..).find(|new| exceeds(old, *new)).unwrap();
+            assert!(is_notable_growth(old, price), "{old}");
+        }
+    }
+
+    #[test]
     fn a_larger_change_must_be_clearly_better() {
         let leaves = |lost| assess(Loss, harm(100, secs(1)), harm(lost, secs(1)));
         assert!(leaves(10).beats(leaves(40)));
@@ -430,7 +467,7 @@ mod tests {
         assert!(leaves(45).beats(leaves(55)));
         assert!(!leaves(100).beats(leaves(100)));
 
-        let costly = assess(Loss, harm(100, secs(1)), harm(0, NeverEnds));
+        let costly = assess(Loss, harm(100, secs(1)), harm(0, UntilRestarted));
         assert!(leaves(10).beats(costly) && costly.beats(leaves(70)));
 
         let lucky = ChangeAssessment {

@@ -186,19 +186,26 @@ fn combine<E: ChangeExperiment>(
     let mut best = start.cloned();
 
     while changes.len() < MAX_COMBINED {
-        let mut candidates = experiment.candidates(&changes)?.into_iter();
-        let Some(next) = candidates.find(|change| !seen.contains(change)) else {
+        let mut candidates = experiment.candidates(&changes)?;
+        candidates.retain(|change| !seen.contains(change));
+        let Some((next, others)) = candidates.split_first() else {
             break;
         };
         seen.push(next.clone());
-        changes.push(next);
+        changes.push(next.clone());
 
-        let assessment = match experiment.screen(&changes)? {
-            Some(assessment) if assessment.effect != ChangeEffect::LosesMore => assessment,
-            Some(_) | None => {
-                changes.pop();
-                continue;
-            }
+        let mut screened = experiment.screen(&changes)?;
+        if screened.is_some_and(|found| found.effect == ChangeEffect::StopsService)
+            && let Some((partner, together)) = restore_service(experiment, &changes, others)?
+        {
+            seen.push(partner.clone());
+            changes.push(partner);
+            screened = Some(together);
+        }
+
+        let Some(assessment) = screened.filter(|found| found.effect >= ChangeEffect::NoGain) else {
+            changes.pop();
+            continue;
         };
         if beats_best(assessment, best.as_ref()) {
             best = Some(ChangeProposal {
@@ -216,6 +223,24 @@ fn combine<E: ChangeExperiment>(
     };
     let needed = drop_needless(experiment, best)?;
     Ok(Some(needed).filter(|needed| needed.changes.len() > 1))
+}
+
+/// Returns the first of `others` with which `changes` are accepted, although they stop the service by
+/// themselves. A primary that requires a replica, for example, may need a second one.
+fn restore_service<E: ChangeExperiment>(
+    experiment: &mut E,
+    changes: &[E::Change],
+    others: &[E::Change],
+) -> Result<Option<(E::Change, ChangeAssessment)>, Error> {
+    for other in others {
+        let together = [changes, std::slice::from_ref(other)].concat();
+        if let Some(assessment) = experiment.screen(&together)?
+            && assessment.is_accepted()
+        {
+            return Ok(Some((other.clone(), assessment)));
+        }
+    }
+    Ok(None)
 }
 
 /// Drops each change without which the result is no worse, the largest first.
@@ -251,13 +276,13 @@ fn drop_needless<E: ChangeExperiment>(
 
 #[cfg(test)]
 mod tests {
-    use rebound_trial::figures::FailoverFigures;
+    use rebound_trial::figures::{FailoverFigures, OutageLength};
 
     use super::*;
     use crate::advice::rule::{ChangedFigures, HarmAmounts};
 
     /// Changes are letters, and capitals are last resorts. The functions return what remains of a
-    /// harm of 100.
+    /// harm of 100. The change `x` stops the service, unless it comes with `y`.
     struct LetterExperiment {
         candidates: &'static str,
         screened: fn(&str) -> u64,
@@ -265,9 +290,13 @@ mod tests {
     }
 
     fn assess(changes: &[char], remaining: fn(&str) -> u64) -> ChangeAssessment {
+        let mut after = FailoverFigures::default();
+        if changes.contains(&'x') && !changes.contains(&'y') {
+            after.write_outage = Some(OutageLength::NeverEnds);
+        }
         let figures = ChangedFigures {
             before: FailoverFigures::default(),
-            after: FailoverFigures::default(),
+            after,
             enables_failover: false,
         };
         figures.assess(HarmAmounts {
@@ -329,6 +358,13 @@ mod tests {
             if has_both { 0 } else { 100 }
         };
         assert_eq!(found("abcd", remaining, remaining).as_deref(), Some("ac"));
+    }
+
+    #[test]
+    fn a_change_that_stops_the_service_is_found_only_with_one_that_restores_it() {
+        let remaining = |changes: &str| if changes.contains('x') { 0 } else { 100 };
+        assert_eq!(found("xab", remaining, remaining), None);
+        assert_eq!(found("xay", remaining, remaining).as_deref(), Some("xy"));
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! number of runs follows from the number of events in the first run, never from the wall clock.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
@@ -274,6 +274,11 @@ impl ScenarioChangeSearch<'_> {
                     ChangeScreening::Assessed(found) if found.effect == ChangeEffect::LosesMore => {
                         "more lost writes in screening".to_owned()
                     }
+                    ChangeScreening::Assessed(found)
+                        if found.effect == ChangeEffect::StopsService =>
+                    {
+                        "an outage that never ends in screening".to_owned()
+                    }
                     ChangeScreening::Assessed(found) if found.is_accepted() => {
                         SMALLER_GAIN.to_owned()
                     }
@@ -352,11 +357,12 @@ impl ScenarioChangeSearch<'_> {
 
     /// Assesses a change for each harm, from its `runs` of the comparison's seeds.
     fn assess(&self, change: &CandidateChange, runs: &RunsBySeed) -> Vec<ChangeAssessment> {
-        // The screening has shown that the change does not prevent the failover.
+        // The screening has shown that the change neither prevents the failover nor stops the service.
         let rerun = |(report, metrics): &(RunReport, RunMetrics)| Rerun {
             report: Arc::new(report.clone()),
             stale_reads: metrics.value(Metric::StaleReads),
             has_promotion: false,
+            endless_outages: BTreeSet::new(),
         };
         let pairs: Vec<(u64, RunPair)> = runs
             .iter()

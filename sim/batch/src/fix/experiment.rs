@@ -27,7 +27,7 @@ const MAX_SCREENING_SEEDS: usize = 4;
 #[derive(Clone)]
 pub(crate) enum ChangeScreening {
     Assessed(ChangeAssessment),
-    /// Its runs prove nothing, for this reason.
+    /// Its runs prove no gain, for this reason.
     Incomparable(String),
 }
 
@@ -187,11 +187,20 @@ impl ChangeExperiment for ScenarioExperiment<'_> {
         };
 
         let mut seeds = self.screening_seeds.iter().zip(&pairs.0);
-        let problem = seeds.find_map(|(seed, pair)| {
+        let mut problem = seeds.find_map(|(seed, pair)| {
             let why = pair.why_incomparable(self.harm)?;
             Some(format!("with seed {seed}, {why}"))
         });
         let assessment = pairs.assess(self.harm, &change);
+
+        // The faults can hide that a change does harm all the time, since they cause errors too.
+        if problem.is_none()
+            && assessment.is_accepted()
+            && let Some(healthy) = self.reruns.healthy_pair(changes)?
+            && healthy.denies_service()
+        {
+            problem = Some("commands go unserved even without a fault".to_owned());
+        }
         let is_comparable = problem.is_none();
 
         if changes.len() == 1 {

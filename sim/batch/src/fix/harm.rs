@@ -9,10 +9,7 @@ use crate::advice::change::{CandidateChange, ChangeBasis};
 use crate::advice::rule::{
     ChangeAssessment, ChangeEffect, ChangedFigures, HarmAmounts, OUTAGE_NOISE,
 };
-use crate::paired::PairedVerdicts;
-
-/// The probability with which a change that only shifts the timing may pass for a gain.
-const LEVEL: f64 = 0.05;
+use crate::paired::{EvidenceGap, PairedVerdicts, evidence_gaps};
 
 /// A quantity that a change should lower.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -156,21 +153,19 @@ impl RunPair {
     pub fn why_incomparable(&self, harm: TargetHarm) -> Option<String> {
         let before = &self.before.report;
         let after = &self.after.report;
-        let failed_before = |action: &str| {
-            let mut steps = before.steps.iter();
-            steps.any(|step| step.failed() && *step.action == *action)
-        };
-        let is_new_gap =
-            |check: &CheckId| check.is_inconclusive() && count_findings(before, *check) == 0;
-        let mut steps = after.steps.iter();
+
+        // A comparison needs conclusive runs, since it claims that a finding is absent. A fix claims
+        // only a gain, so a gap that both runs have, such as a step that always fails, does no harm.
+        let old_gaps = evidence_gaps(before);
+        let mut gaps = evidence_gaps(after).into_iter();
 
         if let Some(stop) = &after.stopped {
             Some(format!("the run exceeded {}", stop.setting))
-        } else if let Some(step) = steps.find(|step| step.failed() && !failed_before(&step.action))
-        {
-            Some(format!("\"{}\" did not take effect", step.action))
-        } else if let Some(gap) = after.found().filter_map(CheckId::named).find(is_new_gap) {
-            Some(format!("the run has a {} finding", gap.name()))
+        } else if let Some(gap) = gaps.find(|gap| !old_gaps.contains(gap)) {
+            Some(match gap {
+                EvidenceGap::FailedStep(action) => format!("\"{action}\" did not take effect"),
+                EvidenceGap::Finding(check) => format!("the run has a {} finding", check.name()),
+            })
         } else if self.before.has_promotion && !self.after.has_promotion {
             Some("no replica was promoted".to_owned())
         } else if kept_commands(after) < kept_commands(before) / 4 {
@@ -192,6 +187,18 @@ impl RunPair {
             .failed
             .saturating_sub(before.failed + before.unfinished);
         added > before.issued / 20 && after.served <= before.served + before.served / 10
+    }
+
+    /// Returns whether the change adds an outage that never ends, or fails a further twentieth of the
+    /// commands. It compares shares, because a limit on events can stop the runs at different times.
+    pub fn denies_service(&self) -> bool {
+        let failed_percent = |run: &Rerun| {
+            let commands = &run.report.commands;
+            100 * commands.failed / commands.issued.max(1)
+        };
+        let adds_errors = failed_percent(&self.after) > failed_percent(&self.before) + 5;
+        let adds_outage = !(self.after.endless_outages).is_subset(&self.before.endless_outages);
+        adds_errors || adds_outage
     }
 
     fn amounts(&self, harm: TargetHarm) -> HarmAmounts {
@@ -250,9 +257,19 @@ impl PairedRuns {
     }
 
     /// Returns whether a shift of the timing alone would rarely improve so many more seeds than it
-    /// worsens. Only a gain is of interest, so the test is one-sided, and five seeds can pass it.
+    /// worsens.
     pub fn shows_gain(&self, harm: TargetHarm) -> bool {
-        is_significant_gain(self.verdicts(harm))
+        self.verdicts(harm).is_significant_gain()
+    }
+
+    /// Returns whether an outage that never ends is new, or occurs in over twice as many seeds. A
+    /// shift of the timing only moves it to other seeds.
+    fn stops_service(&self) -> bool {
+        let mut unserved = self.0.iter().flat_map(|pair| &pair.after.endless_outages);
+        unserved.any(|commands| {
+            let [before, after] = self.totals(|run| run.endless_outages.contains(commands).into());
+            after > 2 * before
+        })
     }
 
     /// Applies the rule to the totals of the runs.
@@ -273,12 +290,14 @@ impl PairedRuns {
         };
         let mut assessment = figures.assess(amounts);
 
+        // The figures have only the longest outage, which hides one of other clients or commands.
+        if self.stops_service() {
+            assessment.effect = assessment.effect.min(ChangeEffect::StopsService);
+        }
+
         // The totals tolerate the noise of one run. Many seeds can show a smaller loss.
         let of_losses = self.verdicts(TargetHarm::of_check(CheckId::LostWrite));
-        let loses_more = is_significant_gain(PairedVerdicts {
-            gone: of_losses.new,
-            new: of_losses.gone,
-        });
+        let loses_more = of_losses.reversed().is_significant_gain();
         if loses_more && !figures.is_price_of_failover() {
             assessment.effect = ChangeEffect::LosesMore;
         }
@@ -312,10 +331,6 @@ impl PairedRuns {
         assessment.may_be_luck = true;
         assessment
     }
-}
-
-fn is_significant_gain(verdicts: PairedVerdicts) -> bool {
-    verdicts.gone > verdicts.new && verdicts.p_value() / 2.0 <= LEVEL
 }
 
 /// Returns the sums of the counts of some runs, and their longest outages.

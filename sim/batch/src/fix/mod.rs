@@ -209,7 +209,7 @@ impl FlaggedRun<'_> {
     ) -> FindingFix {
         let command = self.command(&candidate, seeds.max(MIN_COMMAND_SEEDS));
         let mut change = candidate.change;
-        change.recommended = true;
+        change.recommended = status == FixStatus::Confirmed;
 
         FindingFix {
             check: finding.check,

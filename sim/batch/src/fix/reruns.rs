@@ -1,17 +1,19 @@
 //! Runs a scenario with changes, each seed only once, and within a budget of events.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rebound_diagnosis::report::ExplainedOutage;
+use rebound_engine::Time;
 use rebound_sim::check::StaleReadDetector;
-use rebound_sim::results::RunReport;
+use rebound_sim::results::{ReadOrWrite, RunReport};
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::trace::{ClientOutage, Event, LostWritesByTime, Record, Sink};
 use rebound_sim::valkey::{Role, ServerEvent};
 
 use super::harm::RunPair;
 use crate::advice::change::CandidateChange;
+use crate::advice::rule::OUTAGE_NOISE;
 use crate::error::{Error, RunError};
 use crate::explain::try_run_with_phases;
 use crate::pool::Pool;
@@ -23,6 +25,17 @@ const SETUP_EVENTS: u64 = 2_000;
 /// The explanation of an outage costs about as much as this many runs.
 const RUNS_PER_EXPLANATION: u64 = 3;
 
+/// The most events of a run without faults in a search with a budget, which they do not count
+/// towards. A change that harms a healthy deployment does so from the start.
+const HEALTHY_EVENTS: u64 = 50_000;
+
+/// The reads or the writes of one group of clients.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct GroupCommands {
+    pub group: usize,
+    pub are_writes: bool,
+}
+
 /// The results of one run.
 #[derive(Clone)]
 pub(crate) struct Rerun {
@@ -31,6 +44,9 @@ pub(crate) struct Rerun {
     pub stale_reads: u64,
     /// True if a node that began as a replica has become a primary.
     pub has_promotion: bool,
+    /// The commands that had long gone unserved when the run ended, and the writes that were still
+    /// being lost.
+    pub endless_outages: BTreeSet<GroupCommands>,
 }
 
 /// A sink for the facts of a [`Rerun`] that its report lacks.
@@ -39,6 +55,26 @@ struct RerunSink<'a> {
     freshness: StaleReadDetector,
     stale_reads: u64,
     has_promotion: bool,
+    endless_outages: BTreeSet<GroupCommands>,
+    groups_with_losses: Vec<usize>,
+    /// A time just after the last lost write was acknowledged.
+    losses_until: Time,
+}
+
+impl RerunSink<'_> {
+    /// Counts writes that are lost until the load ends as unserved. A change that makes them fail
+    /// instead has revealed an outage, and not caused one.
+    fn add_endless_losses(&mut self) {
+        if self.losses_until + ClientOutage::LONGEST_SILENCE < self.plan.limits.load_until {
+            return;
+        }
+        for &group in &self.groups_with_losses {
+            self.endless_outages.insert(GroupCommands {
+                group,
+                are_writes: true,
+            });
+        }
+    }
 }
 
 impl Sink for RerunSink<'_> {
@@ -49,6 +85,28 @@ impl Sink for RerunSink<'_> {
         } else if let Event::Node(node, ServerEvent::Role { role, .. }) = record.event {
             let was_replica = self.plan.root_of(node) != node;
             self.has_promotion |= was_replica && role == Role::Primary;
+        }
+    }
+
+    fn lost_writes_by_group(&mut self, counts: &BTreeMap<usize, u64>) {
+        let with_losses = counts.iter().filter(|(_, count)| **count > 0);
+        self.groups_with_losses = with_losses.map(|(group, _)| *group).collect();
+    }
+
+    fn lost_writes(&mut self, bins: &LostWritesByTime) {
+        self.losses_until = Time(bins.width_ns().saturating_mul(bins.sums().len() as u64));
+    }
+
+    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        for outage in outages {
+            // A command that fails just before the end begins an outage that nothing can end.
+            if !outage.has_ended && outage.until.since(outage.since) > OUTAGE_NOISE {
+                let (group, _) = self.plan.group_of(outage.client.0);
+                self.endless_outages.insert(GroupCommands {
+                    group,
+                    are_writes: outage.kind == ReadOrWrite::Write,
+                });
+            }
         }
     }
 }
@@ -64,13 +122,18 @@ fn execute(case: &RunSpec) -> Result<Option<Rerun>, Error> {
         freshness: StaleReadDetector::new(&recorded.plan),
         stale_reads: 0,
         has_promotion: false,
+        endless_outages: BTreeSet::new(),
+        groups_with_losses: Vec::new(),
+        losses_until: Time::ZERO,
     };
 
     let results = optional(recorded.try_run(&mut sink))?;
+    sink.add_endless_losses();
     Ok(results.map(|(report, _)| Rerun {
         report: Arc::new(report),
         stale_reads: sink.stale_reads,
         has_promotion: sink.has_promotion,
+        endless_outages: sink.endless_outages,
     }))
 }
 
@@ -96,6 +159,8 @@ pub(crate) struct Reruns {
     /// True if a run was left out for want of budget.
     pub is_exhausted: bool,
     runs: BTreeMap<RerunKey, Option<Rerun>>,
+    /// The runs without any step or fault.
+    healthy_runs: BTreeMap<RerunKey, Option<Rerun>>,
     outages: BTreeMap<RerunKey, Vec<ExplainedOutage>>,
 }
 
@@ -113,6 +178,7 @@ impl Reruns {
             estimate: 0,
             is_exhausted: false,
             runs: BTreeMap::new(),
+            healthy_runs: BTreeMap::new(),
             outages: BTreeMap::new(),
         }
     }
@@ -218,6 +284,35 @@ impl Reruns {
         };
         let after = self.run(changes, seed, reserve)?;
         Ok(after.map(|after| RunPair { before, after }))
+    }
+
+    /// Returns the runs without and with `changes` of the scenario without its steps and faults.
+    pub fn healthy_pair(&mut self, changes: &[CandidateChange]) -> Result<Option<RunPair>, Error> {
+        let before = self.healthy_run(&[])?;
+        let after = self.healthy_run(changes)?;
+        Ok((before.zip(after)).map(|(before, after)| RunPair { before, after }))
+    }
+
+    fn healthy_run(&mut self, changes: &[CandidateChange]) -> Result<Option<Rerun>, Error> {
+        let seed = self.case.seed;
+        let key = key(changes, seed);
+        if let Some(known) = self.healthy_runs.get(&key) {
+            return Ok(known.clone());
+        }
+        let Some(changed) = self.changed(changes, seed) else {
+            return Ok(None);
+        };
+
+        let mut plan = changed.plan.with_steps(|_| false);
+        plan.faults.specs.clear();
+        plan.choices = None;
+        if self.budget.is_some() {
+            plan.limits.max_events = plan.limits.max_events.min(HEALTHY_EVENTS);
+        }
+
+        let rerun = execute(&RunSpec::new(Arc::new(plan), changed.behaviour, seed))?;
+        self.healthy_runs.insert(key, rerun.clone());
+        Ok(rerun)
     }
 
     /// Executes each candidate with each seed on several threads. This ignores any budget.

@@ -1,5 +1,6 @@
 //! Tests of the assessment of paired runs.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_sim::results::{CheckId, RunReport};
@@ -7,6 +8,7 @@ use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
 
 use super::*;
+use crate::advice::search::ChangeExperiment;
 
 const ERRORS: TargetHarm = TargetHarm::of_measure(HarmMeasure::FailedCommands);
 
@@ -23,6 +25,7 @@ fn run(edit: impl FnOnce(&mut RunReport)) -> Rerun {
         report: Arc::new(report),
         stale_reads: 0,
         has_promotion: true,
+        endless_outages: BTreeSet::new(),
     }
 }
 
@@ -135,4 +138,101 @@ fn fixed_choices_apply_only_to_their_own_seed() {
     let fixed = RunSpec::new(Arc::clone(&plan), plan.behaviour, 2);
     assert_eq!(trace(1), fixed.run(&mut NoTrace).unwrap().trace_hash);
     assert_ne!(trace(2), trace(3));
+}
+
+/// The primary is cut off from its replica and goes on serving, until the replica replaces it.
+const SPLIT_BRAIN: &str = "
+name: s
+version: '9.1'
+nodes: [{name: a}, {name: b, replica_of: a}]
+clients: [{name: app, workload: {mix: {set: 1}, pace: {closed: {workers: 1, think: 100ms}}}}]
+timeline:
+  - {at: 1s, do: {cut: {from: b, to: a, both_ways: true, lasts: 20s}}}
+  - {at: 20s, do: {command: {node: b, run: [REPLICAOF NO ONE]}}}
+  - {at: 22s, do: {command: {node: a, run: [REPLICAOF b 6379]}}}
+phases: {faults_until: 23s, load_until: 24s}";
+
+fn reruns_of(scenario: &str) -> Reruns {
+    let plan = Arc::new(parse(scenario, "s.yaml").unwrap());
+    Reruns::new(RunSpec::new(Arc::clone(&plan), plan.behaviour, 1))
+}
+
+fn requiring_replicas(count: u32) -> CandidateChange {
+    let overrides = vec![
+        format!("min-replicas-to-write={count}"),
+        "min-replicas-max-lag=3".to_owned(),
+    ];
+    CandidateChange::of_settings(&count.to_string(), overrides, "", "")
+}
+
+#[test]
+fn a_change_that_ends_a_loss_is_withheld_if_writes_are_never_served_again() {
+    let change = requiring_replicas(1);
+    let pair = reruns_of(SPLIT_BRAIN).pair(std::slice::from_ref(&change), 1, 0);
+    let pairs = PairedRuns(vec![pair.unwrap().unwrap()]);
+
+    let [before, after] = pairs.totals(|run| run.report.writes.lost);
+    assert!(after < before / 2, "{before} {after}");
+    let assessment = pairs.assess(TargetHarm::of_check(CheckId::LostWrite), &change);
+    assert_eq!(assessment.effect, ChangeEffect::StopsService);
+}
+
+#[test]
+fn a_change_that_refuses_commands_without_any_fault_is_no_fix() {
+    // The client never finds the new primary, so its writes end in an outage with or without a change.
+    let scenario = SPLIT_BRAIN
+        .replace(
+            "command: {node: a, run: [REPLICAOF b 6379]}",
+            "crash: {node: a}",
+        )
+        .replace("load_until: 24s", "load_until: 30s")
+        .replace("mix: {set: 1}", "mix: {set: 1, get: 1}");
+    let mut reruns = reruns_of(&scenario);
+    let harm = TargetHarm::of_check(CheckId::LostWrite);
+    let mut experiment = ScenarioExperiment::new(&mut reruns, harm, vec![1]);
+
+    let with_one = experiment.screen(&[requiring_replicas(1)]).unwrap();
+    assert!(with_one.unwrap().is_accepted());
+
+    assert!(
+        experiment
+            .screen(&[requiring_replicas(2)])
+            .unwrap()
+            .is_none()
+    );
+    let ChangeScreening::Incomparable(why) = &experiment.screened["2"] else {
+        panic!("the change was assessed");
+    };
+    assert!(why.contains("without a fault"), "{why}");
+}
+
+#[test]
+fn only_a_confirmed_fix_is_recommended() {
+    // The release candidate loses every transaction after the failover, and the upgrade fails them.
+    let scenario = "
+name: s
+version: 8.0.0-rc1
+nodes: [{name: old}, {name: new, replica_of: old}]
+clients: [{name: tx, count: 1, library: valkey-java, workload: {mix: {multi: 1}}}]
+timeline: [{at: 1s, do: {command: {node: old, run: [FAILOVER TIMEOUT 5000]}}}]";
+    let case = reruns_of(scenario).case;
+    let report = case.run(&mut NoTrace).unwrap();
+    let flagged = FlaggedRun {
+        case: &case,
+        report: &report,
+        outages: &[],
+    };
+
+    for (budget, status) in [
+        (0, FixStatus::NotRun),
+        (7 * Reruns::cost(&report), FixStatus::Unconfirmed),
+        (EVENT_BUDGET, FixStatus::Confirmed),
+    ] {
+        let fix = flagged.fix(budget).unwrap().unwrap();
+        assert_eq!(fix.status, status);
+        assert_eq!(
+            fix.change.unwrap().recommended,
+            status == FixStatus::Confirmed
+        );
+    }
 }

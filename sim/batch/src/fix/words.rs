@@ -12,6 +12,7 @@ use super::harm::{
 };
 use super::reruns::Rerun;
 use crate::advice::report::FixReruns;
+use crate::advice::rule::is_notable_growth;
 
 /// A shorter wait is not worth a sentence.
 const NOTABLE_WAIT: Duration = Duration::millis(50);
@@ -52,7 +53,7 @@ fn effect(pairs: &PairedRuns, check: CheckId) -> String {
             HarmMeasure::DuplicateWrites
             | HarmMeasure::Outage
             | HarmMeasure::FailedCommands
-            | HarmMeasure::Findings(_) => &format!("There is then no {} finding", check.name()),
+            | HarmMeasure::Findings(_) => &format!("The check {} then finds nothing", check.name()),
         };
         let flagged = grouped(reruns.flagged_before);
         return format!("{gone} in {seeds}, of which {flagged} had the finding.");
@@ -110,32 +111,32 @@ fn waits(pairs: &PairedRuns, check: CheckId) -> Vec<String> {
     grown
 }
 
-/// Describes each count of a harm that has grown by more than a tenth, and any further lost write.
+/// Describes each count of a harm that has grown notably, and any further lost write.
 fn prices(pairs: &PairedRuns) -> Option<String> {
-    let counts = [
-        ("lost writes", pairs.totals(|run| run.report.writes.lost), 0),
+    let describe = |name: &str, before: u64, after: u64| {
+        format!("{name} from {} to {}", grouped(before), grouped(after))
+    };
+
+    let mut grown = Vec::new();
+    let [before, after] = pairs.totals(|run| run.report.writes.lost);
+    if after > before {
+        grown.push(describe("lost writes", before, after));
+    }
+
+    for (name, [before, after]) in [
         (
             "repeated writes",
             pairs.totals(|run| run.report.writes.duplicated),
-            10,
         ),
-        ("errors", pairs.totals(|run| run.report.commands.failed), 10),
+        ("errors", pairs.totals(|run| run.report.commands.failed)),
         (
             "unfinished commands",
             pairs.totals(|run| run.report.commands.unfinished),
-            10,
         ),
-        ("stale reads", pairs.totals(|run| run.stale_reads), 10),
-    ];
-
-    let mut grown = Vec::new();
-    for (name, [before, after], tolerated_percent) in counts {
-        if after > before + before * tolerated_percent / 100 {
-            grown.push(format!(
-                "{name} from {} to {}",
-                grouped(before),
-                grouped(after)
-            ));
+        ("stale reads", pairs.totals(|run| run.stale_reads)),
+    ] {
+        if is_notable_growth(before, after) {
+            grown.push(describe(name, before, after));
         }
     }
     (!grown.is_empty()).then(|| format!("It raises {}.", join_with_and(&grown)))

@@ -30,7 +30,7 @@ pub enum RemedyObjection {
     /// The run does not finish, so it may lose data.
     Unfinished(ScreeningCase),
     /// The answers before and after.
-    LosesMore(ScreeningCase, Box<[DrillHarm; 2]>),
+    Withheld(ScreeningCase, Box<[DrillHarm; 2]>),
     /// An objection to their combination with the changes that are already recommended.
     Together(Box<RemedyObjection>),
 }
@@ -82,7 +82,7 @@ impl SafetyFindings {
                 let [before, after] = answers.map(|harm| harm.measured);
                 let figures = DrillChange::figures(changes, before, after);
                 if figures.withholds() {
-                    self.objection = Some(RemedyObjection::LosesMore(case.clone(), answers));
+                    self.objection = Some(RemedyObjection::Withheld(case.clone(), answers));
                     return;
                 }
 

@@ -48,7 +48,7 @@ impl RemedyObjection {
 
         match self {
             Self::Unfinished(case) => format!("{} then has no firm answer", subject(case)),
-            Self::LosesMore(case, answers) => {
+            Self::Withheld(case, answers) => {
                 let [before, after] = answers.map(DrillHarm::describe);
                 format!(
                     "{} under a light load then {after}, whereas it now {before}",

@@ -212,7 +212,8 @@ fn replication_settings(plan: &Plan) -> Vec<SettingChange> {
         config.min_replicas_to_write == 0
             || config.min_replicas_max_lag > Duration::secs(MAX_LAG_SECONDS)
     };
-    // A primary without a replica would refuse every write, even before any fault.
+    // A primary without a replica would refuse every write, even before any fault. The search would
+    // find that out, but a fix that is not run has only this guard.
     let all_have_replicas = !replicas_by_primary(plan).iter().any(Vec::is_empty);
     if all_have_replicas && configs(plan).any(is_lax) {
         changes.push(SettingChange::RequireReplicas {
@@ -291,7 +292,7 @@ fn cluster_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
 }
 
 /// Returns a limit with room for twice the scenario's connections, since a client that moves can
-/// still have its old ones. There is none if the scenario needs less than it has.
+/// still have its old ones. Returns `None` if the present limit suffices.
 fn higher_client_limit(plan: &Plan) -> Option<SettingChange> {
     let of_clients: u64 = plan
         .groups
