@@ -5,7 +5,7 @@
 
 use super::report::MeanDifference;
 
-/// The probability with which a comparison may report a difference where there is none.
+/// The probability with which a comparison may report a difference between equal versions.
 const LEVEL: f64 = 0.05;
 
 /// Beyond this many degrees of freedom, the quantiles change by less than 1%.
@@ -137,7 +137,7 @@ mod tests {
                 let mut value = || draw.between(0, 30).pow(3) as i64;
                 let mut column = |_| (0..seeds).map(|_| value() - value()).collect();
                 let columns: Vec<Vec<i64>> = (0..8).map(&mut column).collect();
-                (means_with_intervals(&columns).iter()).any(|it| it.is_significant(seeds, 8))
+                (means_with_intervals(&columns).iter()).any(|mean| mean.is_significant(seeds, 8))
             };
             let errors = (0..1_000).filter(errs).count();
             assert!((1..=50).contains(&errors), "{seeds}: {errors}");

@@ -71,7 +71,7 @@ pub struct ScenarioComparison {
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub scenario_path: String,
     /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
-    /// `--program GROUP=COMMAND`. Missing if there are none.
+    /// `--program GROUP=COMMAND`. Missing if the command had neither.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     /// Hash of the scenario file, 32 hexadecimal digits.
@@ -88,7 +88,7 @@ pub struct BehaviourResults {
     /// The behaviour's name.
     pub behaviour: String,
     /// The rules that were read from Valkey's source but never compared with a real server, such as
-    /// `clusters of 9.2`. Missing if there are none.
+    /// `clusters of 9.2`. Missing if all rules were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_compared: Option<String>,
     /// Runs by verdict.

@@ -39,7 +39,7 @@ pub(crate) struct CompareScenarioCheckpoint {
     /// The path as given on the command line.
     pub scenario_path: String,
     /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
-    /// `--program GROUP=COMMAND`. Missing if there are none.
+    /// `--program GROUP=COMMAND`. Missing if the command had neither.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overrides: Vec<String>,
     pub scenario_hash: String,

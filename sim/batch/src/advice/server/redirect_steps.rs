@@ -218,9 +218,13 @@ pub(super) fn repoint_replicas(plan: &Plan) -> Vec<TimelineStepEdit> {
         }
     }
 
+    if added.is_empty() {
+        return Vec::new();
+    }
+
     // At the end of the timeline, the new steps interrupt no sequence.
     let mut written = steps::read(plan);
-    let Some(last) = written.pop().filter(|_| !added.is_empty()) else {
+    let Some(last) = written.pop() else {
         return Vec::new();
     };
     added.insert(0, last);

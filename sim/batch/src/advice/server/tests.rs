@@ -61,8 +61,12 @@ fn only_features_of_the_version_are_suggested() {
     ] {
         for (version, expected) in [("8.1", false), ("redis-8.0", false), ("9.0", true)] {
             let labels = labels(&baseline(version, topology, &shutdown));
-            assert!(labels.iter().any(|it| it == "fail over before stopping"));
-            let found = labels.iter().any(|it| it == feature);
+            assert!(
+                labels
+                    .iter()
+                    .any(|label| label == "fail over before stopping")
+            );
+            let found = labels.iter().any(|label| label == feature);
             assert_eq!(found, expected, "{feature} in {version}");
         }
     }

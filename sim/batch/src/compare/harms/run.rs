@@ -79,7 +79,9 @@ impl HarmRecorder {
 
         let counts = |(index, group): (usize, &ClientGroupTally)| {
             let prefix = format!("{}/", group.name);
-            let own = bounced.iter().filter(|it| it.client.starts_with(&prefix));
+            let own = bounced
+                .iter()
+                .filter(|bounce| bounce.client.starts_with(&prefix));
             let lost = self.lost_writes.get(&index).copied().unwrap_or(0);
             let stale = self.stale_reads.get(&index).copied().unwrap_or(0);
             let reads_judged = self.judged_reads(plan, report, index, group);

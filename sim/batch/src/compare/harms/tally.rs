@@ -114,7 +114,11 @@ impl HarmTally {
         let is_complete = self.runs == runs;
 
         let groups = results.groups.iter().enumerate().map(|(index, group)| {
-            let tally = self.groups.get(index).filter(|_| is_complete);
+            let tally = if is_complete {
+                self.groups.get(index)
+            } else {
+                None
+            };
             group_harm(group, tally)
         });
         let changes = self.findings.iter();
