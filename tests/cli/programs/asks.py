@@ -115,6 +115,40 @@ def hangs():
         link.recv(99)
 
 
+def reads(name, timeout, delay=0):
+    """Reads until it is served, and prints the seconds since the failover. 0 is no timeout."""
+    send("SET a 1")
+    link = socket.create_connection((send("GET a")[0], 6379))
+    link.settimeout(float(timeout) or None)
+    rebound.failover(name)
+    start = time.monotonic()
+    time.sleep(float(delay))
+    try:
+        link.sendall(b"GET a\r\n")
+        link.recv(99)
+    except OSError:
+        link.close()
+    while True:
+        try:
+            if send("GET a")[1] == "1":
+                break
+        except OSError:
+            pass
+        time.sleep(0.1)
+    print(round(time.monotonic() - start))
+
+
+def parallel(*steps):
+    """Prints the reply to each "TEST:COMMAND". Each test has its own connection."""
+    links = {}
+    for step in steps:
+        test, line = step.split(":")
+        if test not in links:
+            links[test] = socket.create_connection(rebound._control)
+        links[test].sendall(line.encode() + b"\r\n")
+        print(links[test].recv(999).decode().strip())
+
+
 def late_write():
     with socket.create_connection((rebound.host, rebound.port)) as link:
         rebound.failover("partition")

@@ -107,6 +107,26 @@ fn an_armed_failover_meets_its_request_at_each_stage() {
 }
 
 #[test]
+fn parallel_tests_get_their_own_names_and_cannot_overlap() {
+    let both = "parallel 'a:TEST first' 'b:TEST second'";
+    let overlapping = passed(
+        MODEL,
+        &format!("{both} 'b:FAILOVER crash' 'a:FAILOVER planned' a:RESET b:WAIT-RECOVERED b:RESET"),
+    );
+    let refusal = r#"-ERR the test \"first\" overlaps the failovers of \"second\""#;
+    assert_in_order(&overlapping["output"].to_string(), &[refusal, refusal]);
+    assert_eq!(column(&overlapping, "/test"), json!(["second"]));
+
+    let in_turn = passed(
+        MODEL,
+        &format!(
+            "{both} 'a:FAILOVER crash' a:WAIT-RECOVERED a:RESET 'b:FAILOVER planned' b:WAIT-RECOVERED"
+        ),
+    );
+    assert_eq!(column(&in_turn, "/test"), json!(["first", "second"]));
+}
+
+#[test]
 fn a_command_after_quit_is_not_executed() {
     let result = passed(MODEL, "after_quit");
     assert_eq!(column(&result, "/failover"), json!(["crash"]));

@@ -2,9 +2,10 @@
 //!
 //! Its connections bypass the simulated network, so no fault cuts them and no check judges them.
 //! The commands of all connections run in one queue. `failovers` starts a failover and follows its
-//! recovery, and `repair` restores the deployment.
+//! recovery, `repair` restores the deployment, and `open_tests` tells the tests of a command apart.
 
 mod failovers;
+mod open_tests;
 mod protocol;
 mod repair;
 
@@ -23,6 +24,7 @@ use rebound_sim::world::control::{ControlEffect, ControlInput, ControlView, RunC
 use rebound_trial::catalogue::FailoverKind;
 
 use self::failovers::ActiveFailover;
+use self::open_tests::OpenTests;
 use self::protocol::{ControlCommand, ControlError};
 use self::repair::{RepairGoal, RepairProgress};
 use crate::bridge::execution_plan;
@@ -57,6 +59,7 @@ pub(crate) struct FailoverController {
     running_programs: usize,
     has_stopped: bool,
     test: ControlledTest,
+    open_tests: OpenTests,
     log: ControlLog,
     effects: Vec<ControlEffect>,
 }
@@ -82,6 +85,7 @@ impl FailoverController {
             running_programs: config.program_count(),
             has_stopped: false,
             test: ControlledTest::default(),
+            open_tests: OpenTests::default(),
             log: ControlLog::default(),
             effects: Vec::new(),
         })
@@ -185,7 +189,14 @@ impl FailoverController {
     }
 
     /// Carries out a command. While it is pending, each tick calls this again.
-    fn execute(&mut self, run: &ControlView<'_>, command: &ControlCommand) -> Poll<ControlResult> {
+    fn execute(
+        &mut self,
+        run: &ControlView<'_>,
+        socket: ControlSocket,
+        command: &ControlCommand,
+    ) -> Poll<ControlResult> {
+        self.resume_test_of(socket, command, run.now)?;
+
         match command {
             ControlCommand::Failover(kind, slot) => {
                 self.unfired()?;
@@ -217,20 +228,13 @@ impl FailoverController {
                 self.test.ended_at.get_or_insert(run.now);
                 let result = ready!(self.repair(run, RepairGoal::NextTest)).and(self.unfired());
                 self.close_test();
+                self.open_tests.end_current();
                 result?;
             }
-            ControlCommand::Test(_) if self.armed.is_some() || !self.test.failovers.is_empty() => {
+            ControlCommand::Test(_) if self.has_asked_for_failover() => {
                 return Poll::Ready(Err(ControlError::TestInProgress));
             }
-            ControlCommand::Test(name) => {
-                // Without a RESET, a failover can still lose the earlier writes, so they stay in this test.
-                if self.test.failure.is_some() {
-                    self.test.ended_at = Some(run.now);
-                    self.close_test();
-                }
-                self.test.name = Some(name.clone());
-                self.test.teardown_at = None;
-            }
+            ControlCommand::Test(name) => self.begin_test(socket, name.clone(), run.now),
             ControlCommand::Failed(message) => {
                 self.test.failure.get_or_insert(message.clone());
             }
@@ -275,10 +279,13 @@ impl FailoverController {
             self.blocked_since = self.blocked_since.min(run.now);
 
             let reply = match request {
-                None => None,
+                None => {
+                    self.open_tests.forget((program, socket));
+                    None
+                }
                 Some(Err(error)) => Some(Err(error)),
                 Some(Ok(ControlCommand::Handshake(frame, version))) => Some(Ok((frame, version))),
-                Some(Ok(command)) => match self.execute(run, &command) {
+                Some(Ok(command)) => match self.execute(run, (program, socket), &command) {
                     Poll::Pending => {
                         self.queue
                             .push_front(((program, socket), Some(Ok(command))));

@@ -50,6 +50,12 @@ pub(super) enum ControlError {
         "the failovers of the previous test are still in effect: send RESET, and run one test at a time"
     )]
     TestInProgress,
+    #[error(
+        "the test {} overlaps the failovers of {}: run one test at a time, as with `go test -parallel 1`",
+        quoted(name),
+        quoted(other)
+    )]
+    Overlap { name: String, other: String },
     #[error("the model cannot complete a slot migration: send RESET first, or pass --server")]
     OpenMigration,
     #[error("the servers did not recover: {0}")]
