@@ -12,6 +12,7 @@ mod output;
 mod panic;
 mod progress;
 mod render;
+mod saved_runs;
 mod writer;
 
 use std::process::ExitCode;

@@ -24,10 +24,9 @@ def project(tmp_path):
 
 def run(folder, *command, **variables):
     environment = os.environ | {"CI": "", "REDIS_URL": "redis://db"} | variables
-    ended = subprocess.run(
-        command, cwd=folder, env=environment, capture_output=True, text=True, check=False
-    )
-    assert ended.returncode == 0, ended.stdout + ended.stderr
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    ended = subprocess.run(command, cwd=folder, env=environment, text=True, check=False, **streams)
+    assert ended.returncode == 0, ended.stdout
     return ended.stdout
 
 
@@ -123,6 +122,17 @@ def test_a_test_passes_only_if_jupiter_and_rebound_agree(project):
     assert_outcome(cases.pop("assumes"), "skipped", "not today")
     assert_outcome(cases.pop("isDisabled"), "skipped", "not ready")
     assert not cases
+
+
+def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(project, capsys):
+    cases = maven(project, "-Dtest=HarmTest", "-Djacoco.skip")
+
+    assert statuses(cases) == {"warns": "passed", "fails": "failure"}
+    assert_outcome(cases["fails"], "failure", "stuck-client")
+
+    before_results = capsys.readouterr().out.split("[INFO] Results:")[0].splitlines()
+    [warning] = [line for line in before_results if line.startswith("[WARNING] Rebound")]
+    assert "sample.HarmTest.warns, frozen-primary caused harm" in warning
 
 
 @pytest.mark.parametrize(

@@ -30,6 +30,10 @@ def _is_in_event_loop() -> bool:
     return True
 
 
+class ReboundWarning(UserWarning):
+    """A test has passed, although its failover caused harm."""
+
+
 class Rebound:
     """The addresses of the simulated deployment, and the commands that disturb it."""
 

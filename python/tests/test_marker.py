@@ -243,3 +243,30 @@ def test_an_unsupported_platform_skips_except_in_ci(run, pytester, monkeypatch):
 
     monkeypatch.setenv("CI", "true")
     run(source).assert_outcomes(errors=1, skipped=1)
+
+
+@pytest.mark.parametrize("options", [["-Werror"], ["-n2"], ["--rebound=dns"]])
+def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(run, options):
+    source = """
+def wait(rebound):
+    rebound.failover("frozen-primary")
+    shop.call("GET order")
+@pytest.mark.rebound
+def test_default(rebound): wait(rebound)
+@pytest.mark.rebound(fail_on="client")
+def test_waits(rebound): wait(rebound)
+@pytest.mark.rebound(fail_on="client")
+def test_correct(rebound): shop.survive(rebound, "frozen-primary")
+"""
+    result = run(source, *options, plugins=["xdist"])
+
+    result.assert_outcomes(passed=2, failed=1, warnings=1)
+    result.stdout.fnmatch_lines(
+        [
+            "*_ test_waits _*",
+            "*stuck-client*",
+            "*= warnings summary =*",
+            "test_shop.py::test_default",
+            '*test_shop.py:6: ReboundWarning: frozen-primary *stuck-client*fail_on="client"*',
+        ]
+    )

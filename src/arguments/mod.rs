@@ -21,6 +21,7 @@ pub mod setting_hints;
 pub mod spellings;
 pub mod stdin;
 pub mod stored;
+mod trace;
 mod variables;
 mod window;
 
@@ -37,4 +38,5 @@ pub use programs::{ProgramArguments, is_input_file};
 pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};
 pub use servers::{ModelOrServerArguments, RealServerArguments};
+pub use trace::TraceHashArgument;
 pub use window::{TimeWindowArguments, parse_wall_time};

@@ -11,7 +11,9 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::valkey::Behaviour;
 
 use super::load::behaviour_named;
-use super::{ModelOrServerArguments, OverrideArguments, ProgramArguments, session};
+use super::{
+    ModelOrServerArguments, OverrideArguments, ProgramArguments, TraceHashArgument, session,
+};
 use crate::exit::Failure;
 use crate::output::print_message;
 
@@ -49,6 +51,8 @@ pub struct RunArguments {
     pub stop_at: Option<Duration>,
     #[command(flatten)]
     pub programs: ProgramArguments,
+    #[command(flatten)]
+    pub trace: TraceHashArgument,
     /// Keep the programs' output and the files that they write, in DIR/SCENARIO-seed-N/programs/
     #[arg(long, value_name = "DIR", help_heading = super::programs::HEADING)]
     pub keep_files: Option<PathBuf>,
@@ -68,6 +72,10 @@ impl SeededRunArguments {
     /// Loads the selected run.
     pub fn case(&self) -> Result<RunSpec, Failure> {
         self.run.case(self.seed)
+    }
+
+    pub fn trace(&self) -> &TraceHashArgument {
+        &self.run.trace
     }
 }
 

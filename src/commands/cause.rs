@@ -30,6 +30,7 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
+    arguments.run.trace().verify(&case)?;
     let analysis = analyse(&case, arguments.check, arguments.jobs.threads(), out)?;
     out.report(&analysis, |_| text(&analysis))?;
     Ok(Exit::Clean)

@@ -2,11 +2,13 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
+use rebound_batch::suite::SavedTrace;
 use serde_json::Value;
 
 use crate::exit::Failure;
 use crate::output::print_message;
-use crate::writer;
+use crate::{saved_runs, writer};
 
 /// Saves a scenario under a name that has a hash of its contents, so an existing file stays.
 pub fn save(file: &str, scenario: &Value) -> Result<(), Failure> {
@@ -26,6 +28,22 @@ pub fn save_or_warn<'a>(scenarios: impl IntoIterator<Item = (&'a str, &'a Value)
     if let Err(failure) = saved {
         print_message(&format!(
             "warning: {}; the replay commands lack their scenarios",
+            failure.message
+        ));
+    }
+}
+
+/// Records the run of each saved scenario. A replay works without that record.
+pub fn record_runs<'a>(runs: impl IntoIterator<Item = (&'a str, &'a SavedTrace)>) {
+    // A scenario that could not be saved has had its own warning.
+    let saved = runs
+        .into_iter()
+        .unique_by(|&(file, trace)| (file, &trace.hash))
+        .filter(|(file, _)| Path::new(file).exists())
+        .try_for_each(|(file, trace)| saved_runs::save(Path::new(file), trace));
+    if let Err(failure) = saved {
+        print_message(&format!(
+            "warning: {}; a replay that differs cannot name the reason",
             failure.message
         ));
     }

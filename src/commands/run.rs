@@ -70,6 +70,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case(arguments.seed)?;
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
+    arguments.run.trace.verify(&case)?;
     let has_body = !out.json_wanted() && !out.quiet();
     let (mut explained, chart) =
         out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;

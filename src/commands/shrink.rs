@@ -37,6 +37,7 @@ pub struct Arguments {
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
+    arguments.run.trace().verify(&case)?;
     session::reject(&case, "shrinking")?;
     let options = ShrinkOptions {
         case,

@@ -31,6 +31,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
     let case = arguments.run.case()?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;
+    arguments.run.trace().verify(&case)?;
     let chosen = arguments.client.as_deref();
     let chosen = chosen.map(|client| case.names().client_named(client));
     let chosen = chosen.transpose().map_err(Failure::usage)?;

@@ -8,6 +8,7 @@
 mod api;
 mod complaint;
 mod cycles;
+mod examples;
 mod features;
 mod fragments;
 mod manifests;

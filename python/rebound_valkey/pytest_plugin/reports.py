@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from .. import ReboundWarning
 from . import command, coverage_data
 from .messages import IsolatedTest, MessageKind, real_path
 from .result import Problem, SimulationResult
@@ -48,6 +49,7 @@ def of_test(
 
     explain(reports, result, command.to_repeat(config, test))
     add_summary(config, reports[-1], result)
+    warn_of_harm(config, reports, [message for _, message in result.harms()])
     return reports
 
 
@@ -127,6 +129,26 @@ def add_summary(config: pytest.Config, report: pytest.TestReport, result: Simula
     vars(report).update(rebound_lines=output + result.headlines(), rebound_notes=result.notes())
 
 
+def warn_of_harm(config: pytest.Config, reports: list[pytest.TestReport], harms: list[str]) -> None:
+    """Adds the harm in a passed test to the warnings summary. No filter can make it an error."""
+    if not all(report.passed for report in reports):
+        return
+
+    path, line, _ = reports[0].location
+    for harm in harms:
+        warning = warnings.WarningMessage(
+            ReboundWarning(harm), ReboundWarning, str(config.rootpath / path), (line or 0) + 1
+        )
+        _record_warning(config, warning, "runtest", reports[0].nodeid)
+
+
+def _record_warning(
+    config: pytest.Config, warning: warnings.WarningMessage, when: str, nodeid: str
+) -> None:
+    arguments = {"warning_message": warning, "when": when, "nodeid": nodeid, "location": None}
+    config.hook.pytest_warning_recorded.call_historic(kwargs=arguments)
+
+
 def publish(hook: Any, reports: list[pytest.TestReport]) -> None:
     """Calls the hooks that pytest calls while it runs one test."""
     first = reports[0]
@@ -148,10 +170,5 @@ def publish_warnings_and_coverage(config: pytest.Config, result: SimulationResul
             category = Warning
 
         path = real_path(warning["filename"], config)
-        arguments = {
-            "warning_message": warnings.WarningMessage(text, category, path, warning["lineno"]),
-            "when": warning["when"],
-            "nodeid": warning["nodeid"],
-            "location": None,
-        }
-        config.hook.pytest_warning_recorded.call_historic(kwargs=arguments)
+        message = warnings.WarningMessage(text, category, path, warning["lineno"])
+        _record_warning(config, message, warning["when"], warning["nodeid"])

@@ -65,6 +65,13 @@ class SimulationResult:
             if remark["result"] not in ("ok", "harm")
         ]
 
+    def harms(self) -> list[tuple[str | None, str]]:
+        """Returns the ID of the test and a warning, for each failover that has passed with harm."""
+        return [
+            (warning["test"], warning["message"].replace("--fail-on client", 'fail_on="client"'))
+            for warning in self._document.get("warnings", [])
+        ]
+
     def headlines(self) -> list[str]:
         """Returns a line for each failover."""
         run = f"seed {self._document['seed']}, trace {self._document['trace_hash'][:8]}"

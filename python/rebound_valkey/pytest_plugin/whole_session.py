@@ -97,6 +97,8 @@ class WholeSession:
             reports.apply_verdict(own, [problem for problem in problems if problem.test == nodeid])
             if result.has_failovers:
                 reports.explain(own, result, command.to_repeat(self.config, None))
+            harms = [message for test, message in result.harms() if test == nodeid]
+            reports.warn_of_harm(self.config, own, harms)
             reports.publish(self.config.hook, own)
 
         others = [problem.why for problem in problems if problem.test not in nodeids]

@@ -34,6 +34,8 @@ pub struct TrialFacts {
     pub silences: Vec<(String, RequestSilence)>,
     /// The signs that a client was unserved for longer than the figures show.
     pub hidden_outages: Vec<HiddenOutage>,
+    /// The client's part of a test's outage until the end of a fault that the outage outlasted.
+    pub wait_until_fault_end: Duration,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
 }

@@ -57,6 +57,7 @@ impl MeasuredTrial {
             silences: self.silences.clone(),
             hidden_outages,
             // The time that a client may take to follow the servers, plus its usual pause.
+            wait_until_fault_end: Duration::default(),
             patience: first.patience().map(|time| time + habits.think_time),
         }
     }

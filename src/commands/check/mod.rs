@@ -3,6 +3,7 @@
 mod cases;
 mod folders;
 mod next;
+mod saved_run;
 mod text;
 
 use std::collections::BTreeMap;
@@ -21,7 +22,7 @@ use rebound_sim::scenario::shell_path;
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
     FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, SCENARIO_DIRECTORY,
-    report_all,
+    TraceHashArgument, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
@@ -69,6 +70,8 @@ pub struct Arguments {
     formats: CiArguments,
     #[command(flatten)]
     programs: ProgramArguments,
+    #[command(flatten)]
+    trace: TraceHashArgument,
 }
 
 impl Arguments {
@@ -270,6 +273,8 @@ fn check_and_print(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
+    saved_run::verify(arguments)?;
+
     let mut mode = arguments.mode();
     let mut report = check_folders(arguments, mode, folders, ci_report, out)?;
 

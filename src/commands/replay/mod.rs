@@ -9,6 +9,7 @@ use std::iter::Peekable;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{ArgGroup, Args};
+use rebound_batch::suite::judge_saved_run;
 use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::{CheckId, RunReport};
@@ -93,15 +94,38 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
     })
 }
 
-/// Prints the run's story.
-///
-/// Lines are printed as the run proceeds, so no trace is kept in memory. A second run verifies
-/// determinism. It comes first if its result selects the client to follow, and otherwise runs in
-/// parallel.
+/// Replays a run. If `test` has saved it, the output ends with the result of their comparison.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
+    let comparison = arguments.run.trace().compare(&case)?;
+    let saved_test = judge_saved_run(&case)?;
+
+    let exit = show(arguments, case, out)?;
+
+    if matches!(out.format(), OutputFormat::Text) && !out.quiet() {
+        if let Some(report) = &saved_test {
+            out.text(&text::on_request::replayed_result(report))?;
+        }
+        if let Some(comparison) = comparison {
+            out.text(&format!("{comparison}\n"))?;
+        }
+    }
+
+    // The test's rules can fail a run in which no check has a finding.
+    match saved_test.map(|report| Exit::from(report.verdict)) {
+        Some(of_test) if exit == Exit::Clean || of_test == Exit::Flagged => Ok(of_test),
+        Some(_) | None => Ok(exit),
+    }
+}
+
+/// Prints a recorded run in the selected view.
+///
+/// Lines are printed as the run proceeds, so no trace is kept in memory. A second run verifies
+/// determinism. It comes first if its result selects the client to follow, and otherwise runs in
+/// parallel.
+fn show(arguments: &Arguments, case: RunSpec, out: &mut Output) -> Result<Exit, Failure> {
     if arguments.chart {
         return print_chart(&case, out);
     }

@@ -19,7 +19,7 @@ use crate::arguments::baseline::findings_of;
 use crate::arguments::input::{ReportInput, read_input};
 use crate::arguments::{
     JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedRange,
-    TimeWindowArguments, parse_seed_range, reject_configuration,
+    TimeWindowArguments, TraceHashArgument, parse_seed_range, reject_configuration,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, sanitize};
@@ -76,6 +76,8 @@ pub struct Arguments {
     jobs: JobsArgument,
     #[command(flatten)]
     programs: ProgramArguments,
+    #[command(flatten)]
+    trace: TraceHashArgument,
 }
 
 const DEFAULT_FOLDER: &str = "reports/out";

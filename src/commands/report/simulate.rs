@@ -212,12 +212,14 @@ fn run_document(
         schedule: None,
         stop_at: None,
         keep_files: None,
+        trace: arguments.trace.clone(),
         programs: arguments.programs.clone(),
     };
     let case = run.case(arguments.seed)?;
     let window = arguments.window.window()?;
     let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;
+    run.trace.verify(&case)?;
     let mut run = out.with_spinner(&case.title(), || capture_verified(&case, window))?;
     run.explanation.fix = find_fix(&case, &run.report, &run.explanation, out)?;
     Ok(ReportDocument::Run(Box::new(RunPageData { cause, ..run })))

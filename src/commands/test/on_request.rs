@@ -1,11 +1,12 @@
 //! `rebound test --on-request`: runs a test suite that asks for its own failovers.
 
 use clap::Args;
-use rebound_batch::suite::{OnRequestReport, TestOptions, test_on_request};
-use rebound_sim::results::Verdict;
+use rebound_batch::suite::{OnRequestReport, OnRequestSettings, TestOptions, test_on_request};
+use rebound_sim::results::{Owner, Verdict};
 use rebound_sim::scenario::escape;
 
 use super::runner::WrappedCommand;
+use crate::arguments::one_of;
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_multiline};
@@ -21,6 +22,10 @@ pub struct OnRequestArguments {
     /// With --on-request, do not pass a test that sends no data request
     #[arg(long, requires = "is_on_request")]
     require_data: bool,
+    /// With --on-request, fail a test whose client is stuck, only waits out the fault, or is otherwise
+    /// at fault, even if its assertions hold [default: only warn]
+    #[arg(long, value_name = "OWNER", value_parser = one_of([Owner::Client], |owner| owner.name().into()), requires = "is_on_request")]
+    fail_on: Option<Owner>,
 }
 
 pub fn run(
@@ -30,7 +35,11 @@ pub fn run(
     ci_report: &mut CiReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
-    let mut report = test_on_request(options, arguments.require_data)?;
+    let settings = OnRequestSettings {
+        requires_data: arguments.require_data,
+        fails_on_client: arguments.fail_on == Some(Owner::Client),
+    };
+    let mut report = test_on_request(options, settings)?;
 
     // With `--transparent`, standard output belongs to the command. In an ordinary run it asked for
     // no failover, and its own exit code tells the whole result.
@@ -78,6 +87,11 @@ fn print(
         }
     })?;
     replay_files::save_or_warn([(report.file.as_str(), &report.scenario)]);
+    replay_files::record_runs([(report.file.as_str(), &report.trace)]);
+
+    if report.verdict == Verdict::Clean {
+        command.show_hidden_warnings(&words::warnings(report));
+    }
     Ok(())
 }
 

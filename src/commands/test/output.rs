@@ -29,6 +29,7 @@ pub fn print(
     ci_report.page = Some(Box::new(move || page(&document, &[])));
     out.report(report, |out| suite::text(out, report))?;
     save_scenarios(report, exit)?;
+    record_runs(report);
     Ok(exit)
 }
 
@@ -46,6 +47,16 @@ fn save_scenarios(report: &TestReport, exit: Exit) -> Result<(), Failure> {
         return Ok(());
     }
     scenarios.try_for_each(|(file, scenario)| replay_files::save(file, scenario))
+}
+
+fn record_runs(report: &TestReport) {
+    for (program, result) in report.results() {
+        let file = program.file_without_finding(result);
+        let of_findings = result
+            .findings()
+            .filter_map(|finding| Some((finding.file.as_str(), finding.trace.as_ref()?)));
+        replay_files::record_runs(of_findings.chain(file.as_deref().zip(result.trace.as_ref())));
+    }
 }
 
 fn add_cases(ci_report: &mut CiReport, report: &TestReport) {

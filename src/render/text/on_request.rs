@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_batch::suite::OnRequestReport;
+use rebound_batch::suite::{OnRequestReport, RequestWarning};
 use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;
@@ -125,6 +125,22 @@ pub fn notes(report: &OnRequestReport) -> Vec<String> {
         .collect()
 }
 
+/// Returns a line for each failover that passed with harm. The JUnit engine finds them by their start.
+pub fn warnings(report: &OnRequestReport) -> Vec<String> {
+    let line = |warning: &RequestWarning| {
+        let test = warning.test.as_deref().unwrap_or("the test");
+        escape(&format!("warning: in {test}, {}", warning.message))
+    };
+    report.warnings.iter().map(line).collect()
+}
+
+/// Returns the lines with which `replay` repeats the result of the test that saved its scenario.
+pub fn replayed_result(report: &OnRequestReport) -> String {
+    let rows = report.failovers.iter();
+    rows.map(|row| format!("With --fail-on client, {}: {}\n", label(row), outcome(row)))
+        .collect()
+}
+
 pub fn text(out: &Output, report: &OnRequestReport) -> String {
     let mut text = String::new();
     if !out.quiet() {
@@ -150,6 +166,9 @@ pub fn text(out: &Output, report: &OnRequestReport) -> String {
     text.push('\n');
     for note in notes(report) {
         text += &wrap(&note, "");
+    }
+    for warning in warnings(report) {
+        text += &format!("{warning}\n");
     }
     text + "To replay the run:\n" + &escape(&report.replay) + "\n"
 }

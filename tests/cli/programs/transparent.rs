@@ -131,6 +131,7 @@ fn the_replay_outlives_the_directory_of_go() {
         replay.contains("code 7. Its last message was: from the package"),
         "{replay}"
     );
+    assert!(ended.stderr.contains("-test.coverprofile=/_tmp/"));
 }
 
 #[test]
@@ -158,4 +159,23 @@ fn the_last_message_has_text_and_no_colours() {
     let report = run(&lab, "").stderr.replace('\n', " ");
 
     assert!(report.contains("was: broken "), "{report}");
+}
+
+#[test]
+fn a_warning_reaches_the_console_of_go() {
+    let lab =
+        lab_with("ask FAILOVER frozen-primary; exec 4<>/dev/tcp/db/6379; echo GET a >&4; read <&4");
+
+    // Like `go test`, this parent discards the output of a test binary that passes.
+    let ended = lab.shell(&format!(
+        "install -D suite.sh go-build1/b001/a.test; cp $(command -v bash) go
+         ./go -c '{TEST} --transparent -- go-build1/b001/a.test >/dev/null 2>&1; echo ok $?' 2>&1 | cat"
+    ));
+
+    let lines: Vec<&str> = ended.stdout.lines().collect();
+    assert!(
+        lines[0].starts_with("rebound: warning: in the test, frozen-primary"),
+        "{lines:?}"
+    );
+    assert_eq!(lines[1..], ["ok 0"]);
 }

@@ -50,7 +50,7 @@ def test_go_has_its_events_and_its_coverage_profile(go_module):
 
 def test_go_replays_the_same_trace_after_deleting_its_binary(go_module):
     wrapper = "rebound test --on-request --transparent --max-outage 1ms --json --out report.json --"
-    shell(go_module, f"go test -exec '{wrapper}' ./orders", codes=[1])
+    shell(go_module, f"go test -exec '{wrapper}' -coverprofile c.out ./orders", codes=[1])
     report = json.loads((go_module / "orders/report.json").read_text())
 
     command = report["replay"].replace("rebound replay", "rebound run --json")

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::{Plan, steps};
+use rebound_sim::scenario::{Plan, scenario_arguments, steps};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialResult;
@@ -12,8 +12,11 @@ use rebound_trial::limits::HarmLimits;
 use serde::Deserialize;
 
 use super::combination::{Combination, RequestKind};
+use super::kept_requests::row_of_requests;
 use super::trial::{SAVED_BY_TEST, arguments_without_hash};
-use super::{FailoverResult, TestDeployment, TestError, TestOptions};
+use super::{
+    FailoverResult, OnRequestSettings, TestDeployment, TestError, TestOptions, test_on_request,
+};
 use crate::saved_seed;
 
 /// The test of one saved failover.
@@ -21,6 +24,8 @@ pub(crate) struct KeptTest {
     options: TestOptions,
     /// The same with a control that lasts as long as the saved run.
     longer: TestOptions,
+    /// Present if the program asks for its own failovers.
+    on_request: Option<OnRequestSettings>,
 }
 
 impl KeptTest {
@@ -31,7 +36,9 @@ impl KeptTest {
             return None;
         }
 
+        let on_request = OnRequestSettings::saved_in(plan);
         let name = match symptom.strip_prefix(SAVED_BY_TEST)? {
+            _ if on_request.is_some() => FailoverKind::Drill.name(),
             // Release `4180439` had the failover only in the scenario's name, after the mode.
             "" => plan.name.split_once('-')?.1,
             rest => rest.strip_prefix(' ')?,
@@ -62,13 +69,24 @@ impl KeptTest {
         let longer = with_duration(Duration(limits.load_until.0));
 
         // The failover must fit the deployment.
-        options.deployment.script(failover).ok()?;
-        Some(KeptTest { options, longer })
+        if on_request.is_none() {
+            options.deployment.script(failover).ok()?;
+        }
+        Some(KeptTest {
+            options,
+            longer,
+            on_request,
+        })
     }
 
     /// Places the failover at its saved request. If that is gone, it is placed at each present kind of
     /// request instead, and the saved one is returned too.
     pub fn run(&self) -> Result<(FailoverResult, Option<&str>), TestError> {
+        if let Some(settings) = self.on_request {
+            let report = test_on_request(&self.options, settings)?;
+            return Ok((row_of_requests(&self.options, &report), None));
+        }
+
         let saved = &*self.options.deployment.plan;
         let trigger = saved.request_triggers().next().map(|(_, trigger)| trigger);
 
@@ -136,9 +154,22 @@ impl KeptTest {
             failovers,
             ..
         } = &self.options;
+        let plan = &programs[0].1;
+        if self.on_request.is_some() {
+            // `--on-request` takes its command only after `--`.
+            let mut options: Vec<String> = plan.overrides.iter().map(ToString::to_string).collect();
+            options.extend(plan.program_options_without_hashes().into_iter().skip(1));
+            return format!(
+                "rebound test {} --on-request --fail-on client --seed {seed} {} -- {}",
+                scenario_arguments(&plan.path, &options),
+                deployment.behaviour.options(),
+                plan.program_reports()[0].command,
+            );
+        }
+
         format!(
             "rebound test {} --failover {} --duration {} --seed {seed} {}",
-            arguments_without_hash(&programs[0].1),
+            arguments_without_hash(plan),
             failovers[0].name(),
             deployment.duration,
             deployment.behaviour.options(),

@@ -8,9 +8,12 @@ mod blind_spots;
 mod combination;
 mod deployment;
 mod kept;
+mod kept_requests;
 mod on_request;
 mod opened_files;
 mod report;
+mod request_settings;
+mod run_inputs;
 mod state;
 mod trial;
 
@@ -43,10 +46,12 @@ pub use blind_spots::{BlindSpot, BlindSpotKind};
 use combination::{Combination, ControlRequests};
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
-pub use on_request::{OnRequestReport, test_on_request};
+pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_request};
 use opened_files::OpenedFiles;
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
+pub use request_settings::OnRequestSettings;
+pub use run_inputs::{InputDifference, RunInputs, SavedTrace, saved_seed_of};
 pub(crate) use state::TestCheckpointState;
 
 /// The options of [`test()`].
@@ -212,6 +217,7 @@ impl TestOptions {
             reused: 0,
             decisive_run: None,
             scenario: None,
+            trace: None,
             worst: None,
             failures: Vec::new(),
             doubts: Vec::new(),

@@ -1,6 +1,7 @@
 //! `rebound test --on-request`: one run, in which the program asks for its failovers.
 
 use std::cell::Cell;
+use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
@@ -13,6 +14,7 @@ use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::NodeId;
 use rebound_trial::judge::{TrialPolicy, TrialResult};
+use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
 use rebound_trial::platform::PlatformReport;
@@ -21,10 +23,13 @@ use serde::Serialize;
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots};
+use super::{
+    BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
+};
 use crate::Error;
 use crate::advice::client::{ClientAdviser, ClientProfile};
 use crate::advice::recipe::RecipeExcerpt;
+use crate::verify::RunSpec;
 
 /// With one second to settle, this is the longest run that a scenario can have.
 const LONGEST_LOAD: Duration = Duration::secs(3599);
@@ -47,7 +52,12 @@ pub struct OnRequestReport {
     pub needs_real_servers: bool,
     /// The seed, as a decimal string.
     pub seed: String,
-    pub trace_hash: String,
+    #[serde(rename = "trace_hash")]
+    #[schemars(with = "String")]
+    pub trace: SavedTrace,
+    /// True with `--fail-on client`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fails_on_client: bool,
     pub program: ProgramReport,
     /// The lines that the program printed.
     pub output: Vec<String>,
@@ -58,6 +68,9 @@ pub struct OnRequestReport {
     pub failovers: Vec<RequestResult>,
     /// The remarks that concern no single failover.
     pub remarks: Vec<RequestRemark>,
+    /// The harm in failovers that have passed, for the summary of a test runner.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<RequestWarning>,
     /// The recipes of the program's libraries, if it failed or a remedy refers to them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
@@ -72,6 +85,15 @@ pub struct OnRequestReport {
     pub blind_spots: Vec<BlindSpot>,
     /// The same as a sentence, for test runners.
     pub blind_spot_note: Option<String>,
+}
+
+/// The harm in one failover that did not fail its test.
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct RequestWarning {
+    /// The argument of `TEST`.
+    pub test: Option<String>,
+    /// The failover and its harm, in a sentence or two.
+    pub message: String,
 }
 
 impl OnRequestReport {
@@ -143,21 +165,50 @@ fn judge_failovers(
     }
 }
 
-/// Executes the first program once. With `requires_data`, each test must send a data request.
-/// The caller renders the report's `explanation`.
+/// Returns a warning for each row that passes with harm. `strict` has the same rows under
+/// `--fail-on client`.
+fn warnings(
+    rows: &[RequestResult],
+    strict: &[RequestResult],
+    settings: OnRequestSettings,
+) -> Vec<RequestWarning> {
+    let mut warnings = Vec::new();
+    for (row, strict) in rows.iter().zip(strict) {
+        // A user who has chosen what fails needs no warning about a client that has recovered.
+        let has_recovered = row.figures.is_some_and(|figures| figures.outage().ends());
+        if row.result != TrialResult::Harm || (settings.fails_on_client && has_recovered) {
+            continue;
+        }
+
+        let mut message = format!("{} caused harm: {}.", row.failover, row.harms.join("; "));
+        if strict.result > TrialResult::Harm {
+            message += " With --fail-on client, the test would not pass.";
+        }
+        warnings.push(RequestWarning {
+            test: row.test.clone(),
+            message,
+        });
+    }
+    warnings
+}
+
+/// Executes the first program once. The caller renders the report's `explanation`.
 ///
 /// # Errors
 /// If the program or a real server cannot continue.
 pub fn test_on_request(
     options: &TestOptions,
-    requires_data: bool,
+    settings: OnRequestSettings,
 ) -> Result<OnRequestReport, Error> {
+    let settings = settings.or_saved_in(&options.deployment.plan);
+
     let mut scenario = options.deployment.control();
     scenario.enable_on_request();
     // The program's duration is unknown, so the run may last as long as a scenario allows.
     scenario.set_phase(RunPhase::FaultsUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::LoadUntil, LONGEST_LOAD);
     scenario.set_phase(RunPhase::SettleWithin, Duration::secs(1));
+    settings.save(&mut scenario, options);
     let scenario = scenario.into_document();
 
     let name = format!(
@@ -166,6 +217,27 @@ pub fn test_on_request(
     );
     let file = options.folder.join(name).to_string_lossy().into_owned();
     let case = options.case(0, &scenario, &file)?.recorded()?;
+    judge_run(&case, settings, options.limits)
+}
+
+/// Judges a recorded run as the test did that saved its scenario, if that had `--fail-on client`.
+///
+/// # Errors
+/// If the model panics.
+pub fn judge_saved_run(case: &RunSpec) -> Result<Option<OnRequestReport>, Error> {
+    let Some(settings) = OnRequestSettings::saved_in(&case.plan) else {
+        return Ok(None);
+    };
+    let limits = HarmLimits::default().or_saved_in(&case.plan);
+    judge_run(case, settings, limits).map(Some)
+}
+
+/// Judges the recording of a run on request. Its passes start no process.
+fn judge_run(
+    case: &RunSpec,
+    settings: OnRequestSettings,
+    limits: HarmLimits,
+) -> Result<OnRequestReport, Error> {
     let plan = &case.plan;
     let observed = ObservedRun::of(plan).expect("the run has been recorded");
     let log = observed
@@ -173,7 +245,6 @@ pub fn test_on_request(
         .as_ref()
         .expect("the run was on request");
 
-    // The remaining passes replay the recording, and start no process.
     let mut observer = TrialObserver::new(plan);
     let results = case.run_extended(&mut observer)?;
     // Replace the run's outages with their parts within each test. The first call clears the ends
@@ -203,11 +274,14 @@ pub fn test_on_request(
             .collect(),
         bounces: tally.bounces,
         dials: tally.dials,
-        requires_data,
+        requires_data: settings.requires_data,
     };
 
-    let policy = TrialPolicy::on_request(options.limits);
-    let (failovers, recipes) = judge_failovers(&controlled, &policy, options.deployment.mode());
+    let mode = DiscoveryMode::of(plan.without_programs());
+    let policy = settings.policy(limits);
+    let (failovers, recipes) = judge_failovers(&controlled, &policy, mode);
+    let strict_policy = TrialPolicy::on_request_failing_client(limits);
+    let strict = controlled.results(&strict_policy, &|_, _| Vec::new());
     let remarks = controlled.remarks(&policy);
     let is_ordinary_run = controlled.is_ordinary(&remarks);
 
@@ -215,29 +289,35 @@ pub fn test_on_request(
         .iter()
         .map(|row| row.result)
         .chain(remarks.iter().map(|remark| remark.result));
+    let trace = SavedTrace {
+        hash: run.report.trace_hash.clone(),
+        inputs: Some(Arc::new(RunInputs::of(plan, case.behaviour, case.seed))),
+    };
     let blind_spots = blind_spots::find(&case.plan);
     Ok(OnRequestReport {
         schema: "rebound.on-request/1",
         model: MODEL,
         verdict: results.fold(TrialResult::Ok, Ord::max).verdict(),
-        mode: options.deployment.mode(),
-        platform: PlatformReport::of(&options.deployment.plan),
+        mode,
+        platform: PlatformReport::of(plan),
         behaviour: case.behaviour.name,
         real_servers: case.behaviour.binaries().is_some(),
         needs_real_servers: controlled.lacks_command(),
         seed: run.report.seed,
-        trace_hash: run.report.trace_hash,
+        fails_on_client: settings.fails_on_client,
         program: run.extensions.programs.swap_remove(0),
         output: log.output.clone(),
         attachments: log.attachments.clone(),
         explanation: String::new(),
         is_ordinary_run,
+        warnings: warnings(&failovers, &strict, settings),
         failovers,
         remarks,
         recipes,
-        scenario,
-        file,
-        replay: case.replay(),
+        scenario: Value::clone(&plan.without_programs().written),
+        file: plan.path.clone(),
+        replay: case.replay() + &trace.option(),
+        trace,
         blind_spot_note: BlindSpot::describe_all(&blind_spots),
         blind_spots,
     })

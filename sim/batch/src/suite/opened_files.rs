@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use rebound_sim::scenario::escape;
 use serde::{Deserialize, Serialize};
@@ -20,13 +20,19 @@ pub struct OpenedFiles {
 
 /// Returns the source of Python's cached bytecode. The bytecode holds a time and a path, which differ
 /// between equal installations.
-fn source_of_bytecode(path: &str) -> Option<String> {
+pub(super) fn source_of_bytecode(path: &str) -> Option<String> {
     let (folder, name) = path.strip_suffix(".pyc")?.rsplit_once("__pycache__/")?;
     Some(format!("{folder}{}.py", name.split_once('.')?.0))
 }
 
+/// Returns whether a file is no input. The libraries that the loader finds have hashes of their own.
+pub(super) fn describes_machine(path: &Path) -> bool {
+    let prefixes = ["/proc", "/sys", "/etc/ld.so.cache"];
+    prefixes.iter().any(|prefix| path.starts_with(prefix))
+}
+
 /// Returns `None` for a file that cannot be read.
-fn hash_file(path: &str) -> Option<u64> {
+pub(super) fn hash_file(path: &str) -> Option<u64> {
     let mut file = File::open(path).ok()?;
     let mut hash = Xxh3::new();
     io::copy(&mut file, &mut hash).ok()?;
@@ -52,14 +58,12 @@ impl OpenedFiles {
         &self,
         paths: impl Iterator<Item = &'a PathBuf>,
     ) -> OpenedFiles {
-        // These describe the machine. The libraries that the loader finds have hashes of their own.
-        let ignored = ["/proc", "/sys", "/etc/ld.so.cache"];
         // Shards may run in different folders.
         let folder = std::env::current_dir().unwrap_or_default();
 
         let mut hashes = BTreeMap::new();
         for path in paths {
-            if ignored.iter().any(|prefix| path.starts_with(prefix)) {
+            if describes_machine(path) {
                 continue;
             }
 

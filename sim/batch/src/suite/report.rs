@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
-use super::{BlindSpot, BlindSpotKind, DiscoveryMode};
+use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
 use crate::advice::recipe::RecipeExcerpt;
 use crate::baseline::FindingBaselineStatus;
 use crate::verify::RunSpec;
@@ -129,8 +129,13 @@ impl TestedProgram {
     pub fn replay_without_finding(&self, row: &FailoverResult, seed: &str) -> Option<String> {
         let options = self.replay_options.as_ref()?;
         let scenario = scenario_arguments(&self.file_without_finding(row)?, &options.program);
+        let trace = row
+            .trace
+            .as_ref()
+            .map(SavedTrace::option)
+            .unwrap_or_default();
         Some(format!(
-            "rebound replay {scenario} --seed {seed} {}",
+            "rebound replay {scenario} --seed {seed} {}{trace}",
             options.servers
         ))
     }
@@ -187,6 +192,14 @@ pub struct FailoverResult {
     /// The scenario of the combination with the longest outage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
+    /// The trace hash of the run of `scenario`.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        rename = "trace_hash"
+    )]
+    #[schemars(with = "Option<String>")]
+    pub trace: Option<SavedTrace>,
     /// The number of runs that could not test the program, by reason.
     pub not_judged: BTreeMap<String, u64>,
 }
@@ -252,7 +265,15 @@ pub struct TestFinding {
     pub stage: RequestStage,
     /// The run's scenario.
     pub scenario: Value,
-    /// The file in which that is saved.
+    /// The trace hash of the run, unless it could not be executed.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        rename = "trace_hash"
+    )]
+    #[schemars(with = "Option<String>")]
+    pub trace: Option<SavedTrace>,
+    /// The file in which the scenario is saved.
     pub file: String,
     /// The command that replays the run.
     pub replay: String,

@@ -29,6 +29,7 @@ impl FailoverResult {
             |figures: Option<FailoverFigures>| figures.map(|figures| figures.outage().severity());
         if self.runs == 0 || length(trial.figures) > length(self.worst) {
             self.scenario.clone_from(&trial.scenario);
+            self.trace.clone_from(&trial.trace);
             self.execution.clone_from(&trial.execution);
         }
 

@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::TestOptions;
 use super::combination::{Combination, WIND_DOWN};
 use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
+use super::{SavedTrace, TestOptions};
 use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
 use crate::verify::RunSpec;
@@ -52,6 +52,8 @@ pub struct CombinationResult {
     pub unjudged_repeats: Vec<UnjudgedRepeat>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trace: Option<SavedTrace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub execution: Option<ProgramExecution>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -126,10 +128,12 @@ impl Combination<'_> {
         remark: &TrialRemark,
         options: &TestOptions,
         scenario: &Value,
+        trace: Option<SavedTrace>,
     ) -> Result<TestFinding, Error> {
         let case = self.case(options, scenario)?;
         let servers = (case.behaviour.binaries())
             .map_or(String::new(), |_| format!(" {}", case.behaviour.options()));
+        let trace_option = trace.as_ref().map(SavedTrace::option).unwrap_or_default();
         let is_placed = self.failover != FailoverKind::Drill;
 
         let reason = &remark.reason;
@@ -151,12 +155,13 @@ impl Combination<'_> {
             summary,
             placed_at: String::from_iter(is_placed.then_some(&*self.kind.pattern)),
             stage: self.stage,
-            replay: case.replay(),
+            replay: case.replay() + &trace_option,
             keep: format!(
-                "rebound check --bless {}{servers}",
+                "rebound check --bless {}{servers}{trace_option}",
                 arguments_without_hash(&case.plan)
             ),
             scenario: scenario.clone(),
+            trace,
             file: case.plan.path.clone(),
         })
     }
@@ -331,18 +336,19 @@ impl Combination<'_> {
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
             scenario: Some(scenario.clone()),
+            trace: None,
             execution: None,
             files: self.opened_files(options, &[]),
             profile: None,
         };
 
-        let doubt = |check: CheckId, why| {
+        let doubt = |check: CheckId, why, trace| {
             let reason = TrialReason::NotMeasured { check, why };
             let remark = TrialPolicy::test(options.limits).weigh(reason);
-            self.finding(&remark, options, &scenario)
+            self.finding(&remark, options, &scenario, trace)
         };
         if let Some(why) = trial.obstacle() {
-            result.doubts.push(doubt(CheckId::NotSimulated, why)?);
+            result.doubts.push(doubt(CheckId::NotSimulated, why, None)?);
             return Ok(result);
         }
 
@@ -352,17 +358,21 @@ impl Combination<'_> {
             Err(RunError::Process(why)) => {
                 result
                     .doubts
-                    .push(doubt(CheckId::NotJudged, why.to_string())?);
+                    .push(doubt(CheckId::NotJudged, why.to_string(), None)?);
                 return Ok(result);
             }
         };
 
         let first = &measured.runs[0];
+        result.trace = Some(SavedTrace::of(first, options));
+
         // The program's traffic can exhaust the run's budget. That is a doubt, which makes the
         // result inconclusive, so that another combination cannot make up for it.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
-            result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
+            result
+                .doubts
+                .push(doubt(CheckId::BudgetExceeded, why, result.trace.clone())?);
         }
 
         result.scenario = Some(Value::clone(&first.plan.written));
@@ -472,7 +482,12 @@ impl Combination<'_> {
                 .collect(),
             subject,
             diagnosis: Some(diagnose(run, followed_for)),
-            ..self.finding(remark, options, &run.plan.written)?
+            ..self.finding(
+                remark,
+                options,
+                &run.plan.written,
+                Some(SavedTrace::of(run, options)),
+            )?
         });
         Ok(())
     }

@@ -87,13 +87,9 @@ impl ProgramCommand {
             .filter(|path| Path::new(path).is_file());
         hashes.extend(files.flat_map(|path| File::open(path).and_then(binary_hash)));
 
-        let inherit = |name: &str| Some((name.into(), std::env::var_os(name)?));
         Ok(ProgramCommand {
             executable: if is_bare { found } else { name.to_owned() },
-            search_paths: SEARCH_PATH_VARIABLES
-                .into_iter()
-                .filter_map(inherit)
-                .collect(),
+            search_paths: Self::current_search_paths(),
             inherited: None,
             variables: variables.into_iter().collect(),
             plain_variables: BTreeMap::new(),
@@ -153,11 +149,27 @@ impl ProgramCommand {
     /// Passes the current environment to the program. No report has its names or values.
     #[doc(hidden)]
     pub fn inherit_environment(&mut self) {
+        self.inherited = Some(Self::current_environment());
+    }
+
+    /// Returns the caller's variables that every program inherits.
+    #[doc(hidden)]
+    pub fn current_search_paths() -> BTreeMap<OsString, OsString> {
+        let inherit = |name: &str| Some((name.into(), std::env::var_os(name)?));
+        SEARCH_PATH_VARIABLES
+            .into_iter()
+            .filter_map(inherit)
+            .collect()
+    }
+
+    /// Returns the caller's variables that `--env '*'` passes.
+    #[doc(hidden)]
+    pub fn current_environment() -> BTreeMap<OsString, OsString> {
         let variables = std::env::vars_os().filter(|(name, _)| {
             let name = name.to_string_lossy();
             !name.starts_with("REBOUND_") && !LOCAL_VARIABLES.contains(&&*name)
         });
-        self.inherited = Some(variables.collect());
+        variables.collect()
     }
 
     /// Returns the variables whose values are not secrets.

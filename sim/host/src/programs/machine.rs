@@ -55,9 +55,13 @@ const FILE_POLICY: FilePolicy = FilePolicy {
     ],
 };
 
-/// Returns whether a directory exists only because Rebound has written to `reports/out`. Python lists
-/// a script's directory, so writing the report of a seed would otherwise move that seed's heap.
+/// Returns whether a directory exists only because Rebound has written to it. Python lists a
+/// script's directory, so saving the report or the scenario of a seed would otherwise move its heap.
 fn holds_only_reports(path: &Path) -> bool {
+    if path.ends_with("rebound-test") {
+        return path.is_dir();
+    }
+
     path.ends_with("reports")
         && path.join("out").is_dir()
         && fs::read_dir(path).is_ok_and(|entries| entries.count() == 1)

@@ -16,6 +16,7 @@
 
 mod policy;
 mod reason;
+mod recovery;
 mod result;
 mod rules;
 mod words;

@@ -21,6 +21,8 @@ pub struct TrialPolicy {
     pub unknown_figure: TrialResult,
     /// The result of servers that did not fail over.
     pub no_failover: TrialResult,
+    /// The result of a test that does not show whether its client is stuck.
+    pub unshown_recovery: TrialResult,
 }
 
 impl TrialPolicy {
@@ -33,6 +35,7 @@ impl TrialPolicy {
             undecided_check: Inconclusive,
             unknown_figure: Inconclusive,
             no_failover: NotTested,
+            unshown_recovery: Inconclusive,
         }
     }
 
@@ -55,6 +58,16 @@ impl TrialPolicy {
             client_fault: Harm,
             unknown_owner: Harm,
             undecided_check: Harm,
+            unshown_recovery: Harm,
+            ..TrialPolicy::test(limits)
+        }
+    }
+
+    /// With `--fail-on client`, a test's client is judged as in `test`. Only its assertions can tell
+    /// what a check could not, such as whether a repeated write was a resend.
+    pub fn on_request_failing_client(limits: HarmLimits) -> TrialPolicy {
+        TrialPolicy {
+            undecided_check: Harm,
             ..TrialPolicy::test(limits)
         }
     }
@@ -68,6 +81,7 @@ impl TrialPolicy {
             undecided_check: Harm,
             unknown_figure: Harm,
             no_failover: Harm,
+            unshown_recovery: Harm,
         }
     }
 
@@ -85,6 +99,8 @@ impl TrialPolicy {
         match reason {
             Finding(fact) => self.severity_of_finding(fact),
             SlowRecovery { .. } | ProgramStopped(_) => self.client_fault,
+            WaitedForFault(_) => self.client_fault,
+            UnshownRecovery(_) => self.unshown_recovery,
             UnexplainedOutage => self.unknown_owner,
 
             // A supervisor restarts a program that cannot start.

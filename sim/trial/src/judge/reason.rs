@@ -4,6 +4,7 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::CheckId;
 use strum::VariantArray;
 
+use super::recovery::RecoveryDoubt;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitKind, UnmetLimit};
@@ -23,6 +24,10 @@ pub enum TrialReason {
         /// The outage of the whole trial.
         length: OutageLength,
     },
+    /// A test's client needlessly waited for this long, and only the end of the fault released it.
+    WaitedForFault(Duration),
+    /// A test does not show whether its client would have followed the servers.
+    UnshownRecovery(RecoveryDoubt),
     /// A client would be slow if the unexplained part of its outage were its own.
     UnexplainedOutage,
     /// A service stopped at this time, without an error.
@@ -157,7 +162,9 @@ impl TrialReason {
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => {
                 ReasonKind::Check(fact.finding.check)
             }
-            Self::SlowRecovery { .. } => ReasonKind::Check(CheckId::StuckClient),
+            Self::SlowRecovery { .. } | Self::WaitedForFault(_) | Self::UnshownRecovery(_) => {
+                ReasonKind::Check(CheckId::StuckClient)
+            }
             Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
             Self::WorkPaused { .. } => ReasonKind::Paused,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),

@@ -2,6 +2,7 @@
 
 use rebound_scenario::results::{CheckId, Finding, Owner};
 
+use super::recovery::unshown_recovery;
 use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
 use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
 use crate::figures::OutageLength;
@@ -10,8 +11,9 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 10] = [
+pub(super) const ALL: [TrialRule; 11] = [
     slow_recovery,
+    unshown_recovery,
     findings,
     stopped_work,
     missed_fault,

@@ -7,6 +7,7 @@ use rebound_diagnosis::words::short_span;
 use rebound_scenario::results::{Cause, CheckId, Owner};
 use rebound_scenario::scenario::truncate;
 
+use super::recovery::RecoveryDoubt;
 use super::{SessionProblem, TrialReason, UnknownFigure};
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
@@ -26,6 +27,12 @@ impl TrialReason {
             }
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => fact.finding.why.clone(),
             Self::SlowRecovery { outage, length, .. } => describe_slow_recovery(outage, *length),
+            Self::WaitedForFault(wait) => format!(
+                "The client only waited out the fault: a correct client would have been served for \
+                 {} of that time.",
+                short_span(wait.0)
+            ),
+            Self::UnshownRecovery(doubt) => describe_recovery_doubt(*doubt),
             Self::UnexplainedOutage => {
                 "A long part of the outage is unexplained, so the client may be at fault.".into()
             }
@@ -67,7 +74,10 @@ impl TrialReason {
     pub fn summary(&self) -> Option<String> {
         match self {
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => summarize_finding(fact),
-            Self::SlowRecovery { .. } => Some("client: stuck-client".into()),
+            Self::SlowRecovery { .. } | Self::WaitedForFault(_) => {
+                Some("client: stuck-client".into())
+            }
+            Self::UnshownRecovery(_) => Some("the client may be stuck".into()),
             Self::UnexplainedOutage => Some("the outage is unexplained".into()),
             Self::WorkStopped { request, at, .. } => {
                 Some(format!("sends no {request} after {}", short_span(at.0)))
@@ -128,6 +138,26 @@ fn describe_slow_recovery(outage: &MeasuredOutage, length: OutageLength) -> Stri
         outage.client,
         short_span(outage.client_ns)
     )
+}
+
+fn describe_recovery_doubt(doubt: RecoveryDoubt) -> String {
+    match doubt {
+        RecoveryDoubt::FaultEndedFirst(wait) => format!(
+            "The client may be stuck: it had needlessly waited for {} when the fault ended. Send \
+             the test's request earlier, so that a timeout can fire during the fault.",
+            short_span(wait.0)
+        ),
+        RecoveryDoubt::TestEndedFirst(wait) => format!(
+            "The client may be stuck: it had needlessly waited for {} when the test ended. Let \
+             the test go on until the client is served again.",
+            short_span(wait.0)
+        ),
+        RecoveryDoubt::DialsOldPrimary => {
+            "The client may be stuck: after the failover, it dialled only the old primary. Let \
+             the test go on until the client is served again."
+                .into()
+        }
+    }
 }
 
 fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> String {

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, UnjudgedRepeat};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
 use rebound_server::valkey::NodeId;
 
@@ -60,6 +60,7 @@ impl FailoverPeriod<'_> {
                 failure: self.test.failure.clone(),
             },
             hidden_outages,
+            wait_until_fault_end: self.wait_until_fault_end(&outages),
             patience: run.patience(),
             ..TrialFacts::default()
         }
@@ -134,6 +135,27 @@ impl FailoverPeriod<'_> {
         outage.ended && ends.into_iter().flatten().any(|end| spans(outage, end))
     }
 
+    /// Returns the longest time for which a client could have been served while the fault lasted, and
+    /// was served only afterwards.
+    fn wait_until_fault_end(&self, outages: &[ExplainedOutage]) -> Duration {
+        let ends = [self.failover.fault_ends_at, self.failover.repaired_at];
+        let Some(end) = ends.into_iter().flatten().min() else {
+            return Duration::default();
+        };
+
+        let wait_of = |outage: &ExplainedOutage| -> u64 {
+            let phases = outage.phases.iter();
+            phases
+                .filter(|phase| phase.owner == Some(Owner::Client))
+                .map(|phase| phase.length_ns.min(end.0.saturating_sub(phase.since_ns)))
+                .sum()
+        };
+        let outlasting = outages
+            .iter()
+            .filter(|outage| outage.ended && spans(outage, end));
+        Duration(outlasting.map(wait_of).max().unwrap_or(0))
+    }
+
     /// Returns the findings of this failover, the earliest first.
     fn findings(&self) -> Vec<&Finding> {
         self.session
@@ -194,6 +216,7 @@ impl FailoverPeriod<'_> {
         for phase in &mut outage.phases {
             if phase.cause == OutagePhaseCause::ClientDelay {
                 phase.cause = OutagePhaseCause::Unreachable;
+                phase.owner = Some(Owner::Scenario);
                 phase.why = "a primary was up, but not every client could find or use it".into();
             }
         }

@@ -1,6 +1,7 @@
 //! The options with which `test --on-request` stands between a test runner and its tests.
 
 mod copies;
+mod go_console;
 mod relay;
 mod toolchains;
 
@@ -63,6 +64,13 @@ impl WrappedCommand {
         self.relay.check_delivery()
     }
 
+    /// Shows the warnings of a passed run to a user of `go test`, which discards the report.
+    pub fn show_hidden_warnings(&self, warnings: &[String]) {
+        if !warnings.is_empty() && toolchains::is_quiet_go_test(&self.programs.trailing) {
+            go_console::print(warnings);
+        }
+    }
+
     /// Makes the report's replay command work from any directory, and after the runner has deleted
     /// its test binary. Go and Cargo start each binary in the directory of its package.
     pub fn detach_replay(&self, options: &TestOptions, report: &mut OnRequestReport) {
@@ -71,21 +79,20 @@ impl WrappedCommand {
             return;
         }
 
-        match self.detached_replay(options, report, is_temporary) {
-            Ok(replay) => report.replay = replay,
-            Err(failure) => print_message(&format!(
+        if let Err(failure) = self.rewrite_replay(options, report, is_temporary) {
+            print_message(&format!(
                 "warning: {}; the replay command may not work",
                 failure.message
-            )),
+            ));
         }
     }
 
-    fn detached_replay(
+    fn rewrite_replay(
         &self,
         options: &TestOptions,
-        report: &OnRequestReport,
+        report: &mut OnRequestReport,
         is_temporary: bool,
-    ) -> Result<String, Failure> {
+    ) -> Result<(), Failure> {
         let mut programs = self.programs.clone();
         if is_temporary {
             let folder = absolute(&options.folder)?;
@@ -94,12 +101,19 @@ impl WrappedCommand {
 
         let (_, plan) = &options.programs[0];
         let plan = programs.apply(Arc::clone(plan.without_programs()))?;
-        Ok(format!(
-            "rebound replay {} --seed {} {}",
+        report.replay = format!(
+            "rebound replay {} --seed {} {}{}",
             plan.arguments_of_variant(&absolute(report.file.as_ref())?),
             options.seed,
-            options.deployment.behaviour.options()
-        ))
+            options.deployment.behaviour.options(),
+            report.trace.option()
+        );
+
+        // The printed command is no change of the user's.
+        if let Some(inputs) = &mut report.trace.inputs {
+            Arc::make_mut(inputs).command = plan.program_reports().swap_remove(0).command;
+        }
+        Ok(())
     }
 }
 

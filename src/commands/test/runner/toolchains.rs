@@ -7,20 +7,45 @@ use std::{env, fs};
 use crate::exit::Failure;
 use crate::writer::{self, OutputKind};
 
-/// The flags through which `go test -cover` names files in its temporary directory.
-const GO_COVERAGE_FLAGS: [&str; 2] = ["-test.coverprofile=", "-test.gocoverdir="];
+/// The flags through which `go test -cover` names files in its temporary directory, each with the
+/// path that a replay uses instead. Every simulated machine has an empty `/_tmp`.
+const GO_COVERAGE_FLAGS: [(&str, &str); 2] = [
+    ("-test.coverprofile=", "/_tmp/_cover_.out"),
+    ("-test.gocoverdir=", "/_tmp"),
+];
 
 /// The starts of the names of the directories that Go and rustdoc delete after a test.
 const TEMPORARY_DIRECTORIES: [&str; 2] = ["go-build", "rustdoctest"];
 
-/// The starts of the names of the variables that describe a package. Other variables of Cargo can
-/// hold a registry's token.
-const CARGO_VARIABLES: [&str; 3] = ["CARGO_BIN_EXE_", "CARGO_MANIFEST_", "CARGO_PKG_NAME"];
+/// The starts of the names of the variables with which a build tool describes a package. Other
+/// variables of Cargo can hold a registry's token.
+const PACKAGE_VARIABLES: [&str; 4] = [
+    "CARGO_BIN_EXE_",
+    "CARGO_MANIFEST_",
+    "CARGO_PKG_NAME",
+    "MAVEN_PROJECTBASEDIR",
+];
 
 fn go_coverage_path(word: &str) -> Option<&str> {
     GO_COVERAGE_FLAGS
         .iter()
-        .find_map(|flag| word.strip_prefix(flag))
+        .find_map(|(flag, _)| word.strip_prefix(flag))
+}
+
+/// Returns an argument for the replay. Without its coverage flags, a Go test has another trace.
+fn without_temporary_path(word: &str) -> String {
+    for (flag, replacement) in GO_COVERAGE_FLAGS {
+        if word.strip_prefix(flag).is_some_and(|path| !path.is_empty()) {
+            return format!("{flag}{replacement}");
+        }
+    }
+    word.to_owned()
+}
+
+/// Returns whether `go test` has started a command without `-v` or `-json`, which show its output.
+pub fn is_quiet_go_test(command: &[String]) -> bool {
+    let is_verbose = |word: &String| ["-test.v=true", "-test.v=test2json"].contains(&word.as_str());
+    is_temporary(&command[0]) && !command.iter().any(is_verbose)
 }
 
 pub fn go_coverage_paths(command: &[String]) -> Vec<PathBuf> {
@@ -35,7 +60,11 @@ pub fn go_coverage_paths(command: &[String]) -> Vec<PathBuf> {
 pub fn replayed_variables() -> Vec<(String, String)> {
     let mut variables: Vec<_> = env::vars_os()
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
-        .filter(|(name, _)| CARGO_VARIABLES.iter().any(|start| name.starts_with(start)))
+        .filter(|(name, _)| {
+            PACKAGE_VARIABLES
+                .iter()
+                .any(|start| name.starts_with(start))
+        })
         .collect();
 
     if let Ok(directory) = env::current_dir()
@@ -66,8 +95,10 @@ pub fn keep_binary(command: &[String], folder: &Path) -> Result<Vec<String>, Fai
     let copy = folder.join(executable.file_name().unwrap_or_default());
     writer::write_copy(executable, &copy, OutputKind::TestBinary, &contents)?;
 
-    let mut kept = command.to_vec();
+    let mut kept: Vec<String> = command
+        .iter()
+        .map(|word| without_temporary_path(word))
+        .collect();
     kept[0] = copy.to_string_lossy().into_owned();
-    kept.retain(|word| go_coverage_path(word).is_none());
     Ok(kept)
 }

@@ -1,5 +1,6 @@
 //! One row for each rule, with its result in each command.
 
+mod recovery;
 mod whole_runs;
 
 use rebound_engine::{Duration, Time};

@@ -74,23 +74,27 @@ public final class ReboundEngine implements TestEngine {
 
     @Override
     public void execute(ExecutionRequest request) {
-        executeContainer(request.getRootTestDescriptor(), request);
+        var warnings = new HarmWarnings(request.getEngineExecutionListener());
+        executeContainer(request.getRootTestDescriptor(), request, warnings);
+        warnings.printSummary();
     }
 
-    private static void executeContainer(TestDescriptor container, ExecutionRequest request) {
+    private static void executeContainer(
+            TestDescriptor container, ExecutionRequest request, HarmWarnings warnings) {
         EngineExecutionListener events = request.getEngineExecutionListener();
         events.executionStarted(container);
         for (TestDescriptor child : container.getChildren()) {
             if (child instanceof SimulatedDescriptor test && test.isMethod()) {
-                executeMethod(test, request);
+                executeMethod(test, request, warnings);
             } else {
-                executeContainer(child, request);
+                executeContainer(child, request, warnings);
             }
         }
         events.executionFinished(container, TestExecutionResult.successful());
     }
 
-    private static void executeMethod(SimulatedDescriptor test, ExecutionRequest request) {
+    private static void executeMethod(
+            SimulatedDescriptor test, ExecutionRequest request, HarmWarnings warnings) {
         EngineExecutionListener events = request.getEngineExecutionListener();
         Optional<String> disabled = test.find(Disabled.class).map(Disabled::value);
         if (disabled.isPresent()) {
@@ -101,21 +105,24 @@ public final class ReboundEngine implements TestEngine {
         events.executionStarted(test);
         TestExecutionResult result;
         if (test.mayRegisterTests()) {
-            result = executeTemplate(test, request);
+            result = executeTemplate(test, request, warnings);
         } else {
-            result = new Simulation(test, 1, request.getConfigurationParameters()).run(name -> {});
+            var simulation =
+                    new Simulation(test, 1, request.getConfigurationParameters(), warnings);
+            result = simulation.run(name -> {});
         }
         events.executionFinished(test, result);
     }
 
     /** Simulates each invocation. Even the source of their arguments runs only in simulations. */
     private static TestExecutionResult executeTemplate(
-            SimulatedDescriptor template, ExecutionRequest request) {
+            SimulatedDescriptor template, ExecutionRequest request, HarmWarnings warnings) {
         EngineExecutionListener events = request.getEngineExecutionListener();
         NextInvocation next = NextInvocation.PRESENT;
         while (next != NextInvocation.ABSENT) {
             int number = template.getChildren().size() + 1;
-            var simulation = new Simulation(template, number, request.getConfigurationParameters());
+            var simulation = new Simulation(
+                    template, number, request.getConfigurationParameters(), warnings);
             TestExecutionResult result = simulation.run(name -> {
                 TestDescriptor invocation = template.addInvocation(number, name);
                 events.dynamicTestRegistered(invocation);

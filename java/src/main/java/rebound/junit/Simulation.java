@@ -27,10 +27,16 @@ final class Simulation {
     private final String jupiterId;
     /** The same in every build, because a random name could change the run. */
     private final Path folder;
+    private final HarmWarnings warnings;
 
     private NextInvocation nextInvocation = NextInvocation.UNKNOWN;
 
-    Simulation(SimulatedDescriptor test, int invocation, ConfigurationParameters configuration) {
+    Simulation(
+            SimulatedDescriptor test,
+            int invocation,
+            ConfigurationParameters configuration,
+            HarmWarnings warnings) {
+        this.warnings = warnings;
         this.test = test;
         this.invocation = invocation;
         this.configuration = configuration;
@@ -117,6 +123,9 @@ final class Simulation {
         if (!settings.platform().isEmpty()) {
             command.add("--platform=" + settings.platform());
         }
+        if (!settings.failOn().isEmpty()) {
+            command.add("--fail-on=" + settings.failOn());
+        }
         if (!settings.maxOutage().isEmpty()) {
             command.add("--max-outage=" + settings.maxOutage());
         }
@@ -159,6 +168,7 @@ final class Simulation {
         }
 
         System.out.print(report);
+        warnings.collect(test, report);
         return TestExecutionResult.successful();
     }
 }

@@ -1,0 +1,202 @@
+//! `--trace-hash`, and the comparison of a run with the one that `test` has saved.
+
+use std::path::Path;
+
+use clap::Args;
+use itertools::Itertools;
+use rebound_batch::suite::{InputDifference, RunInputs, SavedTrace};
+use rebound_batch::verify::RunSpec;
+use rebound_sim::scenario::{escape, quoted};
+use rebound_sim::trace::NoTrace;
+
+use crate::exit::Failure;
+use crate::output::print_multiline;
+use crate::saved_runs::{self, SavedRunRecord};
+
+/// The most names in one line of a warning.
+const MAX_VARIABLES: usize = 40;
+const MAX_FILES: usize = 6;
+
+/// The run that a command is meant to repeat.
+#[derive(Args, Clone, Default)]
+pub struct TraceHashArgument {
+    /// Warn, and name the inputs that differ, unless the run has this trace; `test` prints it
+    #[arg(long, value_name = "HASH", value_parser = parse_hash, help_heading = super::programs::HEADING)]
+    trace_hash: Option<String>,
+}
+
+/// The result of comparing a run with the saved one.
+pub struct TraceComparison {
+    saved: String,
+    found: String,
+}
+
+fn parse_hash(text: &str) -> Result<String, &'static str> {
+    if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        Ok(text.to_ascii_lowercase())
+    } else {
+        Err("expected 8 to 32 hexadecimal digits")
+    }
+}
+
+impl TraceHashArgument {
+    pub fn is_given(&self) -> bool {
+        self.trace_hash.is_some()
+    }
+
+    /// Warns if the option names another run. It executes any programs that `case` has not recorded.
+    pub fn verify(&self, case: &RunSpec) -> Result<(), Failure> {
+        if self.is_given() {
+            self.compare(case)?;
+        }
+        Ok(())
+    }
+
+    /// Like [`verify`](Self::verify), but without the option it uses the records beside the scenario.
+    /// Returns `None` if no saved run is known.
+    pub fn compare(&self, case: &RunSpec) -> Result<Option<TraceComparison>, Failure> {
+        let mut records = Vec::new();
+        if case.plan.programs().is_some() {
+            records = saved_runs::load(Path::new(&case.plan.path));
+        }
+        if let Some(hash) = &self.trace_hash {
+            records.retain(|record| record.trace_hash.starts_with(hash));
+        } else if records.is_empty() {
+            return Ok(None);
+        }
+
+        let case = case.recorded()?;
+        let found = case.run(&mut NoTrace)?.trace_hash;
+        let inputs = RunInputs::of(&case.plan, case.behaviour, case.seed);
+
+        let record = closest(&records, &found, &inputs);
+        let saved = match record {
+            Some(record) => record.trace_hash.clone(),
+            None => self.trace_hash.clone().unwrap_or_default(),
+        };
+        let comparison = TraceComparison { saved, found };
+
+        if !comparison.is_same() {
+            let saved_inputs = record.and_then(|record| record.inputs.as_ref());
+            let lines = explain(&saved_runs::complete(&inputs), saved_inputs);
+            print_multiline(&format!("warning: {comparison}\n  {}", lines.join("\n  ")));
+        }
+        Ok(Some(comparison))
+    }
+}
+
+/// Returns the record of this trace, or else the latest one of this command, or else the latest.
+fn closest<'a>(
+    records: &'a [SavedRunRecord],
+    trace_hash: &str,
+    inputs: &RunInputs,
+) -> Option<&'a SavedRunRecord> {
+    records.iter().min_by_key(|record| {
+        let command = record.inputs.as_ref().map(|saved| &saved.command);
+        (
+            record.trace_hash != trace_hash,
+            command != Some(&inputs.command),
+            command.is_none(),
+        )
+    })
+}
+
+impl TraceComparison {
+    fn is_same(&self) -> bool {
+        self.found.starts_with(&self.saved)
+    }
+}
+
+impl std::fmt::Display for TraceComparison {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let found = SavedTrace::shorten(&self.found);
+        if self.is_same() {
+            return write!(f, "This is the same run as the saved one: trace {found}.");
+        }
+
+        let saved = escape(SavedTrace::shorten(&self.saved));
+        write!(
+            f,
+            "This run differs from the saved one: its trace is {found}, and not {saved}."
+        )
+    }
+}
+
+/// Returns a line for each kind of input that differs. Any of them may be the cause.
+fn explain(inputs: &RunInputs, saved: Option<&RunInputs>) -> Vec<String> {
+    let Some(saved) = saved else {
+        let unknown = "Its arguments, variables or files may differ. The folder `runs` beside the \
+                       scenario has no record of the saved run's inputs.";
+        return vec![unknown.to_owned()];
+    };
+
+    let mut lines: Vec<String> = inputs
+        .differences_from(saved)
+        .iter()
+        .map(describe)
+        .collect();
+    if lines.is_empty() {
+        lines.push(
+            "No recorded argument, variable or file differs. The entries of a directory or the \
+             processor model may."
+                .to_owned(),
+        );
+    }
+
+    let secrets = saved.secrets();
+    if !secrets.is_empty() {
+        lines.push(list(
+            "Secret variables, whose values cannot be compared",
+            &secrets,
+            MAX_VARIABLES,
+        ));
+    }
+    lines
+}
+
+fn describe(difference: &InputDifference) -> String {
+    use InputDifference::*;
+
+    match difference {
+        Setting { name, saved, found } => {
+            let (saved, found) = without_common_words(saved, found);
+            format!(
+                "Changed {name}: {} instead of {}",
+                quoted(&found),
+                quoted(&saved)
+            )
+        }
+        Scenario => "The scenario or its settings have changed.".to_owned(),
+        NewVariables(names) => list("New variables", names, MAX_VARIABLES),
+        MissingVariables(names) => list("Missing variables", names, MAX_VARIABLES),
+        ChangedVariables(names) => list("Changed variables", names, MAX_VARIABLES),
+        ChangedFiles(names) => list("Changed files", names, MAX_FILES),
+        NewFiles(names) => list("Files that only this run read", names, MAX_FILES),
+        MissingFiles(names) => list("Files that only the saved run read", names, MAX_FILES),
+        MovedFiles(names) => list("Files that now have another path", names, MAX_FILES),
+    }
+}
+
+/// Removes the words with which both texts begin and end, so that a long command shows its change.
+fn without_common_words(one: &str, other: &str) -> (String, String) {
+    let one: Vec<&str> = one.split(' ').collect();
+    let other: Vec<&str> = other.split(' ').collect();
+
+    let start = one.iter().zip(&other).take_while(|(a, b)| a == b).count();
+    let from_end = one[start..].iter().rev().zip(other[start..].iter().rev());
+    let end = from_end.take_while(|(a, b)| a == b).count();
+
+    let middle = |words: &[&str]| words[start..words.len() - end].join(" ");
+    (middle(&one), middle(&other))
+}
+
+fn list(label: &str, names: &[String], most: usize) -> String {
+    // The project's own files have relative names, and are the likeliest to have changed.
+    let ordered = names.iter().sorted_by_key(|name| name.starts_with('/'));
+    let shown = ordered.take(most).map(|name| escape(name)).join(", ");
+    if names.len() > most {
+        format!("{label}: {shown} and {} more", names.len() - most)
+    } else {
+        format!("{label}: {shown}")
+    }
+}
