@@ -40,6 +40,9 @@ pub fn run(
         fails_on_client: arguments.fail_on == Some(Owner::Client),
     };
     let mut report = test_on_request(options, settings)?;
+    if let Some(advice) = command.timeout_advice(&report.output) {
+        report.program.warnings.insert(advice.to_owned());
+    }
 
     // With `--transparent`, standard output belongs to the command. In an ordinary run it asked for
     // no failover, and its own exit code tells the whole result.

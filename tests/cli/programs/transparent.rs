@@ -179,3 +179,17 @@ fn a_warning_reaches_the_console_of_go() {
     );
     assert_eq!(lines[1..], ["ok 0"]);
 }
+
+#[test]
+fn the_time_limit_of_a_runner_is_explained() {
+    let lab = lab_with(&format!(
+        "{CRASH}; echo 'panic: test timed out after 10m0s'; exit 2"
+    ));
+
+    let report = run(&lab, "").stderr.replace('\n', " ");
+
+    assert!(
+        report.contains("counts virtual time") && report.contains("-timeout"),
+        "{report}"
+    );
+}

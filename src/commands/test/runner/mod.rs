@@ -64,6 +64,14 @@ impl WrappedCommand {
         self.relay.check_delivery()
     }
 
+    /// Returns the advice for a command that failed at its runner's own time limit.
+    pub fn timeout_advice(&self, output: &[String]) -> Option<&'static str> {
+        if self.exit() == Some(Exit::Clean) {
+            return None;
+        }
+        toolchains::timeout_advice(output)
+    }
+
     /// Shows the warnings of a passed run to a user of `go test`, which discards the report.
     pub fn show_hidden_warnings(&self, warnings: &[String]) {
         if !warnings.is_empty() && toolchains::is_quiet_go_test(&self.programs.trailing) {

@@ -14,6 +14,20 @@ const GO_COVERAGE_FLAGS: [(&str, &str); 2] = [
     ("-test.gocoverdir=", "/_tmp"),
 ];
 
+/// The words with which a runner reports its own time limit, and the advice for each.
+const TIMEOUT_ADVICE: [(&str, &str); 2] = [
+    (
+        "panic: test timed out after ",
+        "Go's time limit counts virtual time, of which a failover with its RESET takes 10 to 60 s; \
+         pass -timeout 0 to `go test`",
+    ),
+    (
+        "Exceeded timeout of ",
+        "Jest's time limit counts virtual time, of which a failover with its RESET takes 10 to 60 s; \
+         pass --testTimeout 120000",
+    ),
+];
+
 /// The starts of the names of the directories that Go and rustdoc delete after a test.
 const TEMPORARY_DIRECTORIES: [&str; 2] = ["go-build", "rustdoctest"];
 
@@ -46,6 +60,12 @@ fn without_temporary_path(word: &str) -> String {
 pub fn is_quiet_go_test(command: &[String]) -> bool {
     let is_verbose = |word: &String| ["-test.v=true", "-test.v=test2json"].contains(&word.as_str());
     is_temporary(&command[0]) && !command.iter().any(is_verbose)
+}
+
+pub fn timeout_advice(output: &[String]) -> Option<&'static str> {
+    let is_printed = |words: &str| output.iter().any(|line| line.contains(words));
+    let (_, advice) = TIMEOUT_ADVICE.iter().find(|(words, _)| is_printed(words))?;
+    Some(advice)
 }
 
 pub fn go_coverage_paths(command: &[String]) -> Vec<PathBuf> {
