@@ -151,6 +151,17 @@ def test_a_test_that_cannot_be_simulated_says_why(project, option, ci, status, r
     assert statuses(cases) == {"ordinary": "passed"}
 
 
+def test_a_disabled_test_needs_no_simulator(project):
+    cases = maven(project, "-Dtest=OptInTest", "-Djacoco.skip", "-Drebound.executable=./absent")
+
+    assert statuses(cases) == {
+        "byVariable": "skipped",
+        "byMethod": "skipped",
+        "enabled": "error",
+        "ordinary": "passed",
+    }
+
+
 def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path):
     shop = shutil.copytree(ROOT / "docs/examples/test-runners/spring", tmp_path / "shop")
     defaults = maven(shop)

@@ -1,11 +1,13 @@
 package rebound.junit;
 
 import java.lang.annotation.Annotation;
+import java.lang.reflect.AnnotatedElement;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.engine.TestDescriptor;
-import org.junit.platform.engine.TestSource;
 import org.junit.platform.engine.TestTag;
 import org.junit.platform.engine.UniqueId;
 import org.junit.platform.engine.support.descriptor.AbstractTestDescriptor;
@@ -42,16 +44,27 @@ final class SimulatedDescriptor extends AbstractTestDescriptor {
         return (MethodSource) getSource().orElseThrow();
     }
 
+    /** Returns its method or class. */
+    AnnotatedElement element() {
+        if (isMethod()) {
+            return method().getJavaMethod();
+        }
+        return ((ClassSource) getSource().orElseThrow()).getJavaClass();
+    }
+
+    /** Returns its enclosing classes, the outermost first, and then itself. */
+    List<SimulatedDescriptor> pathFromRoot() {
+        List<SimulatedDescriptor> path = new ArrayList<>();
+        if (getParent().orElse(null) instanceof SimulatedDescriptor parent) {
+            path.addAll(parent.pathFromRoot());
+        }
+        path.add(this);
+        return path;
+    }
+
     /** Finds an annotation here, or else on the nearest enclosing class. */
     <A extends Annotation> Optional<A> find(Class<A> type) {
-        TestSource source = getSource().orElse(null);
-        Optional<A> own = Optional.empty();
-        if (source instanceof MethodSource method) {
-            own = AnnotationSupport.findAnnotation(method.getJavaMethod(), type);
-        } else if (source instanceof ClassSource testClass) {
-            own = AnnotationSupport.findAnnotation(testClass.getJavaClass(), type);
-        }
-
+        Optional<A> own = AnnotationSupport.findAnnotation(element(), type);
         if (own.isEmpty() && getParent().orElse(null) instanceof SimulatedDescriptor parent) {
             return parent.find(type);
         }

@@ -51,6 +51,7 @@ final class Simulation {
 
     /** Runs the test. If it is a template, {@code onInvocation} first receives the display name. */
     TestExecutionResult run(Consumer<String> onInvocation) {
+        boolean hasStarted = false;
         try {
             HostPlatform.requireLinux();
 
@@ -63,16 +64,24 @@ final class Simulation {
                 HostPlatform.requireTracing(executable);
             }
 
+            hasStarted = true;
             coverage.collect();
             return resultOf(process);
         } catch (TestAbortedException skipped) {
             return TestExecutionResult.aborted(skipped);
         } catch (IOException | ReboundException error) {
-            return TestExecutionResult.failed(error);
+            return hasStarted ? TestExecutionResult.failed(error) : failUnlessDisabled(error);
         } catch (InterruptedException error) {
             Thread.currentThread().interrupt();
             return TestExecutionResult.failed(error);
         }
+    }
+
+    /** A test that Jupiter would skip needs no simulator. */
+    private TestExecutionResult failUnlessDisabled(Exception error) {
+        return Conditions.reasonToSkip(test, configuration)
+                .map(reason -> TestExecutionResult.aborted(new TestAbortedException(reason)))
+                .orElseGet(() -> TestExecutionResult.failed(error));
     }
 
     NextInvocation nextInvocation() {
