@@ -34,7 +34,11 @@ def cases_in(reports):
     """Returns each test case by its name, without the types of its parameters."""
     cases = {}
     for file in reports.glob("TEST-*.xml"):
-        for case in ElementTree.parse(file).iter("testcase"):
+        suite = ElementTree.parse(file).getroot()
+        for total, tag in [("tests", "testcase"), ("errors", "error"), ("failures", "failure")]:
+            assert int(suite.get(total)) == len(suite.findall(f".//{tag}")), f"{total} in {file}"
+
+        for case in suite.iter("testcase"):
             method, _, rest = case.get("name").partition("(")
             name = method + rest.partition(")")[2]
             assert name not in cases
@@ -160,6 +164,7 @@ def test_a_disabled_test_needs_no_simulator(project):
         "enabled": "error",
         "ordinary": "passed",
     }
+    assert_outcome(cases["enabled"], "error", "OptInTest.enabled")
 
 
 def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path):

@@ -111,7 +111,7 @@ public final class ReboundEngine implements TestEngine {
                     new Simulation(test, 1, request.getConfigurationParameters(), warnings);
             result = simulation.run(name -> {});
         }
-        events.executionFinished(test, result);
+        events.executionFinished(test, test.withName(result));
     }
 
     /** Simulates each invocation. Even the source of their arguments runs only in simulations. */
@@ -136,7 +136,7 @@ public final class ReboundEngine implements TestEngine {
                 return next == NextInvocation.UNKNOWN ? TestExecutionResult.successful() : result;
             }
 
-            events.executionFinished(invocation.get(), result);
+            events.executionFinished(invocation.get(), template.withName(result));
             next = simulation.nextInvocation();
         }
         return TestExecutionResult.successful();

@@ -8,6 +8,8 @@ import java.util.Optional;
 import java.util.Set;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.engine.TestDescriptor;
+import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.TestSource;
 import org.junit.platform.engine.TestTag;
 import org.junit.platform.engine.UniqueId;
 import org.junit.platform.engine.support.descriptor.AbstractTestDescriptor;
@@ -18,15 +20,56 @@ import org.junit.platform.engine.support.descriptor.MethodSource;
 final class SimulatedDescriptor extends AbstractTestDescriptor {
     private final String reportingName;
     private final Set<TestTag> tags;
+    private final TestSource originalSource;
 
     SimulatedDescriptor(TestDescriptor original) {
         this(original, original.getUniqueId(), original.getDisplayName(), "");
     }
 
     private SimulatedDescriptor(TestDescriptor original, UniqueId id, String name, String suffix) {
-        super(id, name, original.getSource().orElse(null));
+        super(id, name, reportedSource(original));
+        originalSource = original.getSource().orElse(null);
         reportingName = original.getLegacyReportingName() + suffix;
         tags = original.getTags();
+    }
+
+    /**
+     * Surefire has one report for each class, with the totals of the engine that ran last. If
+     * Jupiter keeps some tests of a class, the simulated ones therefore get a report of their own.
+     */
+    private static TestSource reportedSource(TestDescriptor original) {
+        TestSource source = original.getSource().orElse(null);
+        boolean isSurefire = System.getProperty("surefire.test.class.path") != null;
+        if (isSurefire && source instanceof ClassSource testClass && hasOrdinaryTest(original)) {
+            return ClassSource.from(testClass.getClassName() + "-rebound");
+        }
+        return source;
+    }
+
+    private static boolean hasOrdinaryTest(TestDescriptor container) {
+        return container.getDescendants().stream().anyMatch(
+                test -> test.getSource().orElse(null) instanceof MethodSource
+                        && !test.getTags().contains(TestTag.create("rebound")));
+    }
+
+    /** Names the test in a failure of such a report, because Surefire's summary then cannot. */
+    TestExecutionResult withName(TestExecutionResult result) {
+        boolean isRenamed = pathFromRoot().stream()
+                .anyMatch(level -> !level.getSource().orElseThrow().equals(level.originalSource));
+        if (!isRenamed || result.getStatus() != TestExecutionResult.Status.FAILED) {
+            return result;
+        }
+
+        Throwable original = result.getThrowable().orElseThrow();
+        String message = method().getJavaClass().getSimpleName() + "." + reportingName + ": "
+                + original.getMessage();
+        Throwable named = original instanceof AssertionError
+                ? new AssertionError(message, original.getCause())
+                : new ReboundException(message, original.getCause());
+
+        named.setStackTrace(original.getStackTrace());
+        List.of(original.getSuppressed()).forEach(named::addSuppressed);
+        return TestExecutionResult.failed(named);
     }
 
     SimulatedDescriptor addInvocation(int number, String displayName) {
@@ -49,7 +92,7 @@ final class SimulatedDescriptor extends AbstractTestDescriptor {
         if (isMethod()) {
             return method().getJavaMethod();
         }
-        return ((ClassSource) getSource().orElseThrow()).getJavaClass();
+        return ((ClassSource) originalSource).getJavaClass();
     }
 
     /** Returns its enclosing classes, the outermost first, and then itself. */
