@@ -24,10 +24,9 @@ def project(tmp_path):
 
 def run(folder, *command, **variables):
     environment = os.environ | {"CI": "", "REDIS_URL": "redis://db"} | variables
-    ended = subprocess.run(
-        command, cwd=folder, env=environment, capture_output=True, text=True, check=False
-    )
-    assert ended.returncode == 0, ended.stdout + ended.stderr
+    streams = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
+    ended = subprocess.run(command, cwd=folder, env=environment, text=True, check=False, **streams)
+    assert ended.returncode == 0, ended.stdout
     return ended.stdout
 
 
@@ -35,7 +34,11 @@ def cases_in(reports):
     """Returns each test case by its name, without the types of its parameters."""
     cases = {}
     for file in reports.glob("TEST-*.xml"):
-        for case in ElementTree.parse(file).iter("testcase"):
+        suite = ElementTree.parse(file).getroot()
+        for total, tag in [("tests", "testcase"), ("errors", "error"), ("failures", "failure")]:
+            assert int(suite.get(total)) == len(suite.findall(f".//{tag}")), f"{total} in {file}"
+
+        for case in suite.iter("testcase"):
             method, _, rest = case.get("name").partition("(")
             name = method + rest.partition(")")[2]
             assert name not in cases
@@ -125,6 +128,17 @@ def test_a_test_passes_only_if_jupiter_and_rebound_agree(project):
     assert not cases
 
 
+def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(project, capsys):
+    cases = maven(project, "-Dtest=HarmTest", "-Djacoco.skip")
+
+    assert statuses(cases) == {"warns": "passed", "fails": "failure"}
+    assert_outcome(cases["fails"], "failure", "stuck-client")
+
+    before_results = capsys.readouterr().out.split("[INFO] Results:")[0].splitlines()
+    [warning] = [line for line in before_results if line.startswith("[WARNING] Rebound")]
+    assert "sample.HarmTest.warns, frozen-primary caused harm" in warning
+
+
 @pytest.mark.parametrize(
     ("option", "ci", "status", "reason"),
     [
@@ -139,6 +153,18 @@ def test_a_test_that_cannot_be_simulated_says_why(project, option, ci, status, r
 
     assert_outcome(cases.pop("inherits"), status, reason)
     assert statuses(cases) == {"ordinary": "passed"}
+
+
+def test_a_disabled_test_needs_no_simulator(project):
+    cases = maven(project, "-Dtest=OptInTest", "-Djacoco.skip", "-Drebound.executable=./absent")
+
+    assert statuses(cases) == {
+        "byVariable": "skipped",
+        "byMethod": "skipped",
+        "enabled": "error",
+        "ordinary": "passed",
+    }
+    assert_outcome(cases["enabled"], "error", "OptInTest.enabled")
 
 
 def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path):

@@ -37,6 +37,8 @@ pub struct TrialFacts {
     pub hidden_outages: Vec<HiddenOutage>,
     /// The messages that the fault has added to a program's output, if it also ran without one.
     pub output: Option<NewOutput>,
+    /// The client's part of a test's outage until the end of a fault that the outage outlasted.
+    pub wait_until_fault_end: Duration,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
 }

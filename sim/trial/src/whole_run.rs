@@ -57,6 +57,7 @@ impl MeasuredTrial {
             silences: self.silences.clone(),
             hidden_outages,
             output: self.output.clone(),
+            wait_until_fault_end: Duration::default(),
             // The time that a client may take to follow the servers, plus its usual pause.
             patience: first.patience().map(|time| time + habits.think_time),
         }

@@ -27,10 +27,16 @@ final class Simulation {
     private final String jupiterId;
     /** The same in every build, because a random name could change the run. */
     private final Path folder;
+    private final HarmWarnings warnings;
 
     private NextInvocation nextInvocation = NextInvocation.UNKNOWN;
 
-    Simulation(SimulatedDescriptor test, int invocation, ConfigurationParameters configuration) {
+    Simulation(
+            SimulatedDescriptor test,
+            int invocation,
+            ConfigurationParameters configuration,
+            HarmWarnings warnings) {
+        this.warnings = warnings;
         this.test = test;
         this.invocation = invocation;
         this.configuration = configuration;
@@ -45,6 +51,7 @@ final class Simulation {
 
     /** Runs the test. If it is a template, {@code onInvocation} first receives the display name. */
     TestExecutionResult run(Consumer<String> onInvocation) {
+        boolean hasStarted = false;
         try {
             HostPlatform.requireLinux();
 
@@ -57,16 +64,24 @@ final class Simulation {
                 HostPlatform.requireTracing(executable);
             }
 
+            hasStarted = true;
             coverage.collect();
             return resultOf(process);
         } catch (TestAbortedException skipped) {
             return TestExecutionResult.aborted(skipped);
         } catch (IOException | ReboundException error) {
-            return TestExecutionResult.failed(error);
+            return hasStarted ? TestExecutionResult.failed(error) : failUnlessDisabled(error);
         } catch (InterruptedException error) {
             Thread.currentThread().interrupt();
             return TestExecutionResult.failed(error);
         }
+    }
+
+    /** A test that Jupiter would skip needs no simulator. */
+    private TestExecutionResult failUnlessDisabled(Exception error) {
+        return Conditions.reasonToSkip(test, configuration)
+                .map(reason -> TestExecutionResult.aborted(new TestAbortedException(reason)))
+                .orElseGet(() -> TestExecutionResult.failed(error));
     }
 
     NextInvocation nextInvocation() {
@@ -117,6 +132,9 @@ final class Simulation {
         if (!settings.platform().isEmpty()) {
             command.add("--platform=" + settings.platform());
         }
+        if (!settings.failOn().isEmpty()) {
+            command.add("--fail-on=" + settings.failOn());
+        }
         if (!settings.maxOutage().isEmpty()) {
             command.add("--max-outage=" + settings.maxOutage());
         }
@@ -159,6 +177,7 @@ final class Simulation {
         }
 
         System.out.print(report);
+        warnings.collect(test, report);
         return TestExecutionResult.successful();
     }
 }
