@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
 
+use rebound_engine::Time;
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, ReadOrWrite, RunReport};
 use rebound_scenario::scenario::Plan;
 use schemars::JsonSchema;
@@ -14,6 +15,7 @@ pub use crate::diagnosis::OutagePhaseCause;
 pub use crate::diagnosis::OutageSpread;
 pub use crate::diagnosis::remedy::ClientRemedy;
 use crate::diagnosis::{DiagnosedOutage, origins};
+use crate::events::ClientOutage;
 use crate::state::recording::OutageRecorder;
 use crate::words::Wording;
 
@@ -110,6 +112,48 @@ impl ExplainedOutage {
         remedies.retain(|remedy| saved[&Some(*remedy)] >= self.owned_ns(Owner::Client) / 5);
         remedies.sort_by_key(|remedy| Reverse(saved[&Some(*remedy)]));
         remedies
+    }
+
+    /// Returns the phase that best explains why the client was not served after the servers had last
+    /// recovered. A short delay, such as a new dial, is only its reaction to the obstacle.
+    #[doc(hidden)]
+    pub fn final_obstacle(&self) -> Option<&OutagePhase> {
+        let is_reaction = |phase: &OutagePhase| {
+            phase.cause == OutagePhaseCause::ClientDelay
+                && phase.length_ns < ClientOutage::LONGEST_SILENCE.0
+        };
+
+        self.phases
+            .iter()
+            .rev()
+            .filter(|phase| phase.length_ns > 0)
+            .take_while(|phase| phase.cause != OutagePhaseCause::NoPrimary)
+            .max_by_key(|phase| (!is_reaction(phase), phase.length_ns))
+    }
+
+    /// Cuts off the time after `end`, in which the client asked for nothing.
+    #[doc(hidden)]
+    pub fn shorten_to(&mut self, end: Time) {
+        self.until_ns = end.0.max(self.since_ns);
+        self.phases.retain(|phase| phase.since_ns < end.0);
+        if let Some(last) = self.phases.last_mut() {
+            last.length_ns = last.length_ns.min(end.0 - last.since_ns);
+        }
+    }
+
+    /// Adds the time until `end`, in which the client had work and a connection, and sent nothing.
+    #[doc(hidden)]
+    pub fn extend_to(&mut self, end: Time) {
+        self.phases.push(OutagePhase {
+            since_ns: self.until_ns,
+            length_ns: end.since(Time(self.until_ns)).0,
+            cause: OutagePhaseCause::ClientDelay,
+            owner: Some(Owner::Client),
+            why: Wording::unused_connection(&self.group),
+            setting: None,
+            remedy: Some(ClientRemedy::RetrySooner),
+        });
+        self.until_ns = end.0;
     }
 
     /// Returns the first phase of each explanation, with the total length of all phases that have

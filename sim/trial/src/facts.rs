@@ -9,6 +9,7 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
 
+use crate::churn::ProgramChurn;
 use crate::figures::FailoverFigures;
 use crate::rhythm::RequestSilence;
 use crate::tally::{HarmTally, MeasuredOutage};
@@ -22,6 +23,10 @@ pub struct TrialFacts {
     /// The findings of all runs, the most important first.
     pub findings: Vec<FindingFact>,
     pub checks_off: Vec<CheckId>,
+    /// Present if the clients are programs.
+    pub churn: Option<ProgramChurn>,
+    /// The clause that says what kept a failed test from being served when it ended.
+    pub final_obstacle: Option<String>,
     /// The reason why the failover did not meet the clients.
     pub miss: Option<TrialMiss>,
     /// True if a replica should have been promoted.

@@ -18,6 +18,8 @@ pub mod benchmark;
 #[doc(hidden)]
 pub mod catalogue;
 #[doc(hidden)]
+pub mod churn;
+#[doc(hidden)]
 pub mod facts;
 #[doc(hidden)]
 pub mod features;
@@ -33,6 +35,7 @@ pub mod measure;
 pub mod observation;
 #[doc(hidden)]
 pub mod on_request;
+mod pauses;
 #[doc(hidden)]
 pub mod platform;
 mod prolong;

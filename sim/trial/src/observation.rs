@@ -11,6 +11,7 @@ use rebound_diagnosis::state::DeploymentState;
 use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
 use rebound_scenario::results::{
     Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
 };
@@ -52,6 +53,19 @@ pub struct TrialRun {
     /// The nodes whose hosts are down at the end.
     pub(crate) dead_hosts: Vec<NodeId>,
     pub(crate) lost_by_probes: u64,
+    /// The times of the programs' connection attempts.
+    pub(crate) dials: Vec<Time>,
+    pub(crate) pauses: Vec<ClientPause>,
+}
+
+/// A long time in which a program sent nothing, between its last failure and its next request.
+pub(crate) struct ClientPause {
+    /// The index of its outage.
+    pub outage: usize,
+    pub shard: Option<NodeId>,
+    pub period: Range<Time>,
+    /// True once a run without the fault has shown the same pause.
+    pub is_idle: bool,
 }
 
 impl TrialRun {
@@ -144,6 +158,7 @@ pub struct TrialObserver {
     has_fault: bool,
     dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
+    dials: Vec<Time>,
 }
 
 impl TrialObserver {
@@ -159,6 +174,7 @@ impl TrialObserver {
             has_fault: false,
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
+            dials: Vec::new(),
         }
     }
 
@@ -193,7 +209,17 @@ impl TrialObserver {
         }
 
         let mut outages = Vec::new();
+        let mut pauses = Vec::new();
         for (outage, busy_since) in &self.outages {
+            if let Some((start, end)) = outage.pause {
+                pauses.push(ClientPause {
+                    outage: outages.len(),
+                    shard: outage.shard,
+                    period: start..end,
+                    is_idle: false,
+                });
+            }
+
             let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
             // An outage is dated from the loss of service, but not across a long think time.
             if Time(explained.since_ns) + SILENCE < *busy_since {
@@ -213,6 +239,8 @@ impl TrialObserver {
             has_fault: self.has_fault,
             dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
+            dials: self.dials,
+            pauses,
         })
     }
 }
@@ -270,6 +298,15 @@ impl Sink for TrialObserver {
             }
             Event::Sentinel { what, .. } => {
                 self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+            }
+            Event::Net(TcpEvent::Dialled { from, .. }) => {
+                let plan = &self.state.plan;
+                if plan
+                    .client_at(from)
+                    .is_some_and(|client| plan.is_external(client))
+                {
+                    self.dials.push(record.at);
+                }
             }
             Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
         }

@@ -4,6 +4,7 @@
 //! that its requests are missing.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
@@ -46,6 +47,16 @@ impl RequestLog {
                 .flat_map(|recording| recording.program_requests())
                 .collect(),
         )
+    }
+
+    /// Returns the requests in the order in which they were sent.
+    pub(crate) fn requests(&self) -> &[ProgramRequest] {
+        &self.0
+    }
+
+    pub(crate) fn is_silent(&self, period: Range<Time>) -> bool {
+        let mut requests = self.0.iter();
+        !requests.any(|request| period.contains(&request.sent_at))
     }
 
     pub fn rhythm(&self, pattern: &str) -> RequestRhythm {

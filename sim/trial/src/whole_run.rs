@@ -49,6 +49,8 @@ impl MeasuredTrial {
             runs: self.runs.iter().map(|run| run.tally().into()).collect(),
             findings: self.findings(habits),
             checks_off: first.report.checks_off.clone(),
+            churn: first.churn(&first.outages, |_| true),
+            final_obstacle: None,
             miss,
             moves_primary: self.intent.moves_primary,
             servers: self.server_outcome(),
@@ -85,6 +87,10 @@ impl MeasuredTrial {
         let mut facts = Vec::new();
         for (index, run) in self.runs.iter().enumerate() {
             for finding in run.report.worst_first() {
+                if run.is_about_idle_time(finding) {
+                    continue;
+                }
+
                 let is_exit = finding.check == CheckId::ProgramFailed;
                 facts.push(FindingFact {
                     run: index,
@@ -178,6 +184,11 @@ impl TrialRun {
     pub(crate) fn patience(&self) -> Option<Duration> {
         let check = &self.plan.checks.stuck_client;
         check.enabled.then_some(check.within)
+    }
+
+    /// Returns whether a resend has had an effect, or the run does not show that none has.
+    pub fn may_repeat_writes(&self) -> bool {
+        self.tally().figures().duplicates != Some(0)
     }
 
     /// Returns the earliest finding of a check.

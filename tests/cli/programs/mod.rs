@@ -10,6 +10,7 @@ mod explanations;
 pub mod extended;
 mod failures;
 mod files;
+pub mod habits;
 mod judging;
 mod jvm;
 mod known_failures;

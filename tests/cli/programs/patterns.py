@@ -11,6 +11,8 @@ PATTERNS = {
     "plain": (1, ["RPUSH list {}"]),
     "pops": (1, ["LPOP jobs"]),
     "watches": (1, ["WATCH balance", "MULTI", "SET balance {}", "EXEC"]),
+    "claims": (1, ["SET claim:{} me NX", "DEL claim:{}"]),
+    "locks": (1, ["SET lock {} NX", "DEL lock"]),
     "pool": (2, ["SET result:{} 1"]),
     "counts": (1, ["INCR views"]),
     "configures": (1, ["CONFIG SET hz 10", "SET key {}"]),

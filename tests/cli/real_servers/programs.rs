@@ -135,6 +135,13 @@ fn resends_are_judged_by_their_effects_on_real_servers() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
+fn a_lost_marker_of_a_sorted_set_is_no_lost_job() {
+    let servers = format!("--server {}", server("9.1.0").display());
+    crate::programs::habits::assert_only_lost_job_is_flagged(&servers, "BZPOPMIN", "marker", 0);
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
 fn resends_of_scripts_do_not_pass_without_a_replication_stream() {
     let options = format!("--server {}", server("9.1.0").display());
     let cases = [

@@ -11,7 +11,10 @@ use rebound_sim::valkey::ExternalRequestId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::combination::request_pattern;
+use super::combination::{MAX_DEPTH, key_pattern, request_pattern};
+
+/// A program that claims fewer keys may just have a few locks.
+const MIN_CLAIMED_JOBS: usize = 3;
 
 /// An effect that only an assertion in the program can show.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -41,6 +44,8 @@ pub enum BlindSpotKind {
     ChangedSetting,
     /// A resend of a write looks like the next call.
     IdenticalRequests,
+    /// A worker that dies with a job leaves its claim, and no other takes the job until that expires.
+    ClaimedJob,
 }
 
 impl BlindSpot {
@@ -69,6 +74,7 @@ impl BlindSpotKind {
             Self::DeadWorker => "a dead worker among several",
             Self::KeyspaceNotification => "a missed keyspace notification",
             Self::ChangedSetting => "a setting that the new primary lacks",
+            Self::ClaimedJob => "a claimed job that is left waiting until its claim expires",
             Self::IdenticalRequests => "a resend that looks like the next identical request",
         }
     }
@@ -88,6 +94,7 @@ pub(super) fn find(plan: &Plan) -> Vec<BlindSpot> {
             break;
         };
         finder.add_words(words);
+        finder.add_claim(words);
 
         // A resend is neither a further call nor a further worker.
         if let (client, Some(command)) = observed.commands.origin(id)
@@ -117,6 +124,11 @@ struct BlindSpotFinder<'a> {
     found: BTreeMap<BlindSpotKind, String>,
     /// The writes whose repetition changes the data.
     accumulating_writes: BTreeSet<&'a str>,
+    watched_keys: BTreeSet<&'a str>,
+    /// The keys that were set only if they were free.
+    claims: BTreeSet<&'a str>,
+    /// Those of them that were deleted again.
+    released_claims: BTreeSet<&'a str>,
     /// By kind of request and node, because a cluster's client has a connection for each node.
     senders: BTreeMap<(String, Option<u16>), SendingConnections>,
 }
@@ -151,6 +163,32 @@ impl<'a> BlindSpotFinder<'a> {
                         BlindSpotKind::KeyspaceNotification,
                         &format!("{command} {channel}"),
                     );
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Follows the keys that a program claims and releases. A lock has one key, and each job its own.
+    fn add_claim(&mut self, words: &'a str) {
+        let words: Vec<&'a str> = words.split(' ').collect();
+        let [command, key, ref options @ ..] = words[..] else {
+            return;
+        };
+
+        let is_exclusive = self.watched_keys.contains(key)
+            || options.iter().any(|word| word.eq_ignore_ascii_case("NX"));
+        match command.to_ascii_uppercase().as_str() {
+            "WATCH" => {
+                self.watched_keys.insert(key);
+            }
+            "SET" | "SETEX" | "PSETEX" if is_exclusive => {
+                self.claims.insert(key);
+            }
+            "DEL" | "UNLINK" if self.claims.contains(key) => {
+                self.released_claims.insert(key);
+                if self.released_claims.len() >= MIN_CLAIMED_JOBS {
+                    self.note(BlindSpotKind::ClaimedJob, &key_pattern(key, MAX_DEPTH));
                 }
             }
             _ => {}

@@ -26,7 +26,7 @@ pub(super) const WIND_DOWN: Duration = Duration::secs(3);
 const MAX_PATTERNS: usize = 8;
 
 /// The most segments of a key that a pattern keeps.
-const MAX_DEPTH: usize = 7;
+pub(super) const MAX_DEPTH: usize = 7;
 
 /// The requests with one command and one pattern of keys.
 pub(super) struct RequestKind {
@@ -101,7 +101,7 @@ fn without_identifiers(key: &str) -> String {
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
-fn key_pattern(key: &str, depth: usize) -> String {
+pub(super) fn key_pattern(key: &str, depth: usize) -> String {
     let key = without_identifiers(key);
     let mut segments: Vec<&str> = key.splitn(depth + 1, ':').collect();
     if !key.is_empty()

@@ -8,6 +8,7 @@ use rebound_sim::scenario::steps::{NameList, StepSpec};
 use rebound_sim::scenario::{Plan, StepTiming};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::Platform;
 use rebound_trial::request_site::fault_length;
@@ -216,8 +217,7 @@ impl TestDeployment {
             scenario.set_name_on_localhost(name);
         }
 
-        // One dial for each failed call is ordinary, so only a loop without a pause counts.
-        scenario.set_default_storm_limit(1000);
+        scenario.set_default_storm_limit(DEFAULT_STORM_LIMIT.into());
 
         scenario.remove_phases();
         scenario.set_phase(RunPhase::LoadUntil, PROGRAM_START + self.duration);

@@ -23,7 +23,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::{BlindSpot, DiscoveryMode, TestOptions, blind_spots};
 use crate::Error;
-use crate::advice::client::{ClientAdviser, ClientProfile};
+use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy};
 use crate::advice::recipe::RecipeExcerpt;
 
 /// With one second to settle, this is the longest run that a scenario can have.
@@ -118,6 +118,7 @@ fn judge_failovers(
     profile.add_run(controlled.run);
 
     let is_recipe_quoted = Cell::new(false);
+    let lacks_retry = Cell::new(false);
     let rows = controlled.results(policy, &|remark, outages| {
         let adviser = ClientAdviser {
             run: controlled.run,
@@ -129,6 +130,9 @@ fn judge_failovers(
         if remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
             is_recipe_quoted.set(true);
         }
+        if matches!(remedies[..], [ProgramRemedy::RetryInTest(_)]) {
+            lacks_retry.set(true);
+        }
         remedies
             .iter()
             .map(|remedy| remedy.describe(&profile))
@@ -136,7 +140,8 @@ fn judge_failovers(
     });
 
     let has_failed = rows.iter().any(|row| row.result == TrialResult::Failed);
-    if has_failed || is_recipe_quoted.get() {
+    // A test that ends at its first error fails with the recipe too.
+    if (has_failed && !lacks_retry.get()) || is_recipe_quoted.get() {
         (rows, profile.excerpts())
     } else {
         (rows, Vec::new())

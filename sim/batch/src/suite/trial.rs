@@ -181,11 +181,20 @@ impl Combination<'_> {
         harms_data.then(|| self.control.pattern_of(request).to_owned())
     }
 
+    /// Executes one run of a trial, and a control if that must decide where an outage ends.
+    fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, RunError> {
+        let mut run = trials::observe(&self.case(options, &plan.written)?)?;
+        if run.has_pauses() {
+            let control = self.long_control(options, &run.plan)?;
+            run.settle_pauses(&control.plan);
+        }
+        Ok(run)
+    }
+
     /// Measures a trial, with the regular requests that the program neglected in it.
     fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, RunError> {
         let measure = |trial: &Trial| -> Result<MeasuredTrial, RunError> {
-            let mut measured =
-                trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?))?;
+            let mut measured = trial.measure(|plan| self.observe(options, &plan))?;
             measured.silences = self.silences(options, &measured)?;
             Ok(measured)
         };

@@ -56,6 +56,8 @@ pub enum ClientRemedy {
     RepeatFirstReply,
     /// It followed a redirect to a name, but stayed with a node to which the name no longer led.
     ReconnectOnSelfRedirect,
+    /// It kept writing to a demoted primary, and followed no name, Sentinel or redirect.
+    FindPrimary,
 }
 
 use ClientRemedy::*;
@@ -132,6 +134,7 @@ fn remedy_for_staying(
             Some(ReconnectOnReadonly)
         }
         (_, Some(KeptConnection { .. })) => Some(Reconnect),
+        (Some(failure), None) if failure.is_error("READONLY") => Some(FindPrimary),
         (Some(AttemptFailure::NotAccepted(_)), None) => Some(SetTimeout),
         _ => None,
     }

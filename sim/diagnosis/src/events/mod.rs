@@ -80,6 +80,10 @@ pub struct ClientOutage {
     /// `true` if it concerns only the blocking pops or the subscriptions of a real client.
     #[doc(hidden)]
     pub of_consumer: bool,
+    /// The start and the end of a long pause between a real client's last failure and its next
+    /// command, if the run does not show whether the client had anything to send in it.
+    #[doc(hidden)]
+    pub pause: Option<(Time, Time)>,
 }
 
 impl ClientOutage {
@@ -105,6 +109,7 @@ impl ClientOutage {
             until,
             has_ended,
             of_consumer: false,
+            pause: None,
         }
     }
 }

@@ -57,6 +57,10 @@ impl Wording<'_> {
         }
     }
 
+    pub(crate) fn unused_connection(name: &str) -> String {
+        format!("{name} had a working connection again, but had not resumed its work")
+    }
+
     fn delivery_problem(self, name: &str, id: NodeId, problem: DeliveryProblem) -> PhaseClause {
         let node = self.node(id);
         match problem {

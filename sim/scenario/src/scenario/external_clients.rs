@@ -232,6 +232,12 @@ pub trait RecordedClients: Debug + Send + Sync {
         Vec::new()
     }
 
+    /// Returns the requests that got a redirect which their client could have followed, and did not.
+    #[doc(hidden)]
+    fn ignored_redirects(&self) -> Vec<ProgramRequest> {
+        Vec::new()
+    }
+
     /// Returns the requests in the order in which they were sent.
     #[doc(hidden)]
     fn program_requests(&self) -> Vec<ProgramRequest> {

@@ -25,16 +25,16 @@ pub(crate) enum ReplyValueType {
 pub(crate) struct ExecutedReply {
     /// It ignores the order of values, in which the sets of two nodes differ.
     pub digest: u64,
+    /// The same without the last value, which in a pop from a sorted set is the score.
+    pub unscored_digest: u64,
     pub value_type: ReplyValueType,
     pub text: Box<str>,
 }
 
 impl ExecutedReply {
     fn of(tokens: &[RespToken]) -> ExecutedReply {
-        let digest = tokens
-            .iter()
-            .map(|token| xxh3_64_with_seed(&token.text, token.kind.into()))
-            .fold(0, u64::wrapping_add);
+        let hash = |token: &RespToken| xxh3_64_with_seed(&token.text, token.kind.into());
+        let digest = tokens.iter().map(hash).fold(0, u64::wrapping_add);
 
         let values = || tokens.iter().filter(|token| token.children == 0);
         let value_type = if matches!(tokens[0].kind, b'-' | b'!') {
@@ -58,6 +58,7 @@ impl ExecutedReply {
 
         ExecutedReply {
             digest,
+            unscored_digest: digest.wrapping_sub(tokens.last().map_or(0, hash)),
             value_type,
             text: text.into(),
         }

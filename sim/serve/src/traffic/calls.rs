@@ -17,7 +17,7 @@ use rebound_sim::valkey::{HashSlot, NodeId};
 use super::commands::{ClientCommands, ObservedCommand};
 use super::outages::shard_of;
 use super::resends::MAX_RESEND_DELAY;
-use super::rhythm::UsualIntervals;
+use super::rhythm::{ShardDemand, UsualIntervals};
 use crate::observer::{AttemptId, ReportedCall, RequestAttempt};
 use crate::resp::Arg;
 
@@ -259,6 +259,27 @@ impl<'a> CallJudge<'a> {
         UsualIntervals(pauses.collect())
     }
 
+    /// Returns whether the process of `next` called only other shards between a period and that call.
+    fn has_worked_elsewhere(&self, period: &DisturbedPeriod<'_>, next: &MatchedCall<'_>) -> bool {
+        let pause = period.until..next.call.started;
+        let is_long = pause.end.since(pause.start) > MAX_RESEND_DELAY;
+        if !is_long || self.plan.cluster.is_none() || next.is_wait() {
+            return false;
+        }
+
+        let is_like = |other: &MatchedCall<'_>| {
+            other.shard == next.shard && other.call.kind == next.call.kind
+        };
+        let mut calls: Vec<(Time, bool)> = self
+            .calls
+            .iter()
+            .filter(|other| other.call.process == next.call.process)
+            .map(|other| (other.call.started, is_like(other)))
+            .collect();
+        calls.sort_unstable();
+        ShardDemand(calls).is_idle(period.since, pause)
+    }
+
     /// Returns the outages, each with its stall if it never ended or nothing on the wire shows it.
     pub(super) fn outages(&self) -> Vec<(ClientOutage, Option<ClientStall>)> {
         let all = self.all;
@@ -295,7 +316,9 @@ impl<'a> CallJudge<'a> {
                 };
 
                 // A caller that succeeds at its next regular turn has asked for nothing meanwhile.
-                let was_idle = !is_slow && pauses.is_period(call.started.since(period.until));
+                let pause = call.started.since(period.until);
+                let was_idle = !is_slow
+                    && (pauses.is_period(pause) || self.has_worked_elsewhere(&period, matched));
                 let until = if was_idle {
                     period.until
                 } else if matched.is_wait() {
@@ -304,11 +327,12 @@ impl<'a> CallJudge<'a> {
                 } else {
                     end
                 };
-                outages.push(self.describe(
-                    period.first,
-                    [period.since, until.max(period.since)],
-                    true,
-                ));
+                let times = [period.since, until.max(period.since)];
+                let (mut outage, stall) = self.describe(period.first, times, true);
+                if pause > MAX_RESEND_DELAY && !was_idle && !is_slow && !matched.is_wait() {
+                    outage.pause = Some((period.until, call.started));
+                }
+                outages.push((outage, stall));
             } else if call.error.is_some() || is_late_by(MAX_RESEND_DELAY) {
                 // A healthy server may hold a wait, so only its end shows a failure.
                 let since = if matched.is_wait() { end } else { call.started };

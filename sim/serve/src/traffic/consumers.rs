@@ -21,7 +21,7 @@ use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::resp::Arg;
 
 /// The time after a wake-up within which a consumer sends the script that fetches its job.
-const FETCH_DELAY: Duration = Duration::millis(20);
+pub(super) const FETCH_DELAY: Duration = Duration::millis(20);
 
 /// Returns the first stalled consumer of each client, and then those that resumed late, each with
 /// its outage.

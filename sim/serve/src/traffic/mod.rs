@@ -6,10 +6,12 @@
 //! | `scripts` | The outcome of each attempt that got `NOSCRIPT` |
 //! | `senders`, `clients` | The connections that belong to one client |
 //! | `resends`, `commands` | The attempts that belong to one command, and its hops |
+//! | `redirects` | The redirects that a client could have followed, and did not |
 //! | `rhythm` | The pace at which a client works when nothing fails |
 //! | `overtaken` | The requests that a client has left behind on another connection |
 //! | `outages`, `consumers` | The periods without service |
 //! | `surviving_writes` | The writes in the final data, and lost pops |
+//! | `wake_ups` | The popped elements that only wake a worker |
 //! | `duplicates` | The effects of resends |
 //! | `messages` | The lost messages and the silences of subscribers |
 //! | `calls` | Errors, outages and acknowledgements as a program's callers saw them |
@@ -29,6 +31,7 @@ mod messages;
 mod outages;
 mod overtaken;
 mod recording;
+mod redirects;
 mod resends;
 mod rhythm;
 mod scripts;
@@ -37,6 +40,7 @@ mod service;
 mod surviving_writes;
 mod unanswered;
 mod untouched;
+mod wake_ups;
 
 pub(crate) use clients::name;
 pub(crate) use commands::ClientCommands;

@@ -2,7 +2,8 @@
 //!
 //! A library may give up on a request without closing its connection, as Lettuce does, so the wire
 //! shows no end of the wait. Such a request is *overtaken* once a later one of the same role and
-//! shard is served on another connection. Its outage ends there.
+//! shard is served on another connection. Its outage ends there. A client that still sends such
+//! requests on the first connection has not left it, so the other one belongs to other work.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +16,7 @@ use rebound_sim::valkey::{CommandKind, NodeId};
 
 use super::commands::ClientCommands;
 use super::outages::{served_at, shard_of};
+use super::resends::MAX_RESEND_DELAY;
 use super::unanswered::{REPLY_TIME, unserved_since};
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::resp::Arg;
@@ -49,12 +51,27 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> BTreeMap<AttemptId, Tim
         let by_any = earliest_service(all, ids, |_| true);
         let by_others = earliest_service(all, ids, |attempt| attempt.kind != CommandKind::Publish);
 
+        let mut uses: BTreeMap<u32, Vec<Time>> = BTreeMap::new();
+        for attempt in ids.iter().map(|id| facts.attempt(*id)) {
+            uses.entry(attempt.connection)
+                .or_default()
+                .push(attempt.begun);
+        }
+
         for &id in ids {
             let attempt = facts.attempt(id);
             // Concurrent requests pass each other on healthy connections too.
             let overdue_at =
                 unserved_since(facts, attempt) + facts.healthy_latency(attempt.connection);
-            let later = ids.partition_point(|other| facts.attempt(*other).begun <= overdue_at);
+
+            // A thread that has waited for the reply sends its next request soon after that.
+            let uses = &uses[&attempt.connection];
+            let count = uses.partition_point(|at| at.since(attempt.ended) <= MAX_RESEND_DELAY);
+            let left_at = uses[..count]
+                .last()
+                .map_or(overdue_at, |at| overdue_at.max(*at));
+
+            let later = ids.partition_point(|other| facts.attempt(*other).begun <= left_at);
             let served = if attempt.kind == CommandKind::Publish {
                 by_any[later]
             } else {

@@ -20,8 +20,9 @@ use super::history::SessionOperationHistory;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
-use super::{coverage, messages, overtaken, untouched};
+use super::{coverage, messages, overtaken, redirects, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
+use crate::commands::ServerKind;
 use crate::config::SessionConfig;
 use crate::observer::{AttemptId, RequestAttempt, TrafficObserver};
 use crate::step::TimedClientSocketAction;
@@ -225,9 +226,12 @@ impl RecordedClients for JudgedRecording {
             .map(|(connection, _)| (connection.program, connection.process))
             .collect();
 
+        let is_cluster = self.config.plan.cluster.is_some();
         let queries = facts.topology_queries.iter().filter(|(number, _)| {
             let connection = facts.connection(*number);
-            processes.contains(&(connection.program, connection.process))
+            // Some libraries probe any node with `CLUSTER SLOTS`, to find out the server's mode.
+            let can_answer = is_cluster || connection.server_kind == ServerKind::Sentinel;
+            can_answer && processes.contains(&(connection.program, connection.process))
         });
         queries.map(|(_, at)| *at).collect()
     }
@@ -239,6 +243,13 @@ impl RecordedClients for JudgedRecording {
             .iter()
             .filter(|attempt| attempt.is_complete)
             .map(|attempt| facts.describe(attempt))
+            .collect()
+    }
+
+    fn ignored_redirects(&self) -> Vec<ProgramRequest> {
+        redirects::find_ignored(&self.commands)
+            .into_iter()
+            .map(|attempt| self.commands.facts.describe(attempt))
             .collect()
     }
 

@@ -66,6 +66,8 @@ struct ResendFinder<'a> {
     ordinary: OrdinaryRepetition<'a>,
     /// The time at which each thread last began a new command.
     last_issues: BTreeMap<SendingThread<'a>, Time>,
+    /// The time at which each request was last sent as a new command, by its fingerprint.
+    last_sendings: BTreeMap<u64, Time>,
 }
 
 /// Returns the link of each attempt that is a resend.
@@ -86,6 +88,7 @@ pub(super) fn find<'a>(
             .collect(),
         ordinary: OrdinaryRepetition::default(),
         last_issues: BTreeMap::new(),
+        last_sendings: BTreeMap::new(),
     };
     finder.ordinary = finder.find_ordinary_repetition();
 
@@ -114,6 +117,9 @@ pub(super) fn find<'a>(
             finder
                 .last_issues
                 .insert(finder.thread_of(attempt), attempt.begun);
+            finder
+                .last_sendings
+                .insert(attempt.fingerprint, attempt.begun);
         }
 
         // Keep the attempt as a candidate for later resends.
@@ -341,6 +347,12 @@ impl<'a> ResendFinder<'a> {
         let is_next = !went_on && !is_concurrent && earlier.thread == later.thread;
         let usual_pause = self.ordinary.shortest_pauses.get(&later.fingerprint);
         let is_resend = if let AttemptOutcome::Redirected(index) = earlier.outcome {
+            // A goroutine changes its thread, so only the request shows that its loop has gone on.
+            let is_superseded = self.last_sendings.get(&later.fingerprint) > Some(&earlier.ended);
+            if is_superseded && !is_prompt {
+                return None;
+            }
+
             let target = self.facts.redirects[index as usize].to;
             let follows = [to.address, to.server()].contains(&target) && (is_prompt || !went_on);
             // A loop that ignores redirects sends its next command after its usual pause.

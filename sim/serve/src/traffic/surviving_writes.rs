@@ -11,6 +11,7 @@ use rebound_sim::valkey::{NodeId, WriteId};
 
 use super::commands::{ClientCommands, ObservedCommand};
 use super::unanswered::REPLY_TIME;
+use super::wake_ups;
 use crate::classify::RepeatEffect;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 
@@ -105,33 +106,54 @@ impl<'a> SurvivingWrites<'a> {
         originals
     }
 
-    /// Returns a finding for each pop that removed an element which its client never read.
+    /// Returns a finding for each pop that removed a job which its client never read.
     pub(super) fn find_lost_pops(&self) -> impl Iterator<Item = RawFinding> {
+        (0..self.all.facts.attempts.len() as AttemptId)
+            .filter(|id| self.has_lost_element(*id) && !wake_ups::is_token(self.all, *id))
+            .filter_map(|id| self.describe_lost_pop(id))
+    }
+
+    fn has_lost_element(&self, id: AttemptId) -> bool {
         let facts = &self.all.facts;
-        (0..).zip(&facts.attempts).filter_map(move |(id, pop)| {
-            if pop.repeat_effect != RepeatEffect::Removes || self.all.is_acknowledged(id) || !self.holders.iter().any(|node| contains(node, pop)) {
-                return None;
-            }
-            let connection = self.all.connection_of(pop);
-            let closed = facts.end_of(connection);
-            // A client may trim a list without reading, and every worker ends with the scenario.
-            let is_stopping = closed.since(pop.ended) <= REPLY_TIME && closed >= self.plan.limits.load_until;
-            let is_troubled = !pop.is_served() || facts.delays.contains_key(&id);
-            if !is_troubled && (is_stopping || !pop.kind.is_blocking_pop()) {
-                return None;
-            }
-            let fate = if pop.is_read { "its caller got an error" } else if pop.outcome == AttemptOutcome::Served {
-                "the client never read the reply"
-            } else {
-                "the reply never reached the client"
-            };
-            let why = format!(
-                "{} removed an element for {}, and {fate}. The connection ended at {closed}, and the element is gone.",
-                self.server_name(pop),
-                self.text_of(pop)
-            );
-            let found = RawFinding::of_command(Cause::LostPop, closed, self.all.identify(self.all.command_of(id)?), why);
-            Some(RawFinding { node: connection.node, ..found })
+        let pop = facts.attempt(id);
+        if pop.repeat_effect != RepeatEffect::Removes || self.all.is_acknowledged(id) {
+            return false;
+        }
+        if !self.holders.iter().any(|node| contains(node, pop)) {
+            return false;
+        }
+
+        // A client may trim a list without reading, and every worker ends with the scenario.
+        let closed = facts.end_of(self.all.connection_of(pop));
+        let is_stopping =
+            closed.since(pop.ended) <= REPLY_TIME && closed >= self.plan.limits.load_until;
+        let is_troubled = !pop.is_served() || facts.delays.contains_key(&id);
+        is_troubled || (pop.kind.is_blocking_pop() && !is_stopping)
+    }
+
+    fn describe_lost_pop(&self, id: AttemptId) -> Option<RawFinding> {
+        let pop = self.all.facts.attempt(id);
+        let connection = self.all.connection_of(pop);
+        let closed = self.all.facts.end_of(connection);
+
+        let fate = if pop.is_read {
+            "its caller got an error"
+        } else if pop.outcome == AttemptOutcome::Served {
+            "the client never read the reply"
+        } else {
+            "the reply never reached the client"
+        };
+        let why = format!(
+            "{} removed an element for {}, and {fate}. The connection ended at {closed}, and the \
+             element is gone.",
+            self.server_name(pop),
+            self.text_of(pop)
+        );
+
+        let command = self.all.identify(self.all.command_of(id)?);
+        Some(RawFinding {
+            node: connection.node,
+            ..RawFinding::of_command(Cause::LostPop, closed, command, why)
         })
     }
 }

@@ -95,6 +95,10 @@ impl TrialPolicy {
             WorkPaused { length, .. } if self.limits.is_too_long(*length) => Inconclusive,
             WorkPaused { .. } => Harm,
 
+            // A correct client can meet these too, if the nodes disagree or its attempts run out.
+            Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
+            EndedUnserved(_) => Harm,
+
             Limit(limit) if limit.is_exceeded() => Failed,
             Limit(_) => Inconclusive,
             TestFailed(_) | NeverFired(_) => Failed,

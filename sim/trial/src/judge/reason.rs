@@ -35,6 +35,23 @@ pub enum TrialReason {
     },
     /// A regular request resumed only after a long pause.
     WorkPaused { request: String, length: Duration },
+    /// Commands returned to a node that had redirected them. The finding has the first of them.
+    Bounced {
+        count: u64,
+        example: Option<FindingFact>,
+    },
+    /// The client neither followed these redirects nor sent their requests elsewhere.
+    IgnoredRedirects {
+        count: u64,
+        /// The first one's request.
+        request: String,
+        /// The text of that redirect.
+        redirect: String,
+    },
+    /// The program tried to connect this often in one second of an outage.
+    DialStorm(u64),
+    /// A failed test ended while this obstacle kept its client from being served.
+    EndedUnserved(String),
     /// A limit was exceeded, or may have been.
     Limit(UnmetLimit),
     /// The test that asked for the failover failed, with this message.
@@ -160,6 +177,10 @@ impl TrialReason {
             Self::SlowRecovery { .. } => ReasonKind::Check(CheckId::StuckClient),
             Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
             Self::WorkPaused { .. } => ReasonKind::Paused,
+            Self::Bounced { .. } => ReasonKind::Check(CheckId::Bounce),
+            Self::IgnoredRedirects { .. } => ReasonKind::Check(CheckId::ErrorSurfaced),
+            Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
+            Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
                 ReasonKind::Check(CheckId::ProgramFailed)
@@ -177,6 +198,9 @@ impl TrialReason {
 
     /// Returns the finding behind it, if a check has given the reason.
     pub fn fact(&self) -> Option<&FindingFact> {
+        if let Self::Bounced { example, .. } = self {
+            return example.as_ref();
+        }
         let (Self::Finding(fact) | Self::ExcusedExit(fact, _)) = self else {
             return None;
         };
@@ -190,7 +214,10 @@ impl TrialReason {
 
     /// Returns the affected request of a program.
     pub fn request(&self) -> Option<&str> {
-        if let Self::WorkStopped { request, .. } | Self::WorkPaused { request, .. } = self {
+        if let Self::WorkStopped { request, .. }
+        | Self::WorkPaused { request, .. }
+        | Self::IgnoredRedirects { request, .. } = self
+        {
             return Some(request);
         }
         self.fact()?.request.as_deref()

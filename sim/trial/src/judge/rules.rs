@@ -1,6 +1,6 @@
 //! The rules, each of which turns facts into reasons.
 
-use rebound_scenario::results::{CheckId, Finding, Owner};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner};
 
 use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
 use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
@@ -10,10 +10,14 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 10] = [
+pub(super) const ALL: [TrialRule; 14] = [
     slow_recovery,
     findings,
     stopped_work,
+    bounces,
+    ignored_redirects,
+    dial_storm,
+    unserved_test,
     missed_fault,
     limits,
     missing_failover,
@@ -99,6 +103,81 @@ fn stopped_work(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
             },
             RequestSilence::Paused(length) => TrialReason::WorkPaused { request, length },
         })
+        .collect()
+}
+
+/// A program's bounce is harm, even if the fault made it unavoidable or it stayed within `max_hops`.
+fn bounces(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let count = facts.figures.bounces;
+    if facts.churn.is_none() || count == 0 {
+        return Vec::new();
+    }
+
+    // A finding with any other owner is a reason already.
+    let mut found = facts
+        .findings
+        .iter()
+        .filter(|fact| fact.finding.check == CheckId::Bounce);
+    if found
+        .clone()
+        .any(|fact| fact.finding.owner() != Owner::Scenario)
+    {
+        return Vec::new();
+    }
+
+    let example = found.next().cloned();
+    vec![TrialReason::Bounced { count, example }]
+}
+
+/// A redirect says where to send the request, so its caller need not get an error. The check excuses
+/// one that comes just after a change, because it cannot tell whether the client has tried.
+fn ignored_redirects(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let ignored = facts
+        .churn
+        .as_ref()
+        .map_or(&[][..], |churn| &churn.ignored_redirects);
+    let Some(first) = ignored.first() else {
+        return Vec::new();
+    };
+
+    // Without a finding, the user ignores this error, or the program has reported no failed call.
+    let owners: Vec<Owner> = facts
+        .findings
+        .iter()
+        .filter(|fact| fact.finding.cause == Cause::Error("REDIRECT").name())
+        .map(|fact| fact.finding.owner())
+        .collect();
+    if owners.is_empty() || owners.iter().any(|owner| *owner != Owner::Scenario) {
+        return Vec::new();
+    }
+
+    vec![TrialReason::IgnoredRedirects {
+        count: ignored.len() as u64,
+        request: first.label(&first.key),
+        redirect: first
+            .error
+            .clone()
+            .unwrap_or_else(|| "a redirect".to_owned()),
+    }]
+}
+
+/// A storm below the limit of `connection-storm` still loads the servers while they recover.
+fn dial_storm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let mut findings = facts.findings.iter();
+    if findings.any(|fact| fact.finding.cause == Cause::ByClient.name()) {
+        return Vec::new();
+    }
+
+    let storm = facts.churn.as_ref().and_then(|churn| churn.storm);
+    storm.map(TrialReason::DialStorm).into_iter().collect()
+}
+
+/// A test that ends at its first error has almost no outage, so no figure points to the cause.
+fn unserved_test(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let obstacle = facts.final_obstacle.clone();
+    obstacle
+        .map(TrialReason::EndedUnserved)
+        .into_iter()
         .collect()
 }
 

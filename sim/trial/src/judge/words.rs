@@ -3,7 +3,7 @@
 use std::fmt;
 
 use itertools::Itertools;
-use rebound_diagnosis::words::short_span;
+use rebound_diagnosis::words::{self, short_span};
 use rebound_scenario::results::{Cause, CheckId, Owner};
 use rebound_scenario::scenario::truncate;
 
@@ -37,6 +37,22 @@ impl TrialReason {
                 "The program {}. Without the fault, it keeps sending that request.",
                 self.summary().unwrap_or_default()
             ),
+            Self::Bounced { count, example } => describe_bounces(*count, example.as_ref()),
+            Self::IgnoredRedirects {
+                count,
+                request,
+                redirect,
+            } => format!(
+                "The client did not follow {}: {request} got \"{redirect}\", and was not sent again.",
+                words::count(*count, "redirect")
+            ),
+            Self::DialStorm(dials) => format!(
+                "The program made {} in one second of the outage, far more than its work needs.",
+                words::count(*dials, "connection attempt")
+            ),
+            Self::EndedUnserved(obstacle) => {
+                format!("The test ended before its client was served again: {obstacle}.")
+            }
             Self::Limit(limit) => describe_limit(limit),
             Self::TestFailed(message) => format!("The test failed: {message}"),
             Self::NeverFired(predicate) => format!("The failover {predicate}."),
@@ -75,6 +91,10 @@ impl TrialReason {
             Self::WorkPaused { request, length } => {
                 Some(format!("sends no {request} for {}", short_span(length.0)))
             }
+            Self::Bounced { .. } => Some("commands bounce".into()),
+            Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
+            Self::DialStorm(_) => Some("connection storm".into()),
+            Self::EndedUnserved(_) => Some("ends before it recovers".into()),
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
             Self::OutlastedFault => Some("recovers only after the fault".into()),
             Self::ProgramStopped(_)
@@ -112,6 +132,17 @@ fn summarize_finding(fact: &FindingFact) -> Option<String> {
     match (fact.finding.owner(), fact.finding.check) {
         (Owner::Scenario, CheckId::LostWrite | CheckId::LostMessage) => None,
         (owner, check) => Some(format!("{}: {}", owner.name(), check.name())),
+    }
+}
+
+fn describe_bounces(count: u64, example: Option<&FindingFact>) -> String {
+    let total = format!(
+        "The client sent a command back to a node that had already redirected it, {}.",
+        words::times(count)
+    );
+    match example {
+        Some(fact) => format!("{total} {}", fact.finding.why),
+        None => total,
     }
 }
 

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_diagnosis::report::{ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, UnjudgedRepeat};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
 use rebound_server::valkey::NodeId;
 
@@ -54,6 +54,8 @@ impl FailoverPeriod<'_> {
             runs: vec![tally.into()],
             findings: examples,
             checks_off: run.report.checks_off.clone(),
+            churn: run.churn(&outages, |time| self.owns(time)),
+            final_obstacle: self.final_obstacle(&outages),
             miss: self.miss(&outages),
             moves_primary: self.failover.moves_primary,
             program: ProgramOutcome::TestEnded {
@@ -181,7 +183,50 @@ impl FailoverPeriod<'_> {
         };
 
         let own = run.outages.iter().filter(is_own).cloned();
-        own.map(|outage| self.explain_downtime(outage)).collect()
+        own.map(|mut outage| {
+            // The test's idle time before its first failure has been cut from these phases.
+            outage.phases.retain(|phase| phase.length_ns > 0);
+            self.explain_downtime(outage)
+        })
+        .collect()
+    }
+
+    /// Returns whether the test failed, or is the last one of a command that did.
+    fn has_failed(&self) -> bool {
+        let log = self.session.log;
+        let is_last = self.test_index + 1 == log.tests.len();
+        self.test.failure.is_some() || (is_last && log.failure.is_some())
+    }
+
+    /// Returns the outage in which a failed test ended. It explains the failure, however short it is.
+    pub(super) fn final_outage<'o>(
+        &self,
+        outages: &'o [ExplainedOutage],
+    ) -> Option<&'o ExplainedOutage> {
+        if !self.has_failed() {
+            return None;
+        }
+
+        let open = outages.iter().filter(|outage| !outage.ended);
+        open.max_by_key(|outage| (outage.owned_ns(Owner::Client), outage.until_ns))
+    }
+
+    /// Says what kept a failed test from being served when it ended, if anything did.
+    fn final_obstacle(&self, outages: &[ExplainedOutage]) -> Option<String> {
+        if let Some(outage) = self.final_outage(outages) {
+            // A test that ended before the servers had recovered met only their downtime.
+            let longest = outage.phases.iter().max_by_key(|phase| phase.length_ns);
+            return Some(outage.final_obstacle().or(longest)?.why.clone());
+        }
+
+        // A refused dial is no request, so it begins no outage.
+        if self.has_failed() && self.dials_only_old_primary() {
+            let node = self.session.run.plan.quoted_node(self.failover.primary);
+            return Some(format!(
+                "the client dialled only {node}, which had been replaced"
+            ));
+        }
+        None
     }
 
     /// The servers' downtime has no requests, which a diagnosis takes for a delay of the client.

@@ -85,7 +85,7 @@ pub struct RequestResult {
     pub result: TrialResult,
     /// Null if it never began.
     pub figures: Option<FailoverFigures>,
-    /// The longest outage, with its diagnosis.
+    /// The outage in which a failed test ended, or else the longest, with its diagnosis.
     pub outage: Option<ExplainedOutage>,
     pub remarks: Vec<RequestRemark>,
     /// A phrase for each kind of harm.
@@ -167,12 +167,15 @@ impl FailoverPeriod<'_> {
             .unique()
             .collect();
 
+        let longest = outages.iter().max_by_key(|outage| outage.length_ns());
+        let outage = self.final_outage(&outages).or(longest).cloned();
+
         RequestResult {
             test: self.test.name.clone(),
             failover: self.failover.name,
             result: judgement.result(),
             figures: Some(facts.figures),
-            outage: outages.into_iter().max_by_key(ExplainedOutage::length_ns),
+            outage,
             remarks,
             harms: judgement.harms(facts.figures),
             checks: judgement.deciding_names().into_iter().map_into().collect(),

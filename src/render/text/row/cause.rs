@@ -102,6 +102,15 @@ fn is_same_obstacle(phase: &OutagePhase, other: &OutagePhase) -> bool {
 /// Returns a phase of the obstacle that took the most time. The client's obstacles come first if
 /// they took a fifth of the outage, because the remedies are for those.
 fn main_phase(outage: &ExplainedOutage) -> Option<&OutagePhase> {
+    // A program that ends at its first error meets the decisive obstacle only for a moment.
+    let is_mostly_downtime = outage.owned_ns(Owner::Client) <= outage.length_ns() / 5;
+    if !outage.ended
+        && is_mostly_downtime
+        && let Some(phase) = outage.final_obstacle()
+    {
+        return Some(phase);
+    }
+
     let mut totals: Vec<(&OutagePhase, u64)> = Vec::new();
     for phase in &outage.phases {
         match totals
@@ -113,7 +122,7 @@ fn main_phase(outage: &ExplainedOutage) -> Option<&OutagePhase> {
         }
     }
 
-    if outage.owned_ns(Owner::Client) > outage.length_ns() / 5 {
+    if !is_mostly_downtime {
         totals.retain(|(phase, _)| phase.owner == Some(Owner::Client));
     }
     let (phase, _) = totals.into_iter().max_by_key(|(_, nanos)| *nanos)?;

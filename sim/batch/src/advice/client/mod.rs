@@ -7,7 +7,7 @@ mod timeouts;
 
 use std::cmp::Reverse;
 
-use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
+use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
@@ -66,11 +66,62 @@ impl ClientAdviser<'_> {
         {
             remedies.push(remedy);
         }
+        if remedies.is_empty()
+            && let Some(remedy) = self.of_brief_harm(reason)
+        {
+            remedies.push(remedy);
+        }
         if let Some(remedy) = self.of_rule(remark) {
             remedies.push(remedy);
         }
 
         remedies
+    }
+
+    /// Returns the remedy for harm that needs no long delay, and so has no phase to show for it.
+    fn of_brief_harm(&self, reason: &TrialReason) -> Option<ProgramRemedy> {
+        if reason.kind() == ReasonKind::Check(CheckId::Bounce) {
+            Some(ProgramRemedy::PauseBetweenRedirects)
+        } else if matches!(reason, TrialReason::IgnoredRedirects { .. }) {
+            Some(ProgramRemedy::Diagnosed(ClientRemedy::FollowRedirects))
+        } else if matches!(reason, TrialReason::DialStorm(_)) {
+            Some(ProgramRemedy::Diagnosed(ClientRemedy::ReuseConnections))
+        } else if matches!(reason, TrialReason::EndedUnserved(_)) {
+            Some(self.of_first_error())
+        } else {
+            None
+        }
+    }
+
+    /// Returns the remedy for a test that ended before its client could react to the failover.
+    fn of_first_error(&self) -> ProgramRemedy {
+        if was_last_refused_with(&self.run.plan, "NOAUTH") {
+            return ProgramRemedy::Authenticate;
+        }
+
+        // Only a stale client needs more than a retry, and a moment shows no lack of a timeout.
+        let needed = self
+            .outages
+            .iter()
+            .filter(|outage| !outage.ended)
+            .filter_map(ExplainedOutage::final_obstacle)
+            .filter(|phase| phase.cause == OutagePhaseCause::StaleClient)
+            .filter_map(|phase| phase.remedy)
+            .find(|remedy| *remedy != ClientRemedy::SetTimeout);
+        ProgramRemedy::RetryInTest(needed.map(|remedy| self.fit_to_mode(remedy)))
+    }
+
+    /// Replaces the advice to find the primary with the way that the deployment offers.
+    fn fit_to_mode(&self, remedy: ClientRemedy) -> ClientRemedy {
+        if remedy != ClientRemedy::FindPrimary {
+            return remedy;
+        }
+
+        match self.profile.usage.mode.as_str() {
+            "sentinel" => ClientRemedy::AskSentinelAgain,
+            "dns" => ClientRemedy::ReconnectOnReadonly,
+            _ => remedy,
+        }
     }
 
     /// Returns the best remedy for the program's calls, and that for its consumers.
@@ -127,7 +178,7 @@ impl ClientAdviser<'_> {
     fn first_needed(&self, candidates: &[ClientRemedy]) -> Option<ProgramRemedy> {
         for &candidate in candidates {
             if candidate != ClientRemedy::SetTimeout {
-                return Some(ProgramRemedy::Diagnosed(candidate));
+                return Some(ProgramRemedy::Diagnosed(self.fit_to_mode(candidate)));
             }
             if let Some(missing) = MissingTimeouts::find(&self.stalls(), &self.profile.usage) {
                 return Some(ProgramRemedy::SetTimeouts(missing));

@@ -110,7 +110,8 @@ impl ModelledRemedy {
             | SubscribeAtPrimary
             | TryOtherSentinels
             | RepeatFirstReply
-            | ReconnectOnSelfRedirect => None,
+            | ReconnectOnSelfRedirect
+            | FindPrimary => None,
         }
     }
 

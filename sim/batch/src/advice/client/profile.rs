@@ -18,6 +18,9 @@ pub struct ClientProfile {
     libraries: BTreeMap<String, Option<String>>,
     pub(super) usage: RecipeUse,
     pub(super) is_jvm: bool,
+    /// True if a resend has repeated a write, or may have.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    repeats_writes: bool,
 }
 
 impl ClientProfile {
@@ -36,6 +39,7 @@ impl ClientProfile {
 
     /// Adds what a run with a failover shows.
     pub fn add_run(&mut self, run: &TrialRun) {
+        self.repeats_writes |= run.may_repeat_writes();
         for execution in run.executions() {
             self.observe(&run.plan, &execution.dependencies, run.began_at());
         }
@@ -73,6 +77,7 @@ impl ClientProfile {
     pub fn include(&mut self, other: &ClientProfile) {
         self.libraries.extend(other.libraries.clone());
         self.is_jvm |= other.is_jvm;
+        self.repeats_writes |= other.repeats_writes;
 
         let usage = &mut self.usage;
         usage.subscribes |= other.usage.subscribes;
@@ -92,6 +97,7 @@ impl ClientProfile {
         let version = self.libraries[recipe.name].as_deref();
         RecipeUse {
             has_current_release: version.is_some_and(|version| recipe.is_current(version)),
+            keeps_resends: !self.repeats_writes,
             ..self.usage.clone()
         }
     }

@@ -21,6 +21,9 @@ pub enum ProgramRemedy {
     SetTimeouts(MissingTimeouts),
     Authenticate,
     CatchAndRetry,
+    /// A test ended at its first error. The retry may need a further change.
+    RetryInTest(Option<ClientRemedy>),
+    PauseBetweenRedirects,
     KeepJobs,
     MakeRequestsUnique,
     CatchInLoop,
@@ -56,6 +59,15 @@ impl ProgramRemedy {
             );
         }
 
+        let needs_redirects = matches!(
+            self,
+            Self::Diagnosed(ClientRemedy::FindPrimary)
+                | Self::RetryInTest(Some(ClientRemedy::FindPrimary))
+        );
+        if needs_redirects && profile.recipes().any(|recipe| recipe.name == "valkey-go") {
+            sentences.push("In valkey-go, set `Standalone.EnableRedirect`.".to_owned());
+        }
+
         sentences.extend(self.quotes(profile));
         sentences.join(" ")
     }
@@ -87,6 +99,12 @@ impl ProgramRemedy {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
             Self::Untested(_) => return Vec::new(),
+            Self::RetryInTest(needed) => return retry_in_test(needed),
+            Self::PauseBetweenRedirects => (
+                "Wait before each further attempt once a command has been redirected twice, and \
+                 ask for the primary or the slot map again. The nodes agree after the failover.",
+                &[],
+            ),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),
@@ -129,6 +147,25 @@ fn describe_untested(change: &SuggestedScenarioChange) -> String {
     };
     let sentences = format!("{} {}", change.description, change.cost);
     format!("{} Not run: repeat the test {how}.", sentences.trim_end())
+}
+
+/// Quotes no recipe, because one error does not show whether the client has it already.
+fn retry_in_test(needed: Option<ClientRemedy>) -> Vec<GeneralRemedy> {
+    let mut parts: Vec<GeneralRemedy> = vec![(
+        "Catch the error, and retry until the client is served again: even a well-configured \
+         client can pass the first error of a failover to its caller. Repeat a write only if it \
+         may run twice.",
+        &[],
+    )];
+
+    if let Some(remedy) = needed {
+        parts.push((
+            "The retry also needs this, unless the client does it already:",
+            &[],
+        ));
+        parts.push((general_sentence(remedy), &[]));
+    }
+    parts
 }
 
 fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
@@ -252,6 +289,12 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
         Remedy::ReconnectOnSelfRedirect => (
             "When a redirect names the address that the client has just asked, close that \
              connection, look the name up again, and reconnect.",
+            &[],
+        ),
+        Remedy::FindPrimary => (
+            "Find the new primary after a READONLY error. If nothing else names it, send CLIENT \
+             CAPA redirect and follow each REDIRECT, which needs Valkey 8.0, or connect through a \
+             name that moves with the primary.",
             &[],
         ),
         Remedy::RetrySooner => (

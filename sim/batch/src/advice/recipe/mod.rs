@@ -140,6 +140,19 @@ impl ClientRecipe {
             ));
         }
 
+        let without_resends = RecipeUse {
+            keeps_resends: false,
+            ..usage.clone()
+        };
+        let resend = [RecipeTag::Resend];
+        if self.quote(&resend, usage) != self.quote(&resend, &without_resends) {
+            notes.push(
+                "No write was repeated in these runs, so the option that turns resends into errors \
+                 is left out. The failover lost-reply shows whether you need it."
+                    .to_owned(),
+            );
+        }
+
         if usage.blocks_endlessly {
             notes.push(
                 "Your program blocks without a limit, so the recipe's read timeouts are left out. \

@@ -6,6 +6,7 @@
 //! | `Limit (cluster): …` | What still fails in these modes. Indented comments continue it. |
 //! | `--- subscriber, cluster` | A section for these modes and workloads, or for `all` |
 //! | `[timeout] …` | An option. Its code ends at a comment, a blank line or less indentation. |
+//! | `[resend] … Omit this if …` | An option against resends on which no other code depends |
 
 use rebound_engine::Duration;
 use schemars::JsonSchema;
@@ -55,6 +56,9 @@ pub struct RecipeUse {
     /// True if its library is known to have the tested major version, or a later one.
     #[serde(skip)]
     pub has_current_release: bool,
+    /// True if its runs have repeated no write, so that turning resends off would only add errors.
+    #[serde(skip)]
+    pub keeps_resends: bool,
 }
 
 impl RecipeUse {
@@ -172,7 +176,10 @@ impl RecipeFile {
 
             let breaks_call = usage.blocks_endlessly && block.tags.contains(&RecipeTag::Timeout);
             let is_too_new = !usage.has_current_release && block.tags.contains(&RecipeTag::New);
-            if is_wanted && !breaks_call && !is_too_new {
+            let is_needless = usage.keeps_resends
+                && block.tags.contains(&RecipeTag::Resend)
+                && first.contains("Omit this if");
+            if is_wanted && !breaks_call && !is_too_new && !is_needless {
                 blocks.push(block);
             }
         }

@@ -100,6 +100,23 @@ fn an_older_release_gets_no_option_that_harms_it() {
 }
 
 #[test]
+fn a_program_that_repeats_no_write_keeps_its_resends() {
+    let recipe = ClientRecipe::named("ioredis").unwrap();
+    let excerpt = |keeps_resends| {
+        let usage = RecipeUse {
+            has_current_release: true,
+            keeps_resends,
+            ..usage("dns")
+        };
+        recipe.excerpts(&usage, Some("6.2.0")).remove(0)
+    };
+
+    assert!(excerpt(false).text.contains("[resend"));
+    assert!(!excerpt(true).text.contains("[resend"));
+    assert!(excerpt(true).notes.concat().contains("lost-reply"));
+}
+
+#[test]
 fn each_recipe_has_a_price_and_only_known_markers() {
     for file in RECIPES.iter().flat_map(|recipe| recipe.files) {
         assert!(file.title().contains('.'), "{}", file.name);

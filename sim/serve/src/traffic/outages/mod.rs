@@ -131,6 +131,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 let times = [period.since, period.until];
                 let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
                 outage.of_consumer = of_consumer;
+                outage.pause = period.pause;
                 outages.push(outage);
 
                 if let Some(stall) = to_stall(&finder, &period, of_consumer) {

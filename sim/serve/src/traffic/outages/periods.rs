@@ -3,7 +3,8 @@
 //! Two things make that harder than for a modelled client, whose wishes are known. A library dials
 //! dead nodes in the background, so a failed dial counts only if the commands then moved to another
 //! connection. And a client may be idle, so an outage also ends when the client has a working
-//! connection again and leaves it unused.
+//! connection again and leaves it unused, or at its last failure if it then asked for nothing. Where
+//! only a run without the fault can tell idle time from a delay, the outage has the pause.
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::client::CommandOutcome;
@@ -11,11 +12,13 @@ use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
 
-use super::{ClientDialHistory, ClientRole, Setback, SetbackKind, ShardCommands, served_at};
+use super::{
+    ClientDialHistory, ClientRole, Setback, SetbackKind, ShardCommands, served_at, shard_of,
+};
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::traffic::commands::ClientCommands;
 use crate::traffic::resends::MAX_RESEND_DELAY;
-use crate::traffic::rhythm::UsualIntervals;
+use crate::traffic::rhythm::{ShardDemand, UsualIntervals};
 
 /// An outage, or its part so far.
 #[derive(Copy, Clone, Debug)]
@@ -29,6 +32,8 @@ pub(super) struct UnservedPeriod {
     pub example: AttemptId,
     /// The start of the last of those.
     pub last_attempt_at: Time,
+    /// See [`ClientOutage::pause`](rebound_sim::trace::ClientOutage::pause).
+    pub pause: Option<(Time, Time)>,
     /// True if nothing shows that the client had a command of this kind to send.
     is_without_demand: bool,
     /// The node that answered the last attempt with an error or a redirect.
@@ -254,11 +259,27 @@ impl OutagePeriodFinder<'_> {
                 periods.push(ended);
                 open = None;
             }
+
+            // A client that returns from idle time may fail once more, and so learn of the change.
+            let is_final = gap.until.since(setback.since) <= MAX_RESEND_DELAY;
+            if let Some(period) = open
+                && is_final
+                && (usual.is_period(setback.since.since(period.until))
+                    || self.was_idle(gap, &period, setback.since))
+            {
+                periods.push(UnservedPeriod {
+                    has_ended: true,
+                    ..period
+                });
+                open = None;
+            }
+
             open = Some(self.extend(gap, open, setback));
         }
 
         if let Some(period) = open {
-            periods.push(if is_on_schedule {
+            let was_idle = |next: &RequestAttempt| self.was_idle(gap, &period, next.begun);
+            periods.push(if is_on_schedule || gap.next.is_some_and(was_idle) {
                 UnservedPeriod {
                     has_ended: true,
                     ..period
@@ -269,11 +290,58 @@ impl OutagePeriodFinder<'_> {
         }
     }
 
+    /// Returns whether a period concerns a consumer, which always has demand.
+    fn is_of_consumer(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod) -> bool {
+        self.all.facts.attempt(period.example).is_wait()
+            || gap.next.is_some_and(RequestAttempt::is_wait)
+    }
+
+    /// Returns whether the client had nothing to send to the shard from the end of a period's
+    /// setbacks `until` a time.
+    fn was_idle(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod, until: Time) -> bool {
+        if until.since(period.until) <= MAX_RESEND_DELAY || self.is_of_consumer(gap, period) {
+            return false;
+        }
+        if self.is_test_waiting(gap, period, until) {
+            return true;
+        }
+        if self.plan.cluster.is_none() || self.shard.is_none() {
+            return false;
+        }
+
+        let is_own = |attempt: &RequestAttempt| {
+            ReadOrWrite::of(attempt.kind) == self.kind && shard_of(self.plan, attempt) == self.shard
+        };
+        let requests = self
+            .all
+            .commands
+            .iter()
+            .map(|command| self.all.facts.attempt(command.first))
+            .filter(|attempt| self.all.owner_of(attempt) == self.client)
+            .map(|attempt| (attempt.begun, is_own(attempt)));
+        ShardDemand(requests.collect()).is_idle(period.since, period.until..until)
+    }
+
+    /// Returns whether a test on request sent nothing `until` a time because it waited or slept. A
+    /// loop that was busy has stopped instead, and a library's backoff grows only step by step.
+    fn is_test_waiting(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod, until: Time) -> bool {
+        self.plan.extensions().is_on_request
+            && !gap.was_active_at(period.since)
+            && !period.is_still_waiting
+            && !self.is_of_consumer(gap, period)
+            && until.since(period.until) > MAX_RESEND_DELAY + period.retry_interval.times(3)
+    }
+
     /// Ends the last outage of a gap at the next served command. If no later command was served,
     /// it lasts until the client leaves. It ends earlier if the client was idle on a working
     /// connection.
-    fn close(&self, gap: &ServiceGap<'_>, period: UnservedPeriod) -> UnservedPeriod {
+    fn close(&self, gap: &ServiceGap<'_>, mut period: UnservedPeriod) -> UnservedPeriod {
         if let Some(next) = gap.next {
+            let has_paused = next.begun.since(period.until) > MAX_RESEND_DELAY;
+            if has_paused && !self.is_of_consumer(gap, &period) {
+                period.pause = Some((period.until, next.begun));
+            }
+
             let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
             return ended.unwrap_or(UnservedPeriod {
                 until: gap.until,
@@ -298,6 +366,13 @@ impl OutagePeriodFinder<'_> {
         match self.end_if_idle(gap, period, left, quiet) {
             // A final check of the data on a new connection is no recovery.
             Some(ended) if !period.is_still_waiting => ended,
+            // The test never showed a recovery, but its sleep is no delay of the client.
+            _ if self.has_failed_in_test(&period) && self.is_test_waiting(gap, &period, left) => {
+                UnservedPeriod {
+                    until: period.until + self.all.facts.healthy_latency(example.connection),
+                    ..period
+                }
+            }
             _ => UnservedPeriod {
                 until: left,
                 ..period
@@ -356,6 +431,7 @@ impl OutagePeriodFinder<'_> {
             failed_attempts: 0,
             example: gap.neighbour,
             last_attempt_at: Time::ZERO,
+            pause: None,
             is_without_demand: false,
             refused_by: None,
             retry_interval: Duration::ZERO,

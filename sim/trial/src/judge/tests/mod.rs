@@ -4,6 +4,7 @@ mod whole_runs;
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use serde_json::{from_value, json};
 
 use super::TrialResult::{Failed, Harm, Inconclusive, NotTested, Ok};
@@ -74,6 +75,32 @@ fn neglect(facts: &mut TrialFacts, silence: RequestSilence) {
     facts.silences.push(("SET a".into(), silence));
 }
 
+fn bounce(facts: &mut TrialFacts, is_program: bool) {
+    facts.figures.bounces = 1;
+    facts.churn = is_program.then(Default::default);
+}
+
+/// Adds a redirect that ended its command. `is_ignored` says that the client could have followed it.
+fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
+    find(facts, Cause::Error("REDIRECT"), Owner::Scenario);
+
+    let churn = facts.churn.get_or_insert_default();
+    if is_ignored {
+        churn.ignored_redirects.push(ProgramRequest {
+            command: "SET".into(),
+            key: "k".into(),
+            qualifier: String::new(),
+            sent_at: Time(1),
+            node: None,
+            slot: None,
+            risk: RequestRisk::Overwrites,
+            failed_or_empty: true,
+            is_refused: true,
+            error: Some("MOVED 1 b:6379".into()),
+        });
+    }
+}
+
 fn end_in_outage(facts: &mut TrialFacts, program: ProgramOutcome) {
     facts.figures.recovered = false;
     facts.program = program;
@@ -89,6 +116,12 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an outage beyond the limit", |facts| wait(facts, 21, 0), [Failed, Failed, Harm, Harm]),
     ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), [Failed, Harm, Harm, Harm]),
     ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm; 4]),
+    ("a program's bounce", |facts| bounce(facts, true), [Harm; 4]),
+    ("a modelled client's bounce without a finding", |facts| bounce(facts, false), [Ok; 4]),
+    ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),
+    ("a redirect to a dead node", |facts| end_at_redirect(facts, false), [Ok; 4]),
+    ("a connection storm", |facts| facts.churn.get_or_insert_default().storm = Some(600), [Harm; 4]),
+    ("a test that ends unserved", |facts| facts.final_obstacle = Some("a was down".into()), [Harm; 4]),
     ("an unavoidable wait", |facts| find(facts, Cause::NoReply, Owner::Scenario), [Ok; 4]),
     ("an unowned finding", |facts| find(facts, Cause::Unseen, Owner::Unknown), [Inconclusive, Harm, Harm, Harm]),
     ("an undecided check", |facts| find(facts, Cause::IdenticalRequests, Owner::Unknown), [Inconclusive, Inconclusive, Harm, Harm]),

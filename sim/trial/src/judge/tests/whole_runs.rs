@@ -82,6 +82,8 @@ fn measure(edit: Edit) -> MeasuredTrial {
             has_fault: true,
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
+            dials: Vec::new(),
+            pauses: Vec::new(),
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)

@@ -1,0 +1,105 @@
+//! The redirects and connection attempts of a program, which do harm even in a short outage.
+
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::programs::requests::ProgramRequest;
+
+use crate::observation::TrialRun;
+use crate::rhythm::RequestLog;
+
+/// The connection attempts per second with which a program fails `connection-storm`, unless its
+/// scenario has another limit. One dial for each failed call is ordinary, so only a loop without a
+/// pause reaches it.
+pub const DEFAULT_STORM_LIMIT: u32 = 1000;
+
+/// The attempts per second that any program may make in an outage. A loop that pauses for 5 ms
+/// stays below it.
+const FREE_DIALS: usize = 200;
+
+/// A library may try this often to connect for one request.
+const DIALS_PER_REQUEST: usize = 4;
+
+/// The needless traffic of a program in one failover.
+#[derive(Clone, Debug, Default)]
+pub struct ProgramChurn {
+    /// The requests that got a redirect which the client could have followed, and did not.
+    pub ignored_redirects: Vec<ProgramRequest>,
+    /// The most connection attempts in one second of an outage, if its work does not explain them.
+    pub storm: Option<u64>,
+}
+
+impl TrialRun {
+    /// Returns the churn during `outages`, with the redirects whose time `is_own`. Returns `None` if
+    /// the run has no program.
+    pub(crate) fn churn(
+        &self,
+        outages: &[ExplainedOutage],
+        is_own: impl Fn(Time) -> bool,
+    ) -> Option<ProgramChurn> {
+        let mut ignored_redirects = self.plan.visit.as_ref()?.ignored_redirects();
+        ignored_redirects.retain(|request| is_own(request.sent_at));
+
+        Some(ProgramChurn {
+            ignored_redirects,
+            storm: self.storm(outages),
+        })
+    }
+
+    /// Finds a storm that the check misses, as when each dial of a loop waits for a handshake.
+    fn storm(&self, outages: &[ExplainedOutage]) -> Option<u64> {
+        // A user who has set a limit has said what a storm is.
+        let check = &self.plan.checks.connection_storm;
+        if !check.enabled || check.max_opened != DEFAULT_STORM_LIMIT {
+            return None;
+        }
+
+        let peak = peak_per_second(&self.dials_where(|at| is_within(outages, at)));
+        if peak <= FREE_DIALS {
+            return None;
+        }
+
+        let usual_dials = self.dials_where(|at| !is_within(&self.outages, at));
+        let served: Vec<Time> = RequestLog::of(&self.plan)
+            .requests()
+            .iter()
+            .filter(|request| !request.is_refused)
+            .map(|request| request.sent_at)
+            .collect();
+        let allowed = FREE_DIALS
+            + peak_per_second(&usual_dials)
+            + DIALS_PER_REQUEST * peak_per_second(&served);
+        (peak > allowed).then_some(peak as u64)
+    }
+
+    fn dials_where(&self, is_wanted: impl Fn(Time) -> bool) -> Vec<Time> {
+        let dials = self.dials.iter().copied();
+        dials.filter(|at| is_wanted(*at)).collect()
+    }
+}
+
+fn is_within(outages: &[ExplainedOutage], time: Time) -> bool {
+    let mut outages = outages.iter();
+    outages.any(|outage| (outage.since_ns..=outage.until_ns).contains(&time.0))
+}
+
+/// Returns the most of the sorted `times` that lie within one second.
+fn peak_per_second(times: &[Time]) -> usize {
+    let counts = times.iter().enumerate().map(|(index, start)| {
+        times[index..].partition_point(|at| at.since(*start) < Duration::secs(1))
+    });
+    counts.max().unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_peak_is_that_of_any_second() {
+        let times = [0, 900, 1_000, 1_800, 1_899, 3_000];
+        let times = times.map(|millis| Time::ZERO + Duration::millis(millis));
+
+        assert_eq!(peak_per_second(&times), 4);
+        assert_eq!(peak_per_second(&[]), 0);
+    }
+}
