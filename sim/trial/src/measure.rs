@@ -45,11 +45,19 @@ impl MeasuredTrial {
             .map(|(request, _)| request.as_str())
     }
 
-    /// Returns whether the program resumed a regular request after a long pause.
-    pub fn has_paused(&self, request: &str) -> bool {
-        let mut silences = self.silences.iter();
-        silences
-            .any(|(own, silence)| own == request && matches!(silence, RequestSilence::Paused(_)))
+    /// Returns whether the program resumed a regular request that had stopped in a `shorter` trial:
+    /// after a long pause, or after an outage whose end that trial did not reach.
+    pub fn has_resumed(&self, request: &str, shorter: &MeasuredTrial) -> bool {
+        let silence = self.silences.iter().find(|(own, _)| own == request);
+        match silence {
+            Some((_, RequestSilence::Paused(_))) => true,
+            Some((_, RequestSilence::Stopped(_))) => false,
+            None => {
+                let is_longer =
+                    self.figures.outage_ns > shorter.figures.outage_ns + REACTION_TIME.0;
+                self.figures.recovered && is_longer
+            }
+        }
     }
 }
 

@@ -55,17 +55,8 @@ pub struct TrialRun {
     pub(crate) lost_by_probes: u64,
     /// The times of the programs' connection attempts.
     pub(crate) dials: Vec<Time>,
-    pub(crate) pauses: Vec<ClientPause>,
-}
-
-/// A long time in which a program sent nothing, between its last failure and its next request.
-pub(crate) struct ClientPause {
-    /// The index of its outage.
-    pub outage: usize,
-    pub shard: Option<NodeId>,
-    pub period: Range<Time>,
-    /// True once a run without the fault has shown the same pause.
-    pub is_idle: bool,
+    /// The pauses after a failure that the program also makes without the fault.
+    pub(crate) idle_periods: Vec<Range<Time>>,
 }
 
 impl TrialRun {
@@ -209,17 +200,7 @@ impl TrialObserver {
         }
 
         let mut outages = Vec::new();
-        let mut pauses = Vec::new();
         for (outage, busy_since) in &self.outages {
-            if let Some((start, end)) = outage.pause {
-                pauses.push(ClientPause {
-                    outage: outages.len(),
-                    shard: outage.shard,
-                    period: start..end,
-                    is_idle: false,
-                });
-            }
-
             let mut explained = DiagnosedOutage::new(&recorder, outage).explain(Wording(&plan));
             // An outage is dated from the loss of service, but not across a long think time.
             if Time(explained.since_ns) + SILENCE < *busy_since {
@@ -240,7 +221,7 @@ impl TrialObserver {
             dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
             dials: self.dials,
-            pauses,
+            idle_periods: Vec::new(),
         })
     }
 }

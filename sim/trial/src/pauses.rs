@@ -6,9 +6,11 @@
 
 use std::ops::Range;
 
+use rebound_diagnosis::events::ClientOutage;
+use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, Finding};
+use rebound_scenario::results::{Cause, Finding, ReadOrWrite};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use rebound_server::valkey::NodeId;
@@ -59,36 +61,38 @@ impl UsualDemand {
 }
 
 impl TrialRun {
-    /// Returns whether the length of an outage depends on a run without the fault.
-    pub fn has_pauses(&self) -> bool {
-        !self.pauses.is_empty()
-    }
-
-    /// Ends each outage that has a pause where the program's work shows. `control` is a recorded run
-    /// of the same length without the fault.
-    pub fn settle_pauses(&mut self, control: &Plan) {
+    /// Ends each of the `observed` outages that has a pause where the program's work shows.
+    /// `control` is a recorded run of the same length without the fault.
+    pub fn settle_pauses(&mut self, observed: &[ClientOutage], control: &Plan) {
         let usual = RequestLog::of(control);
         let actual = RequestLog::of(&self.plan);
 
-        for pause in &mut self.pauses {
-            let outage = &mut self.outages[pause.outage];
-            let period = &pause.period;
-            let until = Time(outage.until_ns);
-            let times = request_times(&usual, control, outage.of_writes, pause.shard);
+        for seen in observed {
+            let Some((start, end)) = seen.pause else {
+                continue;
+            };
+            let client = self.plan.client_name(seen.client);
+            let of_writes = seen.kind == ReadOrWrite::Write;
+            let is_same = |outage: &&mut ExplainedOutage| {
+                outage.client == client
+                    && outage.of_writes == of_writes
+                    && outage.until_ns == seen.until.0
+            };
+            let Some(outage) = self.outages.iter_mut().find(is_same) else {
+                continue;
+            };
 
-            match UsualDemand::during(period, Time(outage.since_ns), &times) {
-                UsualDemand::Idle if until >= period.end => {
-                    outage.shorten_to(period.start);
-                    pause.is_idle = true;
-                }
-                // A program that sends other requests may be waiting for a lock, which is no outage.
-                UsualDemand::Busy
-                    if until + REACTION_TIME < period.end
-                        && actual.is_silent(until..period.end) =>
-                {
-                    outage.extend_to(period.end);
-                }
-                UsualDemand::Idle | UsualDemand::Busy | UsualDemand::Unknown => {}
+            let times = request_times(&usual, control, of_writes, seen.shard);
+            let demand = UsualDemand::during(&(start..end), seen.since, &times);
+            if demand == UsualDemand::Idle && seen.until >= end {
+                outage.shorten_to(start);
+                self.idle_periods.push(start..end);
+            }
+
+            // A program that sends other requests may be waiting for a lock, which is no outage.
+            let has_ended_early = seen.until + REACTION_TIME < end;
+            if demand == UsualDemand::Busy && has_ended_early && actual.is_silent(seen.until..end) {
+                outage.extend_to(end);
             }
         }
     }
@@ -102,9 +106,9 @@ impl TrialRun {
             return false;
         };
 
-        let mut idle = self.pauses.iter().filter(|pause| pause.is_idle);
+        let mut idle = self.idle_periods.iter();
         data.cause == Cause::NoConnection
-            && idle.any(|pause| since <= pause.period.start && pause.period.end <= until)
+            && idle.any(|period| since <= period.start && period.end <= until)
     }
 }
 

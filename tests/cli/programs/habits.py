@@ -169,15 +169,15 @@ def sleeps(occasion: str, pool: str) -> None:
 
 
 def other_shards(habit: str) -> None:
-    """Avoids the first shard for 7 s: because of its `keys`, or because it `skips` those calls."""
+    """Avoids the last shard for 7 s: because of its `keys`, or because it `skips` those calls."""
     cluster = Cluster()
-    shuffled = itertools.cycle("bcabbcbcb" + "ca" * 7)
+    shuffled = itertools.cycle("acbaacaca" + "cb" * 7)
     skips_until = 0.0
     for number in turns(0.5):
-        tag = next(shuffled) if habit == "keys" else "bca"[number % 3]
-        if tag == "b" and time.monotonic() < skips_until:
+        tag = next(shuffled) if habit == "keys" else "acb"[number % 3]
+        if tag == "a" and time.monotonic() < skips_until:
             continue
-        if tag == "b":
+        if tag == "a":
             cluster.refresh()
 
         has_failed = cluster.call(tag, f"SET {{{tag}}}k {number}") != "+OK"

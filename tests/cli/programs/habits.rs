@@ -73,12 +73,12 @@ fn a_bounce_is_harm_and_a_redirect_to_a_dead_node_is_not() {
 
 #[test]
 fn a_storm_below_the_limit_of_the_check_is_harm() {
-    let storm = row("--failover restart", "redials 0.001");
+    let storm = row("--failover crash", "redials 0.001");
     assert_result(&storm, "harm");
     assert_eq!(storm["harms"][0]["check"], "connection-storm");
     assert_in_order(&storm["harms"][0]["remedies"].to_string(), &["back off"]);
 
-    assert_result(&row("--failover restart", "redials 0.02"), "ok");
+    assert_result(&row("--failover crash", "redials 0.02"), "ok");
 }
 
 #[test]

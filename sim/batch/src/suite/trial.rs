@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
@@ -184,9 +185,13 @@ impl Combination<'_> {
     /// Executes one run of a trial, and a control if that must decide where an outage ends.
     fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, RunError> {
         let mut run = trials::observe(&self.case(options, &plan.written)?)?;
-        if run.has_pauses() {
-            let control = self.long_control(options, &run.plan)?;
-            run.settle_pauses(&control.plan);
+
+        let recorded = Arc::clone(&run.plan);
+        if let Some(observed) = ObservedRun::of(&recorded)
+            && observed.outages.iter().any(|outage| outage.pause.is_some())
+        {
+            let control = self.long_control(options, &recorded)?;
+            run.settle_pauses(&observed.outages, &control.plan);
         }
         Ok(run)
     }
@@ -207,7 +212,7 @@ impl Combination<'_> {
             let followed = measure(&longer)?;
             if measured
                 .stopped_work()
-                .all(|request| followed.has_paused(request))
+                .all(|request| followed.has_resumed(request, &measured))
             {
                 return Ok(followed);
             }

@@ -51,38 +51,59 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> BTreeMap<AttemptId, Tim
         let by_any = earliest_service(all, ids, |_| true);
         let by_others = earliest_service(all, ids, |attempt| attempt.kind != CommandKind::Publish);
 
-        let mut uses: BTreeMap<u32, Vec<Time>> = BTreeMap::new();
-        for attempt in ids.iter().map(|id| facts.attempt(*id)) {
-            uses.entry(attempt.connection)
-                .or_default()
-                .push(attempt.begun);
+        let mut uses: BTreeMap<u32, Vec<AttemptId>> = BTreeMap::new();
+        for &id in ids {
+            let connection = facts.attempt(id).connection;
+            uses.entry(connection).or_default().push(id);
         }
+        let mut moves = BTreeMap::new();
 
         for &id in ids {
             let attempt = facts.attempt(id);
             // Concurrent requests pass each other on healthy connections too.
             let overdue_at =
                 unserved_since(facts, attempt) + facts.healthy_latency(attempt.connection);
-
-            // A thread that has waited for the reply sends its next request soon after that.
-            let uses = &uses[&attempt.connection];
-            let count = uses.partition_point(|at| at.since(attempt.ended) <= MAX_RESEND_DELAY);
-            let left_at = uses[..count]
-                .last()
-                .map_or(overdue_at, |at| overdue_at.max(*at));
-
-            let later = ids.partition_point(|other| facts.attempt(*other).begun <= left_at);
-            let served = if attempt.kind == CommandKind::Publish {
+            let later = ids.partition_point(|other| facts.attempt(*other).begun <= overdue_at);
+            let mut served = if attempt.kind == CommandKind::Publish {
                 by_any[later]
             } else {
                 by_others[later]
             };
+            if attempt.ended.since(served) <= REPLY_TIME {
+                continue;
+            }
+
+            // A thread that has waited for the reply sends its next request soon after that.
+            let uses = &uses[&attempt.connection];
+            let count = uses.partition_point(|other| {
+                facts.attempt(*other).begun.since(attempt.ended) <= MAX_RESEND_DELAY
+            });
+            let last_use = uses[count - 1];
+            if facts.attempt(last_use).begun > served + REPLY_TIME {
+                served = *moves
+                    .entry(last_use)
+                    .or_insert_with(|| moved_at(all, ids, last_use));
+            }
+
             if attempt.ended.since(served) > REPLY_TIME {
                 overtaken.insert(id, served);
             }
         }
     }
     overtaken
+}
+
+/// Returns the time at which the work of a connection moved to another: the first at which a later
+/// request like its `last` one was served.
+fn moved_at(all: &ClientCommands, ids: &[AttemptId], last: AttemptId) -> Time {
+    let work = all.facts.attempt(last);
+
+    ids[ids.partition_point(|id| *id <= last)..]
+        .iter()
+        .map(|id| all.facts.attempt(*id))
+        .filter(|other| other.kind == work.kind && other.script() == work.script())
+        .find_map(served_at)
+        .unwrap_or(Time::NEVER)
 }
 
 /// Returns for each suffix of `ids`, including the empty one, the first time at which one of its

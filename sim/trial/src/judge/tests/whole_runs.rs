@@ -83,7 +83,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
             dials: Vec::new(),
-            pauses: Vec::new(),
+            idle_periods: Vec::new(),
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)
