@@ -74,10 +74,18 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
         expected.insert(format!("client: {}", failure["check"].as_str().unwrap()));
     }
 
+    // The other phrases quote figures, which were compared above.
+    let without_figure = [
+        "not checked",
+        "commands bounce",
+        "does not follow",
+        "connection storm",
+    ];
+    let has_no_figure = |harm: &str| without_figure.iter().any(|start| harm.starts_with(start));
     let found: BTreeSet<String> = list(&requested, "harms")
         .iter()
         .map(|harm| harm.as_str().unwrap().to_owned())
-        .filter(|harm| harm.contains(": ") || harm.starts_with("not checked"))
+        .filter(|harm| harm.contains(": ") || has_no_figure(harm))
         .collect();
     assert_eq!(found, expected, "{context}");
 

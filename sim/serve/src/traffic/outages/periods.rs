@@ -366,13 +366,6 @@ impl OutagePeriodFinder<'_> {
         match self.end_if_idle(gap, period, left, quiet) {
             // A final check of the data on a new connection is no recovery.
             Some(ended) if !period.is_still_waiting => ended,
-            // The test never showed a recovery, but its sleep is no delay of the client.
-            _ if self.has_failed_in_test(&period) && self.is_test_waiting(gap, &period, left) => {
-                UnservedPeriod {
-                    until: period.until + self.all.facts.healthy_latency(example.connection),
-                    ..period
-                }
-            }
             _ => UnservedPeriod {
                 until: left,
                 ..period
