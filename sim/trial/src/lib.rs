@@ -19,6 +19,8 @@ pub mod benchmark;
 #[doc(hidden)]
 pub mod catalogue;
 #[doc(hidden)]
+pub mod churn;
+#[doc(hidden)]
 pub mod facts;
 #[doc(hidden)]
 pub mod features;
@@ -36,6 +38,7 @@ pub mod observation;
 pub mod on_request;
 #[doc(hidden)]
 pub mod output;
+mod pauses;
 #[doc(hidden)]
 pub mod platform;
 mod prolong;

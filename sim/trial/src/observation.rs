@@ -11,6 +11,7 @@ use rebound_diagnosis::state::DeploymentState;
 use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
 use rebound_scenario::results::{
     Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
 };
@@ -56,6 +57,10 @@ pub struct TrialRun {
     /// The nodes whose hosts are down at the end.
     pub(crate) dead_hosts: Vec<NodeId>,
     pub(crate) lost_by_probes: u64,
+    /// The times of the programs' connection attempts.
+    pub(crate) dials: Vec<Time>,
+    /// The pauses after a failure that the program also makes without the fault.
+    pub(crate) idle_periods: Vec<Range<Time>>,
 }
 
 impl TrialRun {
@@ -149,6 +154,7 @@ pub struct TrialObserver {
     stopped_nodes: BTreeSet<NodeId>,
     dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
+    dials: Vec<Time>,
 }
 
 impl TrialObserver {
@@ -165,6 +171,7 @@ impl TrialObserver {
             stopped_nodes: BTreeSet::new(),
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
+            dials: Vec::new(),
         }
     }
 
@@ -204,6 +211,8 @@ impl TrialObserver {
             stopped_nodes: self.stopped_nodes,
             dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
+            dials: self.dials,
+            idle_periods: Vec::new(),
         })
     }
 }
@@ -268,6 +277,15 @@ impl Sink for TrialObserver {
             }
             Event::Sentinel { what, .. } => {
                 self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+            }
+            Event::Net(TcpEvent::Dialled { from, .. }) => {
+                let plan = &self.state.plan;
+                if plan
+                    .client_at(from)
+                    .is_some_and(|client| plan.is_external(client))
+                {
+                    self.dials.push(record.at);
+                }
             }
             Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
         }

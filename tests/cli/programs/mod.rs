@@ -11,6 +11,7 @@ pub mod extended;
 mod fail_on;
 mod failures;
 mod files;
+pub mod habits;
 mod judging;
 mod jvm;
 mod known_failures;

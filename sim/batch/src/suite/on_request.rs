@@ -27,7 +27,7 @@ use super::{
     BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
 };
 use crate::Error;
-use crate::advice::client::{ClientAdviser, ClientProfile};
+use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy};
 use crate::advice::recipe::RecipeExcerpt;
 use crate::verify::RunSpec;
 
@@ -140,6 +140,7 @@ fn judge_failovers(
     profile.add_run(controlled.run);
 
     let is_recipe_quoted = Cell::new(false);
+    let lacks_retry = Cell::new(false);
     let rows = controlled.results(policy, &|remark, outages| {
         let adviser = ClientAdviser {
             run: controlled.run,
@@ -151,6 +152,9 @@ fn judge_failovers(
         if remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
             is_recipe_quoted.set(true);
         }
+        if matches!(remedies[..], [ProgramRemedy::RetryInTest(_)]) {
+            lacks_retry.set(true);
+        }
         remedies
             .iter()
             .map(|remedy| remedy.describe(&profile))
@@ -158,7 +162,8 @@ fn judge_failovers(
     });
 
     let has_failed = rows.iter().any(|row| row.result == TrialResult::Failed);
-    if has_failed || is_recipe_quoted.get() {
+    // A test that ends at its first error fails with the recipe too.
+    if (has_failed && !lacks_retry.get()) || is_recipe_quoted.get() {
         (rows, profile.excerpts())
     } else {
         (rows, Vec::new())

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
@@ -192,11 +193,24 @@ impl Combination<'_> {
         harms_data.then(|| self.control.pattern_of(request).to_owned())
     }
 
+    /// Executes one run of a trial, and a control if that must decide where an outage ends.
+    fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, RunError> {
+        let mut run = trials::observe(&self.case(options, &plan.written)?)?;
+
+        let recorded = Arc::clone(&run.plan);
+        if let Some(observed) = ObservedRun::of(&recorded)
+            && observed.outages.iter().any(|outage| outage.pause.is_some())
+        {
+            let control = self.long_control(options, &recorded)?;
+            run.settle_pauses(&observed.outages, &control.plan);
+        }
+        Ok(run)
+    }
+
     /// Measures a trial, with the regular requests that the program neglected in it.
     fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, RunError> {
         let measure = |trial: &Trial| -> Result<MeasuredTrial, RunError> {
-            let mut measured =
-                trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?))?;
+            let mut measured = trial.measure(|plan| self.observe(options, &plan))?;
             measured.silences = self.silences(options, &measured)?;
             Ok(measured)
         };
@@ -209,7 +223,7 @@ impl Combination<'_> {
             let followed = measure(&longer)?;
             if measured
                 .stopped_work()
-                .all(|request| followed.has_paused(request))
+                .all(|request| followed.has_resumed(request, &measured))
             {
                 return Ok(followed);
             }

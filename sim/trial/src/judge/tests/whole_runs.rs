@@ -84,6 +84,8 @@ fn measure(edit: Edit) -> MeasuredTrial {
             stopped_nodes: Default::default(),
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
+            dials: Vec::new(),
+            idle_periods: Vec::new(),
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)
