@@ -20,9 +20,16 @@ fn advice(settings: &str, exit_code: i32) -> String {
     )
 }
 
+/// Returns the report of a failure with its recipe.
+#[track_caller]
+fn verbose_advice(settings: &str) -> String {
+    let command = format!("{TEST} --verbose -- python3 -S patient.py {settings}");
+    output(&lab(), &command, 1)
+}
+
 #[test]
 fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
-    let text = advice("library=redis-py block=3", 1);
+    let text = verbose_advice("library=redis-py block=3");
     assert_in_order(
         &text,
         &[
@@ -41,7 +48,7 @@ fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
 
 #[test]
 fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
-    let text = advice("library=redis-py block=0", 1);
+    let text = verbose_advice("library=redis-py block=0");
 
     assert_in_order(&text, &["without a limit", "TCP_KEEPIDLE"]);
     assert!(!text.contains("\"socket_timeout\":"), "{text}");
@@ -102,7 +109,7 @@ fn each_format_has_the_lines_of_the_recipes_file() {
 #[test]
 fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
     let command = "test --behaviour 9.1 --max-time 0 --platform elasticache --failover planned \
-                   -- python3 -S patient.py backoff=11";
+                   --verbose -- python3 -S patient.py backoff=11";
 
     let text = output(&lab(), command, 1);
     assert_in_order(

@@ -60,7 +60,7 @@ fn a_failure_has_its_phases_a_tested_setting_and_an_option_that_accepts_it() {
     let accepted = "--failover silent-host --accept silent-host:stuck-client";
     assert_test(
         &lab,
-        "--failover silent-host",
+        "--failover silent-host --verbose",
         1,
         &[
             "phase",

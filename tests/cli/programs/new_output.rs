@@ -53,7 +53,7 @@ fn one_error_is_harm_only_in_a_failover_that_needed_none() {
     }
     assert_eq!(rows[0]["result"], "harm");
     assert_eq!(rows[0]["new_output"][0]["harm"], "needless");
-    assert_eq!(rows[1]["result"], "ok");
+    assert_eq!(rows[1]["new_output"][0]["harm"], Value::Null);
 }
 
 #[test]

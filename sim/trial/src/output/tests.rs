@@ -1,3 +1,5 @@
+//! The kinds of message, and the rules that make a new one harm.
+
 use super::MessageHarm::{Continues, Needless};
 use super::MessageKind::{Error, Notice, Tally, Warning};
 use super::*;
