@@ -42,6 +42,20 @@ fn java_finds_the_root_in_the_mount_table() {
 }
 
 #[test]
+fn the_attach_files_of_real_jvms_are_hidden() {
+    let create = |prefix| {
+        let file = tempfile::Builder::new().prefix(prefix).tempfile_in("/tmp");
+        file.unwrap()
+    };
+    let files = [".java_pid", ".attach_pid", ".other"].map(create);
+    let paths = files.each_ref().map(|file| file.path().to_str().unwrap());
+
+    let ended = Lab::empty().shell(&format!("{SIMULATE} ls {}", paths.join(" ")));
+
+    assert_eq!(ended.stdout.trim_end(), paths[2], "{}", ended.stderr);
+}
+
+#[test]
 fn the_calls_of_nettys_resolver_answer_as_on_linux() {
     let lab = Lab::empty();
     lab.write("datagrams.py", include_str!("datagrams.py"));

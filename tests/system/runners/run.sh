@@ -116,7 +116,10 @@ test_junit() {
 
     local tests=("$root/java/tests")
     if $is_smoke; then
-        tests=("$root/java/tests/test_builds.py::test_maven_reports_each_test_with_its_line_and_coverage")
+        tests=(
+            "$root/java/tests/test_attach.py"
+            "$root/java/tests/test_builds.py::test_maven_reports_each_test_with_its_line_and_coverage"
+        )
     elif ! has_gradle; then
         tests+=(-k "not gradle")
     fi

@@ -13,7 +13,7 @@ use super::time::{NEVER, simulated_time};
 use super::{CallDisposition, CallResult, SUCCESS, returning};
 use crate::entropy::SeededEntropy;
 use crate::error::{CallError, KernelError, unsupported};
-use crate::files::{AttachmentId, FileId, OpenFileTable, WRITABLE};
+use crate::files::{AttachmentId, FileId, OpenFileTable, SocketCredentials, WRITABLE};
 use crate::memory::{Address, ProcessMemory};
 
 /// The event on which a blocked call is tried again before its deadline.
@@ -126,6 +126,11 @@ pub(crate) trait Caller: Sized {
     /// Returns the inode number of a Unix domain socket's file.
     fn socket_file(&mut self, _path: &Path, _creates: bool) -> Result<u64, CallError> {
         unsupported("a Unix domain socket")
+    }
+
+    /// Returns the identity that the calling thread gives to the peer of a Unix domain socket.
+    fn socket_credentials(&mut self) -> SocketCredentials {
+        SocketCredentials::NONE
     }
 
     /// Keeps the files of `descriptors` open until `receiver` reads them or is closed.

@@ -85,7 +85,8 @@ fn set_option(
             | libc::SO_TYPE
             | libc::SO_DOMAIN
             | libc::SO_PROTOCOL
-            | libc::SO_ACCEPTCONN,
+            | libc::SO_ACCEPTCONN
+            | libc::SO_PEERCRED,
         ) => return Err(Errno::NOPROTOOPT.into()),
         _ => {
             file.options.others.insert(option, integer.unwrap_or(0));
@@ -118,6 +119,7 @@ fn get_option(
                 .map_or([0, 0], |seconds| [1, seconds]);
             fields.map(u32::to_le_bytes).concat()
         }
+        (SOL_SOCKET, libc::SO_PEERCRED) => file.peer_credentials.to_ucred(),
         (SOL_TCP, libc::TCP_INFO) => {
             let mut info = vec![0; TCP_INFO_BYTES];
             // Only the first field, `tcpi_state`, is emulated.

@@ -26,11 +26,7 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
         },
         socketpair(family, kind, _protocol: i32, to) => socket_pair(caller, family, kind, to),
         bind(fd, address, size) => bind(caller, fd, address, size),
-        listen(fd, backlog: u32) => {
-            let id = socket_at(caller, fd)?;
-            caller.files().listen(id, backlog as usize)?;
-            SUCCESS
-        },
+        listen(fd, backlog) => listen(caller, fd, backlog),
         connect(fd, address, size) => connect(caller, fd, address, size),
         accept(fd, to, size) => accept(caller, fd, to, size, 0),
         accept4(fd, to, size, flags) => accept(caller, fd, to, size, flags),
@@ -86,6 +82,11 @@ fn socket_pair(caller: &mut impl Caller, family: i32, kind: i32, to: Address) ->
         create_socket(caller, family, kind, 0)?,
     ];
     caller.files().pair_unix_sockets(ends);
+
+    let creator = caller.socket_credentials();
+    for end in ends {
+        caller.files().get(end).peer_credentials = creator;
+    }
     install_pair(caller, ends, kind, to)
 }
 
@@ -188,6 +189,17 @@ fn bind(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> Cal
     SUCCESS
 }
 
+fn listen(caller: &mut impl Caller, fd: RawFd, backlog: u32) -> CallResult {
+    let id = socket_at(caller, fd)?;
+    caller.files().listen(id, backlog as usize)?;
+
+    if caller.files().get(id).family == libc::AF_UNIX {
+        let server = caller.socket_credentials();
+        caller.files().get(id).peer_credentials = server;
+    }
+    SUCCESS
+}
+
 /// Serves `connect`. Only a TCP socket has to wait for the result.
 fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> CallResult {
     let id = socket_at(caller, fd)?;
@@ -208,7 +220,8 @@ fn connect(caller: &mut impl Caller, fd: RawFd, address: Address, size: u32) -> 
     let pending = match caller.files().take_connect_result(id) {
         None => match resolve_destination(caller, id, address, size)?.ok_or(Errno::INVAL)? {
             SocketDestination::Unix(listener) => {
-                caller.files().connect_unix(id, listener)?;
+                let client = caller.socket_credentials();
+                caller.files().connect_unix(id, listener, client)?;
                 return SUCCESS;
             }
             SocketDestination::Inet(to) => {

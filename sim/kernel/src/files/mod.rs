@@ -32,8 +32,8 @@ use self::pipes::{NamedPipe, NamedPipeEnd};
 pub(crate) use self::records::{AttachmentId, ReceivedMessage};
 pub(crate) use self::streams::EmulatedStreamEnd;
 use self::streams::ReportedConnectOutcome;
-pub(crate) use self::unix_sockets::UnixSocketKey;
 use self::unix_sockets::UnixSocketNames;
+pub(crate) use self::unix_sockets::{SocketCredentials, UnixSocketKey};
 use crate::disk::DiskEvent;
 use crate::error::ProcessExit;
 
@@ -157,6 +157,8 @@ pub(crate) struct File {
     pub(crate) socket_type: i32,
     pub(crate) is_bound: bool,
     unix: UnixSocketNames,
+    /// `SO_PEERCRED`. A Unix domain listener has those of the process that has called `listen`.
+    pub(crate) peer_credentials: SocketCredentials,
     pub(crate) local: SocketAddrV4,
     pub(crate) nonblocking: bool,
     pub(crate) nodelay: bool,
@@ -249,6 +251,7 @@ impl OpenFileTable {
             socket_type: libc::SOCK_STREAM,
             is_bound: false,
             unix: UnixSocketNames::default(),
+            peer_credentials: SocketCredentials::NONE,
             local: SocketAddrV4::new(self.address, ephemeral_port(id)),
             nonblocking: false,
             nodelay: false,

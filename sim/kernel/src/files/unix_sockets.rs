@@ -1,4 +1,4 @@
-//! The names and the connections of Unix domain sockets.
+//! The names, the connections and the credentials of Unix domain sockets.
 
 use rustix::io::Errno;
 
@@ -16,6 +16,29 @@ pub(crate) enum UnixSocketKey {
 pub(super) struct UnixSocketNames {
     pub(super) name: Vec<u8>,
     pub(super) peer_name: Option<Vec<u8>>,
+}
+
+/// A process with its effective IDs, as `SO_PEERCRED` reports it.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct SocketCredentials {
+    pub(crate) pid: u32,
+    pub(crate) user: u32,
+    pub(crate) group: u32,
+}
+
+impl SocketCredentials {
+    /// The answer of a socket that has no credentials, such as any TCP socket (`cred_to_ucred`).
+    pub(crate) const NONE: SocketCredentials = SocketCredentials {
+        pid: 0,
+        user: u32::MAX,
+        group: u32::MAX,
+    };
+
+    pub(crate) fn to_ucred(self) -> Vec<u8> {
+        [self.pid, self.user, self.group]
+            .map(u32::to_le_bytes)
+            .concat()
+    }
 }
 
 impl OpenFileTable {
@@ -67,15 +90,26 @@ impl OpenFileTable {
         }
     }
 
-    pub(crate) fn connect_unix(&mut self, id: FileId, listener: FileId) -> Result<(), Errno> {
+    /// Connects the socket `id` of the process `client` to a listener.
+    pub(crate) fn connect_unix(
+        &mut self,
+        id: FileId,
+        listener: FileId,
+        client: SocketCredentials,
+    ) -> Result<(), Errno> {
         let file = self.get(listener);
         if !matches!(file.kind, EmulatedFileKind::Listener(_)) {
             return Err(Errno::CONNREFUSED);
         }
 
         let local = file.local;
+        let server = file.peer_credentials;
         let accepted = self.queue_at(listener, local, None);
         self.pair_unix_sockets([id, accepted]);
+
+        // The client sees the process that has called `listen`, whichever one accepts.
+        self.get(id).peer_credentials = server;
+        self.get(accepted).peer_credentials = client;
         Ok(())
     }
 

@@ -169,7 +169,7 @@ pub static TABLE: &[SupportSection] = &[
     },
     socket_options! {
         Exact => SOL_SOCKET(SO_ERROR SO_TYPE SO_DOMAIN SO_PROTOCOL SO_ACCEPTCONN SO_REUSEADDR
-                SO_REUSEPORT SO_KEEPALIVE SO_LINGER SO_RCVTIMEO SO_SNDTIMEO)
+                SO_REUSEPORT SO_KEEPALIVE SO_LINGER SO_RCVTIMEO SO_SNDTIMEO SO_PEERCRED)
             SOL_TCP(TCP_NODELAY TCP_KEEPIDLE TCP_KEEPINTVL TCP_KEEPCNT TCP_USER_TIMEOUT TCP_SYNCNT);
         Approximate("It limits only a program's connections to other machines.")
             => SOL_SOCKET(SO_SNDBUF);

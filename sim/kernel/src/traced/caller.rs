@@ -20,7 +20,7 @@ use crate::calls::{
 };
 use crate::entropy::SeededEntropy;
 use crate::error::{CallError, KernelError};
-use crate::files::{AttachmentId, FileId, OpenFileTable};
+use crate::files::{AttachmentId, FileId, OpenFileTable, SocketCredentials};
 use crate::memory::ProcessMemory;
 
 impl Caller for TracedKernel {
@@ -175,6 +175,15 @@ impl Caller for TracedKernel {
 
     fn socket_file(&mut self, path: &Path, creates: bool) -> Result<u64, CallError> {
         self.socket_inode(path, creates)
+    }
+
+    fn socket_credentials(&mut self) -> SocketCredentials {
+        let [user, group] = self.credentials().effective();
+        SocketCredentials {
+            pid: self.current_pid,
+            user,
+            group,
+        }
     }
 
     fn attach_descriptors(

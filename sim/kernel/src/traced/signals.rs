@@ -3,6 +3,7 @@
 //! The kernel chooses the receiving thread and queues a real signal for it while it is stopped. Linux
 //! then runs the handler when the thread continues or unblocks the signal, which is deterministic.
 
+use std::io;
 use std::os::fd::RawFd;
 
 use rustix::io::Errno;
@@ -10,7 +11,7 @@ use syscalls::Sysno;
 
 use super::TracedKernel;
 use super::processes::selects;
-use super::threads::TracedThreadState;
+use super::threads::{TracedThread, TracedThreadState};
 use crate::calls::time::read_deadline;
 use crate::calls::{
     AwaitedKernelEvent, CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning,
@@ -61,6 +62,9 @@ const IGNORED_BY_DEFAULT: u64 = set_of(libc::SIGCHLD)
     | set_of(libc::SIGTTOU)
     | set_of(libc::SIGSTOP);
 
+/// The signals that no process can block, ignore or handle.
+const UNCATCHABLE: u64 = set_of(libc::SIGKILL) | set_of(libc::SIGSTOP);
+
 /// A process's calls of `sigaction`, as signal sets.
 #[derive(Copy, Clone, Debug, Default)]
 pub(super) struct SignalActions {
@@ -105,6 +109,11 @@ pub(super) struct QueuedSignal {
 }
 
 impl QueuedSignal {
+    /// Returns whether it was sent to one thread, and not to the whole process.
+    fn is_for_thread(self) -> bool {
+        self.code == libc::SI_TKILL
+    }
+
     pub(super) fn of_kernel(number: i32) -> QueuedSignal {
         QueuedSignal {
             number,
@@ -322,6 +331,56 @@ impl TracedKernel {
             .fold(0, |set, number| set | set_of(*number))
     }
 
+    /// Returns the lines of `/proc/PID/task/TID/status` that have signal sets.
+    pub(super) fn describe_signals(&self, pid: u32, tid: u32) -> io::Result<String> {
+        let mut pending_for_thread = 0;
+        let mut pending_for_process = 0;
+        for (id, thread) in self.threads.iter().filter(|(_, thread)| thread.pid == pid) {
+            for signal in thread.signals.values() {
+                if !signal.is_for_thread() {
+                    pending_for_process |= set_of(signal.number);
+                } else if *id == tid {
+                    pending_for_thread |= set_of(signal.number);
+                }
+            }
+        }
+
+        let process = &self.processes[&pid];
+        let blocked = match self.threads.get(&tid).filter(|thread| thread.pid == pid) {
+            Some(thread) => self.blocked_signals(thread)?,
+            // A process outlives its first thread.
+            None => process.leader.signal_mask()?,
+        };
+
+        let sets = [
+            ("SigPnd", pending_for_thread),
+            ("ShdPnd", pending_for_process),
+            ("SigBlk", blocked),
+            ("SigIgn", process.signal_actions.ignored),
+            ("SigCgt", process.signal_actions.handled),
+        ];
+        let lines = sets.map(|(name, set)| format!("{name}:\t{:016x}\n", set & !UNCATCHABLE));
+        Ok(lines.concat())
+    }
+
+    /// Returns the signals that a thread blocks now. A call that waits can replace its own mask.
+    fn blocked_signals(&self, thread: &TracedThread) -> io::Result<u64> {
+        let own = thread.tracee.signal_mask()?;
+        let TracedThreadState::Blocked(event) = &thread.state else {
+            return Ok(own);
+        };
+
+        if let AwaitedKernelEvent::Signals(awaited) = event {
+            return Ok(own & !awaited);
+        }
+        if thread.progress.signal_mask == 0 {
+            return Ok(own);
+        }
+        let memory = &self.processes[&thread.pid].memory;
+        let [temporary] = memory.read_words(thread.progress.signal_mask)?;
+        Ok(temporary)
+    }
+
     /// Takes a signal of `set` that was sent to the current thread or to its process.
     pub(super) fn dequeue_signal(&mut self, set: u64) -> Option<QueuedSignal> {
         let mut threads = self
@@ -330,8 +389,7 @@ impl TracedKernel {
             .filter(|(_, thread)| thread.pid == self.current_pid);
         threads.find_map(|(tid, thread)| {
             let mut taken = thread.signals.extract_if(.., |number, signal| {
-                set & set_of(*number) != 0
-                    && (*tid == self.current_tid || signal.code != libc::SI_TKILL)
+                set & set_of(*number) != 0 && (*tid == self.current_tid || !signal.is_for_thread())
             });
             let (number, signal) = taken.next()?;
             thread.dequeued_signals |= set_of(number);

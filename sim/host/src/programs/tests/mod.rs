@@ -66,6 +66,11 @@ fn local_sockets_files_and_processes_behave_as_on_linux() {
     compare_with_linux(include_str!("machine.py"));
 }
 
+#[test]
+fn processes_see_the_credentials_signal_sets_and_roots_of_others_as_on_linux() {
+    compare_with_linux(include_str!("processes.py"));
+}
+
 fn compare_with_linux(probe: &str) {
     let directory = tempfile::tempdir().unwrap();
     let directory = directory.path();

@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
 use crate::traced::TracedKernelOptions;
 
-/// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
-const HIDDEN_PREFIXES: [&str; 8] = [
+/// The starts of the paths that are hidden. Those in `/tmp` belong to the real machine's JVMs, and
+/// are named after process IDs that a simulated JVM can have too.
+const HIDDEN_PREFIXES: [&str; 10] = [
     "/proc/",
     "/sys/",
     "/dev/",
@@ -20,6 +21,8 @@ const HIDDEN_PREFIXES: [&str; 8] = [
     "/etc/gai.conf",
     "/etc/host.conf",
     "/tmp/hsperfdata_",
+    "/tmp/.attach_pid",
+    "/tmp/.java_pid",
 ];
 const VISIBLE_DEVICES: [&str; 6] = [
     "/dev/null",

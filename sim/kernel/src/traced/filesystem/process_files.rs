@@ -83,18 +83,35 @@ impl TracedKernel {
             }
             ["task"] => self.list_numbers(path, threads, true),
             [OOM_SCORE_FILE] => self.refresh_oom_score(pid),
-            [name] | ["task", _, name] => {
-                if let Some(contents) =
-                    self.describe_process(pid, process, threads.count(), name)?
-                {
-                    self.filesystem
-                        .create_directories(&path.with_file_name(""))?;
-                    self.filesystem.write_machine_file(path, &contents)?;
-                }
-                Ok(())
+            ["root", ..] => self.create_root_link(&Path::new("/proc").join(parts[0])),
+            [name] => self.refresh_description(path, pid, pid, name),
+            ["task", tid, name] => {
+                self.refresh_description(path, pid, tid.parse().unwrap_or(pid), name)
             }
             _ => Ok(()),
         }
+    }
+
+    /// Writes the file `name` of the thread `tid` to `path`, if that file is emulated.
+    fn refresh_description(&self, path: &Path, pid: u32, tid: u32, name: &str) -> io::Result<()> {
+        if let Some(contents) = self.describe_process(pid, tid, name)? {
+            self.filesystem
+                .create_directories(&path.with_file_name(""))?;
+            self.filesystem.write_machine_file(path, &contents)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the link `root` to a process's directory. A JVM reaches another's `/tmp` through it.
+    fn create_root_link(&self, directory: &Path) -> io::Result<()> {
+        self.filesystem.create_directories(directory)?;
+        let link = self
+            .filesystem
+            .resolve(&directory.join("root"), LastSymlink::Keep)?;
+        if link.metadata.is_none() {
+            self.filesystem.create_symlink("/".as_ref(), &link)?;
+        }
+        Ok(())
     }
 
     /// Cuts the file to its first line, because a write may have left the end of a longer value.
@@ -150,17 +167,18 @@ impl TracedKernel {
         Ok(())
     }
 
-    /// Returns the contents of `/proc/PID/FILE`, or `None` for a file that is not emulated.
-    fn describe_process(
-        &self,
-        pid: u32,
-        process: &TracedProcess,
-        threads: usize,
-        file: &str,
-    ) -> io::Result<Option<Vec<u8>>> {
+    /// Returns the contents of `/proc/PID/task/TID/FILE`, or `None` for a file that is not emulated.
+    /// Only the signal sets differ between the threads of a process.
+    fn describe_process(&self, pid: u32, tid: u32, file: &str) -> io::Result<Option<Vec<u8>>> {
         /// The memory of every process, because the real figure varies between runs.
         const PAGES: u64 = 16_384;
 
+        let process = &self.processes[&pid];
+        let threads = self
+            .threads
+            .values()
+            .filter(|thread| thread.pid == pid)
+            .count();
         let real = |entry| fs::read(process.real_proc_path(entry));
         let name = String::from_utf8_lossy(real("comm")?.trim_ascii_end()).into_owned();
         let state = if process.is_stopped {
@@ -190,8 +208,9 @@ impl TracedKernel {
             "statm" => format!("{PAGES} {PAGES} 0 0 0 0 0\n"),
             "status" => format!(
                 "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
-                 VmRSS:\t{} kB\nThreads:\t{threads}\n",
-                PAGES << 2
+                 VmRSS:\t{} kB\nThreads:\t{threads}\n{}",
+                PAGES << 2,
+                self.describe_signals(pid, tid)?
             ),
             // Sanitizers read their options here. `LeakSanitizer` cannot work in a traced process.
             "environ" => return Ok(Some([NO_LEAK_CHECK, &real(file)?].concat())),
