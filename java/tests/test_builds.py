@@ -141,12 +141,19 @@ def test_a_test_that_cannot_be_simulated_says_why(project, option, ci, status, r
     assert statuses(cases) == {"ordinary": "passed"}
 
 
-def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path):
+@pytest.mark.parametrize(
+    ("version", "package"),
+    [("3.5.6", "autoconfigure.data.redis"), ("4.2.1", "data.redis.autoconfigure")],
+)
+def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path, version, package):
     shop = shutil.copytree(ROOT / "docs/examples/test-runners/spring", tmp_path / "shop")
+    before, after = (shop / "pom.xml").read_text().split("4.2.1")
+    (shop / "pom.xml").write_text(before + version + after)
     defaults = maven(shop)
 
     recipes = ROOT / "sim/batch/recipes"
     source = (recipes / "SpringBootRecipe.java").read_text()
+    source = source.replace("data.redis.autoconfigure", package)
     (shop / "src/main/java/shop/SpringBootRecipe.java").write_text(f"package shop;\n{source}")
     shutil.copy(recipes / "spring-boot.properties", shop / "application.properties")
 
