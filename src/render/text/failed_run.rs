@@ -16,7 +16,8 @@ use super::summary::outages;
 use super::{executions, failed_run_summary as summary};
 
 const NO_REMEDY_FOR_OUTPUT: &str = "None is known, because the traffic does not show the cause. \
-    Test the library's latest version, and read the replay up to the first error.";
+    Look for state that the program or its library keeps across the failover, such as a connection \
+    or a list of nodes.";
 
 /// The amount of evidence in an explanation.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -199,7 +200,15 @@ impl<'a> FailedRun<'a> {
             } else if let Some(outage) = outage
                 && summary::is_wait(finding)
             {
-                summary::describe_outage(outage)
+                let waits_for_fault = self
+                    .row
+                    .worst
+                    .is_some_and(|worst| worst.outage().ends_with_fault());
+                if waits_for_fault {
+                    summary::describe_wait_for_fault(outage)
+                } else {
+                    summary::describe_outage(outage)
+                }
             } else if reasons.is_empty() && finding.kind() != Some(ReasonKind::NewErrors) {
                 explanation(finding)
             } else {

@@ -4,6 +4,7 @@ use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::suite::TestFinding;
 use rebound_sim::results::{Cause, CheckId};
 use rebound_trial::judge::ReasonKind;
+use rebound_trial::limits::LimitKind;
 
 use super::format::short_span;
 use super::row::main_phase;
@@ -64,13 +65,17 @@ pub(super) fn cause_in_outage(
 ) -> Option<String> {
     let is_stated = findings.iter().any(|finding| is_wait(finding));
 
-    // An outage explains no loss and no repeat.
+    // An outage explains no loss, no repeat, and no error after its end.
     let is_symptom = plain_cause(findings[0]).is_none()
         && !matches!(
             findings[0].kind(),
-            Some(ReasonKind::Check(
-                CheckId::LostWrite | CheckId::DuplicateWrite | CheckId::StaleRead
-            ))
+            Some(
+                ReasonKind::NewErrors
+                    | ReasonKind::Limit(LimitKind::Errors)
+                    | ReasonKind::Check(
+                        CheckId::LostWrite | CheckId::DuplicateWrite | CheckId::StaleRead
+                    )
+            )
         );
 
     if is_symptom && !is_stated {
@@ -87,6 +92,15 @@ pub(super) fn describe_outage(outage: &ExplainedOutage) -> String {
         text += &format!(" {obstacle}");
     }
     text
+}
+
+/// Describes an outage that lasted as long as its fault. Its length would be that of a longer run.
+pub(super) fn describe_wait_for_fault(outage: &ExplainedOutage) -> String {
+    let text = "The program was not served until the fault ended";
+    match main_phase(outage) {
+        Some(phase) => format!("{text}, mainly because {}.", phase.why),
+        None => format!("{text}."),
+    }
 }
 
 /// Returns the obstacle that took the most time, as a sentence.

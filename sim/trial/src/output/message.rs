@@ -29,7 +29,7 @@ const TRACE_HEADINGS: [&str; 4] = [
 pub enum MessageKind {
     /// It states no problem, like "reconnected".
     Notice,
-    /// It states a problem that the program says it handles, like "timeout, retrying".
+    /// It states a problem that is no failure, or that the program handles, like "timeout, retrying".
     Warning,
     /// It counts errors that happened at some earlier time.
     Tally,
@@ -103,14 +103,16 @@ impl LoggedMessage {
             .collect()
     }
 
-    /// Returns whether the program itself rates it below an error, and it names an IP address.
-    pub(super) fn warns_of_host(&self) -> bool {
+    /// Returns whether the program itself rates it below an error, and it names an IP address or a
+    /// server other than the primary.
+    pub(super) fn warns_of_server(&self) -> bool {
         let is_warning = self.kind == MessageKind::Warning || self.level == Some(LogLevel::Warning);
-        let mut numbers = self
+        let names_address = self
             .text
-            .split(|letter: char| !letter.is_ascii_digit() && letter != '.');
+            .split(|letter: char| !letter.is_ascii_digit() && letter != '.')
+            .any(|number| number.trim_matches('.').parse::<Ipv4Addr>().is_ok());
 
-        is_warning && numbers.any(|number| number.trim_matches('.').parse::<Ipv4Addr>().is_ok())
+        is_warning && (names_address || self.wording.words().any(vocabulary::names_standby))
     }
 }
 
@@ -241,7 +243,8 @@ fn kind_of(text: &str, level: Option<LogLevel>) -> MessageKind {
     let has_failure = first_error.is_some() || vocabulary::has_error_phrase(text);
 
     if !has_failure && level != Some(LogLevel::Error) {
-        return if level == Some(LogLevel::Warning) {
+        let has_problem = (0..words.len()).any(|index| states_problem(&words, index));
+        return if has_problem || level == Some(LogLevel::Warning) {
             MessageKind::Warning
         } else {
             MessageKind::Notice
@@ -280,6 +283,14 @@ fn states_failure(words: &[&str], index: usize, text: &str) -> bool {
         Some(value) => !vocabulary::is_empty_collection(value.trim_start()),
         None => is_number(previous) && previous != "0",
     }
+}
+
+/// Returns whether a word states a lesser problem. It does not in "no errors" or `dropped=0`.
+fn states_problem(words: &[&str], index: usize) -> bool {
+    let next = words.get(index + 1).copied().unwrap_or_default();
+    let is_denial = vocabulary::is_error_word(next) || vocabulary::is_counter_word(next);
+
+    vocabulary::is_problem_word(words[index]) && !is_denial && !vocabulary::is_empty_value(next)
 }
 
 /// Returns whether the error word at `index` belongs to statistics, such as `errors={…}`, `failed=3`

@@ -12,6 +12,7 @@ mod vocabulary;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::PrintedLine;
 use rebound_scenario::scenario::truncate;
@@ -201,17 +202,28 @@ fn continues(occurrences: &[&LoggedMessage], course: FailoverCourse) -> bool {
         return false;
     }
 
-    // A library rightly keeps warning of a node that it cannot reach.
-    if course.leaves_node_down && message.warns_of_host() {
+    // A program rightly keeps warning of a node that it cannot reach.
+    if course.leaves_node_down && message.warns_of_server() {
         return false;
     }
 
     let times = occurrences.iter().map(|occurrence| occurrence.at);
-    let mut late = times.filter(|time| (recovered_at..course.load_until).contains(time));
-    match (late.next(), late.next_back()) {
-        (Some(first), Some(last)) => first + MIN_RECURRENCE <= last,
-        _ => false,
+    let late: Vec<Time> = times
+        .filter(|time| (recovered_at..course.load_until).contains(time))
+        .collect();
+    let [first, .., last] = late[..] else {
+        return false;
+    };
+
+    // A warning that stops by itself belongs to the recovery, as when a backlog is worked off.
+    let gaps = late.windows(2).map(|pair| pair[1].since(pair[0]));
+    let next_expected = last + gaps.max().unwrap_or_default() + REACTION_TIME;
+    let has_stopped = next_expected < course.load_until;
+    if message.kind == MessageKind::Warning && has_stopped {
+        return false;
     }
+
+    first + MIN_RECURRENCE <= last
 }
 
 #[cfg(test)]

@@ -54,6 +54,8 @@ fn the_words_of_a_message_give_its_kind() {
         ("sent 9, errors: 0, gaps={}", Notice),
         ("finished without error, errors={}", Notice),
         ("2026-01-01 00:00:03,120 WARNING cache is degraded", Warning),
+        ("skipping cleanup of shard 3: not a primary", Warning),
+        ("stats dropped=0, no errors", Notice),
         ("attempt 2 failed: ReadOnlyError, retrying in 0.2s", Warning),
         ("[main] INFO Watchdog - connection refused", Warning),
         (r#"{"level":30,"msg":"read timeout"}"#, Warning),
@@ -170,13 +172,23 @@ fn any_error_is_harm_in_a_failover_that_needed_none() {
 #[test]
 fn notices_tallies_and_warnings_of_a_dead_node_may_go_on() {
     let warning = "WARN Unable to connect to [10.0.0.1:6379]";
-    for text in ["reconnected", "errors={'Timeout': #}", warning] {
+    let health = "WARNING the primary has no replica";
+    for text in ["reconnected", "errors={'Timeout': #}", warning, health] {
         assert_eq!(harm(&printed(text, 3..19), CRASH), None, "{text}");
     }
 
     assert_eq!(harm(&printed(warning, 3..19), HAND_OVER), Some(Continues));
     let error = "call failed: connect to 10.0.0.1:6379";
     assert_eq!(harm(&printed(error, 3..19), CRASH), Some(Continues));
+}
+
+#[test]
+fn a_warning_is_harm_only_if_it_lasts_to_the_end() {
+    let warning = "level=INFO msg=\"redelivered failed event\"";
+
+    assert_eq!(harm(&printed(warning, 5..13), CRASH), None);
+    assert_eq!(harm(&printed(warning, 5..20), CRASH), Some(Continues));
+    assert_eq!(harm(&printed(warning, [9, 15]), CRASH), Some(Continues));
 }
 
 #[test]

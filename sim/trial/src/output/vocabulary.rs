@@ -29,6 +29,13 @@ const ERROR_PHRASES: [&str; 6] = [
     "no route to host",
 ];
 
+/// The words that state a problem, but no failure.
+const PROBLEM_WORDS: &str = "not no skip skipping skipped drop dropping dropped lost stale stuck \
+    down disconnected degraded fallback invalid unknown unexpected wrong";
+
+/// The words for the servers beside the primary.
+const STANDBY_WORDS: &str = "replica replicas slave slaves sentinel sentinels node nodes";
+
 /// The words with which a program counts its errors.
 const COUNTER_WORDS: &str = "errors errs failures exceptions timeouts";
 
@@ -62,6 +69,14 @@ pub(super) fn is_error_word(word: &str) -> bool {
 pub(super) fn has_error_phrase(text: &str) -> bool {
     let text = text.to_ascii_lowercase();
     ERROR_PHRASES.iter().any(|phrase| text.contains(phrase))
+}
+
+pub(super) fn is_problem_word(word: &str) -> bool {
+    is_listed(word, PROBLEM_WORDS)
+}
+
+pub(super) fn names_standby(word: &str) -> bool {
+    is_listed(word, STANDBY_WORDS)
 }
 
 pub(super) fn is_counter_word(word: &str) -> bool {

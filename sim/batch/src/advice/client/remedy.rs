@@ -130,7 +130,8 @@ impl ProgramRemedy {
             ),
             Self::ConfirmWithWait => (
                 "Confirm each write that must survive with WAIT and a timeout. If no replica has \
-                 the write, it may or may not survive, so repeat it only if it is idempotent.",
+                 the write, it may or may not survive, so repeat it only if it is idempotent. \
+                 Until a replica is back, each WAIT holds up its connection for the whole timeout.",
                 &[],
             ),
         };
@@ -196,8 +197,8 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         ));
     } else if missing.read {
         parts.push((
-            "Close a connection whose reply takes over {timeout} s, which exceeds the program's \
-             longest call.",
+            "Close a connection whose reply takes over {timeout} s, or over your longest call in \
+             production if that is longer.",
             &[Timeout],
         ));
     }

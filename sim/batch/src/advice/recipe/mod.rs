@@ -161,8 +161,8 @@ impl ClientRecipe {
             );
         } else if usage.command_seconds() > source::TESTED_COMMAND_SECONDS {
             notes.push(format!(
-                "The timeouts are raised above your longest call of {} s. A shorter call allows \
-                 a faster recovery.",
+                "The timeouts are raised above the longest call of these runs, {} s. Raise them \
+                 further if a call can block for longer, as that of an idle worker may.",
                 usage.command_seconds()
             ));
         }
