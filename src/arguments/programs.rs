@@ -11,12 +11,12 @@ use itertools::Itertools;
 use rebound_host::programs::{ProgramCommand, ProgramListener};
 use rebound_serve::ProgramSet;
 use rebound_sim::scenario::programs::{
-    ALL_CLIENTS, NO_SCENARIO, PASSWORD_VARIABLE, ProgramLauncher,
+    ALL_CLIENTS, CertificateScope, NO_SCENARIO, PASSWORD_VARIABLE, ProgramLauncher,
 };
-use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, quoted};
+use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted};
 
-use super::ScenarioSource;
 use super::variables::{ProgramVariables, ScriptVariableArguments};
+use super::{ScenarioSource, one_of};
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::print_message;
@@ -45,6 +45,20 @@ pub struct ProgramArguments {
     /// Forward an address from the programs' own configuration to a node, a name or a Sentinel
     #[arg(long = "map", value_name = "HOST:PORT=TARGET", help_heading = HEADING)]
     address_map: Vec<String>,
+    /// Choose whether the servers' certificates cover all hosts, or only names. TLS also works without
+    /// this, but a program then starts over at its first handshake
+    #[arg(
+        long,
+        value_name = "HOSTS",
+        num_args = 0..=1,
+        default_missing_value = "all",
+        value_parser = one_of(CertificateScope::ALL, |scope| scope.name().into()),
+        help_heading = HEADING
+    )]
+    tls: Option<CertificateScope>,
+    /// Add the servers' CA to the programs' private view of this CA file or Java trust store
+    #[arg(long = "tls-ca", value_name = "PATH", help_heading = HEADING)]
+    tls_ca_files: Vec<String>,
     /// Warn unless the programs have these hashes; printed replay commands include this
     #[arg(long, value_name = "HASH,…", value_delimiter = ',', help_heading = HEADING)]
     program_hash: Vec<String>,
@@ -102,7 +116,8 @@ impl ProgramArguments {
     pub fn apply(&self, mut plan: Arc<Plan>) -> Result<Arc<Plan>, Failure> {
         if self.is_given() {
             interrupts::install_handler()?;
-            let with_programs = plan.with_programs(Arc::new(self.resolve()?));
+            let programs = self.with_secrets_of(&plan).resolve()?;
+            let with_programs = plan.with_programs(Arc::new(programs));
             plan = Arc::new(with_programs.map_err(Failure::usage)?);
             self.warn_of_other_hashes(&plan);
         } else {
@@ -119,6 +134,17 @@ impl ProgramArguments {
         }
     }
 
+    /// Adds an `--env` for the password of each ACL user and Sentinel that `--set` has given.
+    fn with_secrets_of(&self, plan: &Plan) -> ProgramArguments {
+        let mut arguments = self.clone();
+        for (name, password) in plan.overrides.iter().flat_map(ScenarioOverride::secrets) {
+            arguments
+                .variables
+                .push(format!("{name}={password}").into());
+        }
+        arguments
+    }
+
     /// Rejects a scenario or an option that makes sense only with a program.
     fn check_without_programs(&self, plan: &Plan) -> Result<(), Failure> {
         let has_variables = !self.variables.is_empty() || !self.plain_variables.is_empty();
@@ -131,6 +157,8 @@ impl ProgramArguments {
             "\"on_request\" is for programs: add -- PROGRAM"
         } else if !self.address_map.is_empty() {
             "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND"
+        } else if self.tls.is_some() || !self.tls_ca_files.is_empty() {
+            "--tls and --tls-ca are for programs: add -- PROGRAM or --program GROUP=COMMAND"
         } else if self.kept_files.is_some() {
             "--keep-files is for programs: add -- PROGRAM or --program GROUP=COMMAND"
         } else {
@@ -201,6 +229,8 @@ impl ProgramArguments {
         }
 
         set.map_addresses(&self.address_map);
+        let implied_tls = (!self.tls_ca_files.is_empty()).then_some(CertificateScope::All);
+        set.set_tls(self.tls.or(implied_tls), &self.tls_ca_files);
         if let Some(directory) = &self.kept_files {
             recreate_directory(directory)?;
             set.keep_files_in(directory.clone());

@@ -286,14 +286,6 @@ impl ModelOrServerArguments {
         }
     }
 
-    /// Like [`find`](Self::find), but defaults to the `valkey-server` in `PATH`, if there is one.
-    pub fn find_or_installed(&self) -> Result<Option<&'static Behaviour>, Failure> {
-        match self.find()? {
-            None => RealServerArguments::installed("valkey-server"),
-            selected => Ok(selected),
-        }
-    }
-
     /// Loads `scenario` with the overrides, and the behaviour to run it under.
     ///
     /// # Errors

@@ -15,8 +15,9 @@ from .messages import IsolatedTest, MessageKind, real_path
 from .result import Problem, SimulationResult
 
 NEEDS_SERVER = (
-    "A test sends a command that Rebound's model lacks. Put valkey-server into PATH, or pass "
-    "--rebound-args='--server PATH'."
+    "A test sends a command that Rebound's model lacks. Put valkey-server or redis-server into "
+    "PATH, as `conda install -c conda-forge valkey-server` or `apt install valkey-server` does, "
+    "or pass --rebound-args='--server PATH'."
 )
 
 

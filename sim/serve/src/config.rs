@@ -6,7 +6,9 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::real::simulated_ip;
 use rebound_sim::scenario::external_clients::{ExternalClientIdentity, RecordedClients};
-use rebound_sim::scenario::{Plan, SentinelAction, StepTiming, TimelineAction, no_such};
+use rebound_sim::scenario::{
+    Plan, ScenarioOverride, SentinelAction, StepTiming, TimelineAction, no_such,
+};
 use rebound_sim::sentinel::SentinelCommand;
 use rebound_sim::valkey::{Addr, AddressBook, Behaviour, NodeId};
 
@@ -79,6 +81,13 @@ impl SessionConfig {
             return Err(format!(
                 "{} acts on the node or slot of a request, which serve cannot do: use `rebound run`",
                 plan.name
+            ));
+        }
+        let has_secret = |change: &&ScenarioOverride| change.secrets().next().is_some();
+        if let Some(change) = plan.overrides.iter().find(has_secret) {
+            return Err(format!(
+                "--set {}: a recording would show this password: expected a placeholder, such as password-1",
+                change.name()
             ));
         }
         if let Some(group) = plan.group_without_program() {

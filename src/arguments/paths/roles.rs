@@ -33,7 +33,7 @@ pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
         | (_, "keep" | "keep-files" | "logs" | "corpus" | "export-scripts") => {
             PathRole::OutputFolder
         }
-        ("compare", "case") => PathRole::Input,
+        ("compare", "case") | (_, "tls-ca") => PathRole::Input,
         ("test", "write") => PathRole::ProgramOutput,
         ("init", "out") => PathRole::Output(OutputKind::Scenario),
         ("init", "save") => PathRole::Output(OutputKind::SavedReplies),

@@ -20,8 +20,8 @@ use rebound_sim::scenario::shell_path;
 
 use crate::arguments::ci::CiArguments;
 use crate::arguments::{
-    FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, SCENARIO_DIRECTORY,
-    report_all,
+    FailOnArgument, JobsArgument, ModelOrServerArguments, ProgramArguments, RealServerArguments,
+    SCENARIO_DIRECTORY, report_all,
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
@@ -139,11 +139,10 @@ fn check_folder(
     let mut servers = target.servers.together()?;
     // `test` takes its server from PATH, so its seeds need no --server either.
     if servers.is_none()
-        && RegressionFile::has_only_tests_on_servers(&regression_file(&options.folder))
+        && target.behaviour.is_none()
+        && let Some(name) = RegressionFile::server_of_tests(&regression_file(&options.folder))
     {
-        servers = target
-            .find_or_installed()?
-            .filter(|behaviour| behaviour.binaries().is_some());
+        servers = RealServerArguments::installed(name)?;
     }
 
     let overrides = match servers {

@@ -2,12 +2,15 @@
 
 use std::sync::Arc;
 
+use rebound_batch::suite::DiscoveryMode;
 use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
 use rebound_trial::platform::Platform;
 
 use super::Arguments;
-use crate::arguments::load_plan;
+use crate::arguments::{RealServerArguments, load_plan};
 use crate::exit::Failure;
+use crate::output::print_message;
 
 /// Returns the user's drill or a built-in deployment, with the changes of `--set`.
 pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
@@ -40,4 +43,27 @@ pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
         })?,
     };
     Ok(Arc::new(overrides.apply(&built_in)?))
+}
+
+/// Returns the servers that the options select, or else those in `PATH`.
+pub fn servers(arguments: &Arguments) -> Result<Option<&'static Behaviour>, Failure> {
+    if let Some(selected) = arguments.behaviour.find()? {
+        return Ok(Some(selected));
+    }
+    if let Some(valkey) = RealServerArguments::installed("valkey-server")? {
+        return Ok(Some(valkey));
+    }
+
+    // That mode tests `REDIRECT`, which the model has and Redis lacks.
+    if arguments.mode == DiscoveryMode::Standalone {
+        return Ok(None);
+    }
+    // An old Redis that happens to be installed must not keep a test from running.
+    RealServerArguments::installed("redis-server").or_else(|failure| {
+        print_message(&format!(
+            "warning: the test uses the model: {}",
+            failure.message
+        ));
+        Ok(None)
+    })
 }

@@ -47,7 +47,7 @@ const LIMITS: &str = "Limits that fail the test, whoever caused the harm";
 #[command(
     mut_arg("programs", |option| option.value_name("NAME=COMMAND").help("Test this command too, and show the results side by side")),
     mut_arg(ProgramArguments::TRAILING, |option| option.help("The program to test, which runs in virtual time")),
-    mut_arg("servers", |option| option.help("The server binary [default: valkey-server from PATH, or else the model]"))
+    mut_arg("servers", |option| option.help("The server binary [default: valkey-server or redis-server from PATH, or else the model]"))
 )]
 pub struct Arguments {
     /// A drill from `rebound init`, or another scenario, whose deployment replaces the built-in one;
@@ -166,10 +166,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
     }
 
     let without_steps = Arc::new(plan.with_steps(|_| false));
-    let behaviour = arguments
-        .behaviour
-        .find_or_installed()?
-        .unwrap_or(plan.behaviour);
+    let behaviour = deployment::servers(arguments)?.unwrap_or(plan.behaviour);
     // Several binaries are accepted only for a plan that changes versions, so the check of real
     // servers needs the drill's own steps.
     let checked_plan = if behaviour.binaries().is_some() {
@@ -216,7 +213,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
 /// Prints what a failed control run shows, and returns the failure with its remedy.
 fn advise(error: TestError, options: &TestOptions) -> Failure {
     let message = error.to_string();
-    let (name, finding, program, remedy) = match error {
+    let (name, finding, mut program, remedy) = match error {
         TestError::Job(error) => return error.into(),
         TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
         TestError::Control {
@@ -226,6 +223,17 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
             remedy,
         } => (escape(&name), finding, [*program], remedy),
     };
+
+    // A failed handshake or login is the cause, so it moves from the warnings to the message.
+    let obstacle = program[0].executions.first().and_then(|execution| {
+        let used = &execution.dependencies;
+        used.tls_obstacle.clone().or(used.login_obstacle.clone())
+    });
+    let is_unsimulated = finding.check == CheckId::NotSimulated;
+    let obstacle = obstacle.filter(|_| !is_unsimulated);
+    if let Some(obstacle) = &obstacle {
+        program[0].warnings.remove(obstacle);
+    }
 
     let endings = program[0].executions.iter().flat_map(|execution| {
         [
@@ -241,7 +249,16 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     }
 
     let instructions = options.deployment.mode().instructions();
-    if finding.cause == Cause::NoCommands.name() {
+    let is_idle = finding.cause == Cause::NoCommands.name();
+    if let Some(obstacle) = obstacle {
+        let message =
+            format!("{name} cannot be tested: in its control run without faults, {obstacle}.");
+        if is_idle {
+            Failure::new(Exit::NothingRan, message)
+        } else {
+            Failure::usage(message)
+        }
+    } else if is_idle {
         Failure::new(
             Exit::NothingRan,
             format!(
@@ -250,7 +267,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
                  docs/how-to/test-your-application.md."
             ),
         )
-    } else if finding.check == CheckId::NotSimulated {
+    } else if is_unsimulated {
         Failure::new(Exit::Inconclusive, message)
     } else if let Some(remedy) = remedy {
         Failure::usage(format!("{message} {remedy}"))

@@ -9,6 +9,7 @@ use rebound_sim::results::{
     Verdict,
 };
 use rebound_sim::scenario::{Plan, ScenarioOverride, behaviour_named, quoted, shell_word};
+use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -71,6 +72,9 @@ pub(crate) struct RegressionEntry {
     /// The expected result of `rebound test`, if that saved the scenario.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub test: Option<KeptTestResult>,
+    /// True if that result is from Redis, which `check` then takes from `PATH` in place of Valkey.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    on_redis: bool,
     /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --bless` fills it in.
     /// It stays empty for real servers and programs, whose traces change with every build.
     trace_hash: String,
@@ -109,14 +113,21 @@ impl RegressionFile {
         Ok(file.regressions)
     }
 
-    /// Returns whether the file has entries, and `test` has judged all of them on real servers.
+    /// Returns the name of the server on which `test` got the results of all entries, if there is one.
     #[doc(hidden)]
-    pub fn has_only_tests_on_servers(path: &Path) -> bool {
+    pub fn server_of_tests(path: &Path) -> Option<&'static str> {
         let entries = RegressionFile::read(path).unwrap_or_default();
-        !entries.is_empty()
-            && entries
-                .iter()
-                .all(|entry| entry.test.is_some() && entry.behaviour == REAL_SERVERS)
+        let on_redis = entries.first()?.on_redis;
+        let have_one_server = entries.iter().all(|entry| {
+            entry.test.is_some() && entry.behaviour == REAL_SERVERS && entry.on_redis == on_redis
+        });
+
+        let name = if on_redis {
+            "redis-server"
+        } else {
+            "valkey-server"
+        };
+        have_one_server.then_some(name)
     }
 
     /// Returns whether the file has an entry that was kept on the model.
@@ -167,6 +178,7 @@ impl RegressionEntry {
             crashes: BTreeSet::new(),
             symptom: symptom.map(|name| PinnedSymptom::measure(name, plan, run)),
             test: None,
+            on_redis: false,
             trace_hash: String::new(),
             note: String::new(),
             model: None,
@@ -202,9 +214,15 @@ impl RegressionEntry {
         })
     }
 
-    /// Returns the entry that expects this result of `test`.
-    pub fn blessed_by_test(&self, result: KeptTestResult) -> RegressionEntry {
+    /// Returns the entry that expects this result of `test` on `servers`.
+    pub fn blessed_by_test(&self, result: KeptTestResult, servers: &Behaviour) -> RegressionEntry {
+        let on_redis = servers.binaries().is_some_and(|binaries| {
+            let builds = binaries.builds();
+            builds.iter().all(|build| build.product == "redis")
+        });
+
         RegressionEntry {
+            on_redis,
             verdict: if result.failures.is_empty() {
                 Verdict::Clean
             } else {

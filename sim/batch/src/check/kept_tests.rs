@@ -151,7 +151,7 @@ impl RegressionTask {
         if is_decided && fail_on.is_some_and(|owners| !owners.iter().any(counts)) {
             excuse(&mut judged.result.item);
         }
-        judged.blessed = is_decided.then(|| entry.blessed_by_test(found));
+        judged.blessed = is_decided.then(|| entry.blessed_by_test(found, self.behaviour));
         Ok(judged)
     }
 }

@@ -1,10 +1,12 @@
 //! The kinds of request in a control run, and their combinations with failovers.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
+use rebound_sim::scenario::programs::CertificateScope;
 use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
@@ -15,6 +17,7 @@ use rebound_trial::rhythm::RequestRhythm;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
 use crate::advice::client::ClientProfile;
+use crate::verify::RunSpec;
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);
@@ -57,9 +60,17 @@ pub(super) struct ControlRequests {
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
     pub profile: ClientProfile,
+    /// The value of [`Plan::tls`] with which the control ended.
+    pub tls: Option<CertificateScope>,
 }
 
 impl ControlRequests {
+    /// Saves a run of a program that uses TLS from starting over at its first handshake.
+    pub(super) fn with_trust(&self, mut case: RunSpec) -> RunSpec {
+        Arc::make_mut(&mut case.plan).set_tls(self.tls);
+        case
+    }
+
     /// Returns the kind of the request with this label, or else its command.
     pub(super) fn pattern_of<'a>(&'a self, label: &'a str) -> &'a str {
         let patterns = self.kinds.iter().map(|kind| &*kind.pattern);

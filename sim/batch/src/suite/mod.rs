@@ -166,6 +166,7 @@ impl TestOptions {
             regular_work,
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, &used),
+            tls: case.plan.tls(),
         };
 
         let results = self.failovers.iter().map(|&failover| {
@@ -346,7 +347,8 @@ pub fn test(
 
             let of_finding = row.findings().next().map(|finding| &finding.scenario);
             if let Some(scenario) = of_finding.or(row.scenario.as_ref()) {
-                row.decisive_run = options.case(index, scenario, row.failover.name()).ok();
+                let case = options.case(index, scenario, row.failover.name()).ok();
+                row.decisive_run = case.map(|case| controls[index].with_trust(case));
             }
         }
     }

@@ -111,7 +111,8 @@ pub(super) fn file_name(failover: FailoverKind, scenario: &Value) -> String {
 impl Combination<'_> {
     fn case(&self, options: &TestOptions, scenario: &Value) -> Result<RunSpec, Error> {
         let file = options.folder.join(file_name(self.failover, scenario));
-        let mut case = options.case(self.program, scenario, &file.to_string_lossy())?;
+        let case = options.case(self.program, scenario, &file.to_string_lossy())?;
+        let mut case = self.control.with_trust(case);
         // The control shows where the request goes, which saves the run from starting over.
         let example = &self.kind.example;
         let names = (example.node).map(|node| RequestNames::of(&case.plan, node, example.slot));
@@ -251,9 +252,8 @@ impl Combination<'_> {
     fn long_control(&self, options: &TestOptions, plan: &Plan) -> Result<RunSpec, Error> {
         let mut scenario = ScenarioDraft::of_runnable_fields(plan);
         scenario.remove_timeline();
-        options
-            .case(self.program, &scenario.into_document(), "the control")?
-            .recorded()
+        let case = options.case(self.program, &scenario.into_document(), "the control")?;
+        self.control.with_trust(case).recorded()
     }
 
     fn habits(

@@ -175,6 +175,20 @@ impl ProgramCommand {
         secret.or(self.plain_variables.get(name).map(String::as_str))
     }
 
+    /// Returns the value of a variable that comes from the caller's environment.
+    #[doc(hidden)]
+    pub fn inherited_variable(&self, name: &str) -> Option<&str> {
+        self.inherited.as_ref()?.get(OsStr::new(name))?.to_str()
+    }
+
+    /// Tells the listener that the present execution is discarded, and that another follows.
+    #[doc(hidden)]
+    pub fn report_start_over(&self) {
+        if let Some(listener) = &self.listener {
+            listener.on_start_over();
+        }
+    }
+
     /// Returns the names of the secret variables in order, and then `*` if it inherits the others.
     pub fn variable_names(&self) -> Vec<String> {
         let secrets = self.variables.keys();

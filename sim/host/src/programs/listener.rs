@@ -16,6 +16,9 @@ pub trait ProgramListener: Send + Sync + RefUnwindSafe {
     /// Receives such a line of standard error.
     fn on_standard_error(&self, line: &[u8]);
 
+    /// Learns that the program is killed and starts again, so that it will repeat its output.
+    fn on_start_over(&self) {}
+
     /// Receives the status of the first process, unless Rebound has killed the machine.
     fn on_exit(&self, exit: ProgramExit);
 

@@ -128,6 +128,8 @@ fn environment_of(command: &ProgramCommand, options: &ProgramMachineOptions) -> 
     let plain = command.plain_variables.iter();
     variables.extend(plain.map(|(name, value)| (name.into(), value.into())));
     variables.extend(command.variables.clone());
+    let overriding = options.overriding_variables.iter();
+    variables.extend(overriding.map(|(name, value)| (name.into(), value.into())));
 
     if let Some(path) = variables.get_mut(OsStr::new("PATH")) {
         pad_search_path(path);
@@ -217,6 +219,11 @@ impl ProgramMachine {
         }
         if let Some(directory) = chosen_directory(command) {
             kernel.start_in(&directory);
+        }
+        for (path, contents) in &options.private_files {
+            kernel.provide_file(path, contents).map_err(|error| {
+                ProgramError(format!("cannot be given {}: {error}", path.display()))
+            })?;
         }
         // The program may append a line to this file for each start and end of a call.
         kernel.follow_file(super::CALLS_FILE.as_ref());

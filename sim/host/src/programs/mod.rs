@@ -47,6 +47,12 @@ pub struct ProgramMachineOptions {
     pub host_name: String,
     /// Environment variables, in addition to those of the command.
     pub variables: Vec<(String, String)>,
+    /// Variables that take precedence over those of the command.
+    #[doc(hidden)]
+    pub overriding_variables: Vec<(String, String)>,
+    /// Files that only the program sees, each at a canonical path of the real machine.
+    #[doc(hidden)]
+    pub private_files: Vec<(PathBuf, Vec<u8>)>,
     /// The time since 1970 at `Time::ZERO`.
     pub wall_clock: Duration,
     /// A real directory that the program sees as `/data`, and may change.
@@ -69,6 +75,8 @@ impl ProgramMachineOptions {
             address,
             host_name: "client".to_owned(),
             variables: Vec::new(),
+            overriding_variables: Vec::new(),
+            private_files: Vec::new(),
             wall_clock: Duration::secs(1_750_000_000),
             volume: None,
             intercepts_servers: false,

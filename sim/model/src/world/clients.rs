@@ -95,6 +95,10 @@ impl SocketOwner for ClientHandle {
             return run.deliver_from_peer(end.conn, end.side, PeerArrival::Closed(how), sched);
         }
         let slot = ConnSlot(end.cookie);
+        let is_external = self.0.0 as usize >= run.state.clients.len();
+        if is_external && how == CloseReason::Fin {
+            run.report_orderly_close(end.conn, slot);
+        }
         run.forget_client_slot(self.0, slot);
         run.deliver_client_input(self.0, Input::Closed(slot, how), sched);
     }

@@ -23,6 +23,8 @@ pub(super) struct ExternalClientConnections<'a> {
     pub(super) between_programs: Vec<ConnId>,
     /// The half-closed connections that a modelled process has yet to close.
     pub(super) half_closed: Vec<ConnId>,
+    /// The connections whose TLS handshake waits for the server's process.
+    pub(super) handshaking: Vec<ConnId>,
 }
 
 /// One end of a connection of the network.
@@ -49,6 +51,7 @@ impl<'a> ExternalClientConnections<'a> {
             slots: Vec::new(),
             between_programs: Vec::new(),
             half_closed: Vec::new(),
+            handshaking: Vec::new(),
         }
     }
 

@@ -37,6 +37,7 @@ mod prefetch;
 mod process;
 mod process_faults;
 mod program_sockets;
+mod program_tls;
 mod programs;
 mod progress;
 mod proxies;
@@ -314,7 +315,7 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn next_input(&mut self, now: Time, until: Time) -> Option<Time> {
-        if now < until && self.due_half_close().is_some() {
+        if now < until && (self.due_handshake().is_some() || self.due_half_close().is_some()) {
             return Some(now);
         }
         self.acknowledge_program_writes(until);
@@ -323,9 +324,12 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn take_input(&mut self, sched: &mut Scheduler) {
-        match self.due_half_close() {
-            Some((conn, at)) => self.answer_half_close(conn, at, sched),
-            None => self.run_external_turn(None, sched),
+        if let Some((conn, at)) = self.due_handshake() {
+            self.answer_handshake(conn, at, sched);
+        } else if let Some((conn, at)) = self.due_half_close() {
+            self.answer_half_close(conn, at, sched);
+        } else {
+            self.run_external_turn(None, sched);
         }
         self.report_losses();
     }

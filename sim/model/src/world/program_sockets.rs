@@ -17,7 +17,7 @@ use crate::real::{Input, SocketId};
 use ConnectionSide::{Acceptor, Initiator};
 
 impl ActiveRun<'_> {
-    fn acceptor_of(&self, conn: ConnId) -> HostOwner {
+    pub(super) fn acceptor_of(&self, conn: ConnId) -> HostOwner {
         self.state.owner_of(self.state.net.host(conn, Acceptor))
     }
 
@@ -52,6 +52,7 @@ impl ActiveRun<'_> {
                 }
                 self.transmit(now, (conn, side), message, sched);
             }
+            EndpointAction::AwaitHandshake => clients.handshaking.push(conn),
             EndpointAction::OpenWindow(count) => {
                 let socket = SocketId(net.cookie(conn, Acceptor));
                 if net.can_send(conn, Acceptor)
@@ -65,7 +66,7 @@ impl ActiveRun<'_> {
 
     /// Returns the end of the latest turn of a connection's modelled server or Sentinel, if that is
     /// running and has read all its input.
-    fn modelled_acceptor_idle_at(&mut self, conn: ConnId) -> Option<Time> {
+    pub(super) fn modelled_acceptor_idle_at(&mut self, conn: ConnId) -> Option<Time> {
         match self.acceptor_of(conn) {
             HostOwner::Server(server) => self.server_idle_at(server.0),
             HostOwner::Sentinel(sentinel) => self.sentinel_idle_at(sentinel.0),

@@ -373,6 +373,12 @@ impl ActiveRun<'_> {
         }
     }
 
+    /// Returns the end of a process's latest turn, unless it is stopped.
+    pub(super) fn real_idle_at(&mut self, process: InstanceId) -> Option<Time> {
+        let busy_until = self.process_schedule(process).busy_until;
+        (!self.is_stopped(process)).then_some(busy_until)
+    }
+
     /// Returns when a process can take its next turn.
     fn next_turn_time(&mut self, process: InstanceId) -> Time {
         if self.is_stopped(process) {

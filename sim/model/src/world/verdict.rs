@@ -18,6 +18,9 @@ use crate::check::observed::{ObservedRun, RunConclusion, waited_until};
 use crate::check::{DetailedFinding, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand, harm};
 use crate::real::RealServersReport;
 
+const INSTALL_SERVER: &str = "`conda install -c conda-forge valkey-server` or `apt install \
+    valkey-server` installs one, which `rebound test` then finds in PATH.";
+
 impl TraceRecorder {
     /// Lets the metrics and the checks judge the final state.
     pub(super) fn end(
@@ -79,9 +82,11 @@ impl TraceRecorder {
             self.checks
                 .report_unsimulated(Cause::UnsimulatedSetting, &setting);
         } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
-            let what = format!("The clients sent {commands}");
-            self.checks
-                .report_unsimulated(Cause::UnsimulatedCommand, &what);
+            let why = format!(
+                "The clients sent {commands}, which the model does not simulate. Run the scenario \
+                 with --server PATH. {INSTALL_SERVER}"
+            );
+            self.checks.replace_findings(Cause::UnsimulatedCommand, why);
         }
 
         if let Some((skips_hook, why)) = plan.describe_unknowns(behaviour) {

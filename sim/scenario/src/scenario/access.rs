@@ -101,7 +101,40 @@ fn allows_everything(rules: &[String]) -> bool {
     granted == ["channels", "commands", "keys", "login", "on"]
 }
 
+/// The outcome of a login as an ACL user other than `default`.
+#[doc(hidden)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum AclLogin {
+    UnknownUser,
+    Accepted,
+    WrongPassword,
+    /// The user's rules do more than allow everything with one password, so only a server can tell.
+    Restricted,
+}
+
 impl Plan {
+    /// Returns the outcome of a login at a process, by the `user` lines with which it starts.
+    #[doc(hidden)]
+    pub fn acl_login(&self, process: InstanceId, user: &[u8], password: &[u8]) -> AclLogin {
+        let settings = self.real.settings_of(process);
+        let definition = settings
+            .filter(|(name, _)| name == "user")
+            .filter_map(|(_, line)| split_config_line(line))
+            .find(|words| words.first().is_some_and(|name| name.as_bytes() == user));
+        let Some([_, rules @ ..]) = definition.as_deref() else {
+            return AclLogin::UnknownUser;
+        };
+        if !allows_everything(rules) {
+            return AclLogin::Restricted;
+        }
+
+        // The only other login that allows everything is `nopass`.
+        match rules.iter().find_map(|rule| rule.strip_prefix('>')) {
+            Some(expected) if expected.as_bytes() != password => AclLogin::WrongPassword,
+            Some(_) | None => AclLogin::Accepted,
+        }
+    }
+
     /// Returns the password that clients send, and that `"requirepass": true` stands for.
     pub fn shared_password(&self) -> &str {
         self.password.as_deref().unwrap_or("rebound")

@@ -109,6 +109,16 @@ pub trait ExternalClients: ExternalCommandHandler {
     #[doc(hidden)]
     fn deliver_partial_reply(&mut self, _now: Time, _on: ConnSlot) {}
 
+    /// Returns the message with which a server continues a TLS handshake. It arrives as a partial reply.
+    #[doc(hidden)]
+    fn answer_handshake(&mut self, _on: ConnSlot) -> Option<Message> {
+        None
+    }
+
+    /// Announces that the FIN which arrives next comes from a running server, and not from its death.
+    #[doc(hidden)]
+    fn announce_orderly_close(&mut self, _on: ConnSlot) {}
+
     /// Frees the programs' send buffers, ahead of a [`next_step`](Self::next_step) with this `until`.
     #[doc(hidden)]
     fn collect_acknowledgements(&mut self, _until: Time, _progress: DeliveryQuery<'_>) {}

@@ -5,6 +5,7 @@
 //! [`Plan`]. Code builds and changes scenarios through `draft`.
 
 mod access;
+mod account_secrets;
 mod action;
 mod action_text;
 mod budget;
@@ -57,6 +58,8 @@ mod zones;
 
 #[doc(hidden)]
 pub use crate::compat::scenario::*;
+#[doc(hidden)]
+pub use access::AclLogin;
 pub use access::{AccessSettings, RESERVED_NAME_PREFIX};
 pub use action::{
     ActionClass, ActionDescription, ActionKind, ActionTarget, ProgramAction, RequiredProcessState,

@@ -7,6 +7,8 @@ use schemars::JsonSchema;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::account_secrets::{AccountSecret, conceal_sentinel_password, conceal_user};
+use super::config_line::split_config_line;
 use super::error::{FieldError, ScenarioError};
 use super::format::{ClientGroupSection, SentinelSection};
 use super::load::validate;
@@ -31,7 +33,8 @@ const SENTINEL_SUBCOMMANDS: [&str; 3] =
 /// of a client group, its policy or its workload. Dots reach nested fields. `TARGET` is a node, a
 /// client group, `sentinel` or one Sentinel; without it, the change applies to all of them.
 ///
-/// It never holds a password: `requirepass=secret` parses as `requirepass=yes`.
+/// Its text never has a password: `requirepass=secret` parses as `requirepass=yes`, and the password
+/// of a Sentinel or an ACL user becomes a reference to a variable.
 ///
 /// ```
 /// use rebound_scenario::scenario::parse;
@@ -46,6 +49,8 @@ pub struct ScenarioOverride {
     target: Option<String>,
     key: String,
     value: String,
+    /// The passwords that `value` refers to.
+    secrets: Vec<AccountSecret>,
 }
 
 /// The field of a scenario that an override's key refers to.
@@ -71,10 +76,13 @@ impl FromStr for ScenarioOverride {
     fn from_str(text: &str) -> Result<ScenarioOverride, String> {
         let (name, value) = text.split_once('=').unwrap_or((text, ""));
         let name = name.trim();
-        let mut value = value.trim();
+        let value = value.trim();
         let (target, key) = match name.rsplit_once(':') {
             Some((target, key)) => (Some(target), key),
-            None => (None, name),
+            None => match name.split_once('.') {
+                Some((SENTINEL, key @ ("requirepass" | "user"))) => (Some(SENTINEL), key),
+                Some(_) | None => (None, name),
+            },
         };
 
         let is_key = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
@@ -83,22 +91,14 @@ impl FromStr for ScenarioOverride {
             return Err("expected KEY=VALUE or TARGET:KEY=VALUE, such as repl-timeout=10".into());
         }
 
-        // Of a password setting, only the fact that there is a password is kept.
-        let key = key.to_ascii_lowercase();
-        let setting = setting_name(&key);
-        if PASSWORD_SETTINGS.contains(&&*setting) {
-            value = if sets_password(value) { "yes" } else { "no" };
-        } else if key.ends_with("pass") || key.ends_with("password") || setting.ends_with("auth") {
-            return Err(format!(
-                "{key} is a password, which replay commands would show: expected requirepass=yes"
-            ));
-        }
-
-        Ok(ScenarioOverride {
+        let mut change = ScenarioOverride {
             target: target.map(str::to_owned),
-            key,
+            key: key.to_ascii_lowercase(),
             value: value.to_owned(),
-        })
+            secrets: Vec::new(),
+        };
+        change.conceal_passwords()?;
+        Ok(change)
     }
 }
 
@@ -138,6 +138,45 @@ fn client_field(key: &str) -> Option<OverrideField> {
 }
 
 impl ScenarioOverride {
+    /// Removes any password from the value.
+    fn conceal_passwords(&mut self) -> Result<(), String> {
+        let key = &self.key;
+        let target = self.target.as_deref();
+        let setting = setting_name(key);
+
+        if self.is_user() {
+            (self.value, self.secrets) = conceal_user(target, &self.value)?;
+        } else if self.is_sentinel_password() && sets_password(&self.value) {
+            (self.value, self.secrets) = conceal_sentinel_password(target, &self.value);
+        } else if PASSWORD_SETTINGS.contains(&&*setting) {
+            // Only the fact that there is a password is kept.
+            let has_password = sets_password(&self.value);
+            self.value = if has_password { "yes" } else { "no" }.to_owned();
+        } else if key.ends_with("pass") || key.ends_with("password") || setting.ends_with("auth") {
+            return Err(format!(
+                "{key} is a password, which replay commands would show: expected requirepass=PASSWORD, \
+                 sentinel:requirepass=PASSWORD or 'user=NAME on >PASSWORD ~* &* +@all'"
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns whether this defines one ACL user. A list in JSON's syntax replaces all users.
+    fn is_user(&self) -> bool {
+        self.key == "user" && !self.value.starts_with('[')
+    }
+
+    fn is_sentinel_password(&self) -> bool {
+        self.key == "requirepass" && self.targets_sentinels()
+    }
+
+    /// Returns each variable that the value refers to with its password, if the text had that.
+    #[doc(hidden)]
+    pub fn secrets(&self) -> impl Iterator<Item = (&str, &str)> {
+        let secrets = self.secrets.iter();
+        secrets.map(|secret| (&*secret.variable, &*secret.password))
+    }
+
     /// Returns `[TARGET:]KEY`.
     pub fn name(&self) -> String {
         match &self.target {
@@ -192,7 +231,9 @@ impl ScenarioOverride {
 
     /// Returns the error of [`check_modelled`](Self::check_modelled) without its advice.
     pub fn why_not_modelled(&self) -> Option<String> {
-        if !matches!(self.field(), OverrideField::RealServer) {
+        // The model checks the logins of real clients against `server_config`.
+        let is_account = self.is_user() || self.is_sentinel_password();
+        if is_account || !matches!(self.field(), OverrideField::RealServer) {
             return None;
         }
         let known = [
@@ -261,6 +302,10 @@ impl ScenarioOverride {
                     value,
                 );
             }
+            OverrideField::RealServer if self.is_user() => self.define_user(document)?,
+            OverrideField::RealServer if self.is_sentinel_password() && self.value == "no" => {
+                self.sentinel_section_without(document, &["server_config", &self.key])?;
+            }
             OverrideField::RealServer if is_subcommand || self.targets_sentinels() => {
                 let prefix = if is_subcommand { "sentinel " } else { "" };
                 let path = ["server_config", &format!("{prefix}{}", self.key)];
@@ -280,6 +325,29 @@ impl ScenarioOverride {
         }
         let error = normalize(document).errors.into_iter().next();
         error.map_or(Ok(()), |error| Err(error.message))
+    }
+
+    /// Adds an ACL user, in place of any earlier one of that name.
+    fn define_user(&self, document: &mut Value) -> Result<(), String> {
+        let line = &self.value;
+        let (section, members) = if self.targets_sentinels() {
+            (self.sentinel_section_without(document, &[])?, "instances")
+        } else if self.target.is_some() {
+            for node in self.selected_entries(document, "nodes", ("node", "nodes"))? {
+                set_users(node, line, Some(line));
+            }
+            return Ok(());
+        } else {
+            (document, "nodes")
+        };
+
+        // A server refuses a second definition of a user.
+        let members = section.get_mut(members).and_then(Value::as_array_mut);
+        for member in members.into_iter().flatten() {
+            set_users(member, line, None);
+        }
+        set_users(section, line, Some(line));
+        Ok(())
     }
 
     fn targets_sentinels(&self) -> bool {
@@ -393,6 +461,28 @@ impl ScenarioOverride {
             set(group, &path, value.clone());
         }
         Ok(())
+    }
+}
+
+/// Removes the user that `replaced` defines from the `server_config` of `section`, and adds `added`.
+fn set_users(section: &mut Value, replaced: &str, added: Option<&str>) {
+    const PATH: [&str; 2] = ["server_config", "user"];
+    let name_in = |line: &str| split_config_line(line)?.into_iter().next();
+
+    let mut lines = match &section[PATH[0]][PATH[1]] {
+        Value::Array(lines) => lines.clone(),
+        Value::Null => Vec::new(),
+        line @ (Value::Bool(_) | Value::Number(_) | Value::String(_) | Value::Object(_)) => {
+            vec![line.clone()]
+        }
+    };
+    lines.retain(|line| line.as_str().and_then(name_in) != name_in(replaced));
+    lines.extend(added.map(Value::from));
+
+    match &lines[..] {
+        [] => remove(section, &PATH),
+        [only] => set(section, &PATH, only.clone()),
+        _ => set(section, &PATH, lines.into()),
     }
 }
 

@@ -29,7 +29,8 @@ impl WrittenPassword<'_> {
 
 /// Replaces each distinct password in the `server_config` fields of a scenario with `password-1`,
 /// `password-2` and so on. Equal passwords stay equal, even if an ACL rule has only the hash.
-/// Placeholders stay as they are. Returns whether the document has changed.
+/// Placeholders and references to `REBOUND_*` variables stay as they are. Returns whether the
+/// document has changed.
 pub fn mask_passwords(document: &mut Value) -> bool {
     let mut by_hash = BTreeMap::new();
     let mut has_changed = replace_passwords(document, &mut |password| {
@@ -58,7 +59,16 @@ pub fn mask_passwords(document: &mut Value) -> bool {
     has_changed
 }
 
-fn is_placeholder(text: &str) -> bool {
+/// Returns the variable that a password such as `${REBOUND_PASSWORD_APP}` refers to.
+pub(super) fn variable_in(text: &str) -> Option<&str> {
+    let name = text.strip_prefix("${")?.strip_suffix('}')?;
+    let is_name = name
+        .bytes()
+        .all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    (is_name && name.starts_with("REBOUND_")).then_some(name)
+}
+
+pub(super) fn is_placeholder(text: &str) -> bool {
     text.strip_prefix(PLACEHOLDER_PREFIX)
         .is_some_and(|number| number.parse::<u16>().is_ok())
 }
@@ -129,7 +139,10 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
             Some(("!", hash)) => ("<", WrittenPassword::Sha256(hash)),
             Some(_) | None => continue,
         };
-        if let Some(placeholder) = replace(password) {
+        let (WrittenPassword::Plain(text) | WrittenPassword::Sha256(text)) = password;
+        if variable_in(text).is_none()
+            && let Some(placeholder) = replace(password)
+        {
             *word = format!("{sign}{placeholder}");
         }
     }

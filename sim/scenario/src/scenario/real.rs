@@ -81,6 +81,15 @@ impl RealServerPlan {
             .chain(&self.sentinel_settings)
             .chain(instance_settings)
     }
+
+    pub(super) fn all_settings_mut(&mut self) -> impl Iterator<Item = &mut ServerSetting> {
+        let instances = self.extensions.sentinel_instances.iter_mut();
+        self.node_settings
+            .iter_mut()
+            .flatten()
+            .chain(&mut self.sentinel_settings)
+            .chain(instances.flat_map(|instance| &mut instance.settings))
+    }
 }
 
 /// A command that goes to a real server uninterpreted.

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::programs::OPERATOR;
-use rebound_sim::sentinel::SentinelInfo;
+use rebound_sim::sentinel::{InstanceId, SentinelInfo};
 use rebound_sim::valkey::{
     CommandKind, ErrorKind, ExternalCommandContext, ExternalCommandHandler, ExternalCommandOutcome,
     ExternalRequestId, Reply,
@@ -16,6 +17,7 @@ use crate::commands::{
     CommandCall, CommandError, CommandTableEntry, ExecutingServerInfo, HandlerResult,
     KeyspaceForRealClients, ProtocolAndSubscriptions, ServerKind,
 };
+use crate::observer::{ConnectionCloseCause, TrafficObserver};
 use crate::resp::tokens::split_reply;
 use crate::resp::{RespFrame, RespVersion};
 
@@ -30,9 +32,38 @@ pub(crate) struct ModelledRequestState {
     pub unknown: BTreeMap<String, u64>,
     /// Those of them whose rejection changes what the application does.
     unmodelled: BTreeSet<String>,
+    /// By connection: the name and the time of the last other one, if real servers may have it.
+    rejected_housekeeping: BTreeMap<u32, (String, Time)>,
 }
 
 impl ModelledRequestState {
+    /// Counts a housekeeping command as one that needs a real server if a client has given up its
+    /// connection over it. Call this after the run.
+    ///
+    /// A short connection may end that way by chance. The rule therefore applies only if the run has
+    /// no data request at all, or to `CLIENT TRACKING`, without which a client's cache cannot work.
+    pub(crate) fn add_essential_housekeeping(&mut self, facts: &TrafficObserver) {
+        const REACTION_TIME: Duration = Duration::millis(500);
+        let working: BTreeSet<u32> = facts
+            .attempts
+            .iter()
+            .map(|attempt| attempt.connection)
+            .collect();
+
+        for (connection, (name, rejected_at)) in &self.rejected_housekeeping {
+            let has_given_up = facts
+                .connection(*connection)
+                .closed
+                .is_some_and(|(at, cause)| {
+                    cause != ConnectionCloseCause::Server && at <= *rejected_at + REACTION_TIME
+                });
+            let is_essential = working.is_empty() || name == "CLIENT TRACKING";
+            if has_given_up && is_essential && !working.contains(connection) {
+                self.unmodelled.insert(name.clone());
+            }
+        }
+    }
+
     /// Lists the commands that need a real server, with their counts.
     pub(crate) fn list_unmodelled(&self) -> Option<String> {
         let counted = self.unmodelled.iter().map(|name| match self.unknown[name] {
@@ -83,9 +114,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     /// Returns true if the model's rejection of this request changes what the application does.
-    /// Libraries carry on without housekeeping such as `CLIENT TRACKING`, but not without their data.
+    /// Most libraries carry on without housekeeping, but none without its login or its data.
     fn needs_real_server(&self, call: ExternalRequestId) -> bool {
         let request = &self.requests[&call];
+        if matches!(request.kind, CommandKind::Auth | CommandKind::Hello) {
+            return true;
+        }
         self.observer.connection(request.connection).server_kind == ServerKind::Node
             && (is_data_command(request.kind)
                 || request.kind == CommandKind::Script
@@ -123,8 +157,16 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let has_room = unknown.len() < MAX_UNKNOWN_COMMANDS || unknown.contains_key(&what);
                 let name = if has_room { what } else { "others".to_owned() };
                 *unknown.entry(name.clone()).or_default() += 1;
+
+                // A command with an entry is missing only in this version. Libraries also probe for
+                // `CLIENT MAINT_NOTIFICATIONS`, which no open-source server has.
+                let request = &self.requests[&call];
+                let may_exist = request.spec.is_none() && name != "CLIENT MAINT_NOTIFICATIONS";
                 if self.needs_real_server(call) || self.is_operator_action(call) {
                     self.model.unmodelled.insert(name);
+                } else if may_exist {
+                    let rejections = &mut self.model.rejected_housekeeping;
+                    rejections.insert(request.connection, (name, self.observer.now));
                 }
                 (
                     RespFrame::Error(text),
@@ -209,10 +251,13 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         id: ExternalRequestId,
         sentinel: &SentinelInfo,
     ) -> bool {
+        let process = InstanceId::Sentinel(sentinel.id);
+        let access = self.config.plan.access_of(process);
         let server = ExecutingServerInfo {
+            process,
             behaviour: self.config.behaviour,
             role: None,
-            requirepass: false,
+            requirepass: access.required_password.is_some(),
         };
         if self.check_admission(id, server).is_none() {
             self.execute(id, server, |call, spec| call.on_sentinel(spec, sentinel));

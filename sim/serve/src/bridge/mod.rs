@@ -12,6 +12,7 @@ mod replay;
 mod replicated;
 mod replies;
 mod requests;
+mod tls;
 
 pub(crate) use execution::ModelledRequestState;
 pub(crate) use relay::opaque_message;
@@ -40,12 +41,14 @@ use rebound_sim::valkey::{
 };
 use rebound_sim::world::ScenarioRunner;
 use rebound_sim::world::control::RunController;
+use rebound_tls::TlsAcceptor;
 use xxhash_rust::xxh3::Xxh3;
 
 use self::execution::InFlightReplyContent;
 use self::relay::RealServerConnectionState;
 use self::replicated::ReplicatingRequest;
 use self::requests::{OpenRequest, ReplyMode};
+use self::tls::ConnectionTransport;
 use crate::commands::{ProtocolAndSubscriptions, ServerKind, ServerSideClientState};
 use crate::config::SessionConfig;
 use crate::observer::{ConnectionCloseCause, ObservedConnection, TrafficObserver};
@@ -121,6 +124,7 @@ pub(crate) struct SimStateForClientIo<'a> {
 struct BridgedConnection {
     /// True if it leads to a server's own address, and not to a loopback port.
     is_direct: bool,
+    transport: ConnectionTransport,
     /// The parser of a program's bytes, until its last request.
     reader: Option<RequestReader>,
     /// True if the connection closes after the reply to its last request.
@@ -149,6 +153,10 @@ pub(crate) struct RealClientBridge<'a, O> {
     pub may_start_over: bool,
     /// The names with which the run has to start over.
     pub request_names: Option<RequestNames>,
+    /// True if the run has ended at the TLS handshake of a program that lacks the CA.
+    pub lacks_trust: bool,
+    /// Created at the first handshake.
+    tls_acceptor: Option<TlsAcceptor>,
     pub observer: TrafficObserver,
     pub model: ModelledRequestState,
     connections: Vec<BridgedConnection>,
@@ -191,6 +199,8 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
             program_event: None,
             may_start_over: false,
             request_names: None,
+            lacks_trust: false,
+            tls_acceptor: None,
         }
     }
 
@@ -279,6 +289,7 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
 
         self.connections.push(BridgedConnection {
             is_direct,
+            transport: ConnectionTransport::default(),
             reader: Some(reader),
             is_quitting: false,
             half_closed_by: None,
@@ -296,6 +307,10 @@ impl<'a, O: RealClientIo> RealClientBridge<'a, O> {
     }
 
     fn close(&mut self, conn: u32, by: ConnectionCloseCause, effects: &mut Effects) {
+        // This frees a TLS session. After a server's close, the client may still write to it.
+        if by != ConnectionCloseCause::Server {
+            self.connections[conn as usize].transport = ConnectionTransport::Plain;
+        }
         if self.observer.connection(conn).closed.is_some() {
             return;
         }
@@ -360,7 +375,7 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
                 bytes,
             } => {
                 self.hash_bytes(conn, &bytes);
-                self.write(conn, thread, &bytes);
+                self.take_written(conn, thread, &bytes);
             }
             BridgeStep::Read { conn, count } => self.observer.on_read(conn, count),
             BridgeStep::HalfClose { conn, is_stopping } => {
@@ -487,6 +502,14 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
     fn deliver_partial_reply(&mut self, now: Time, conn: ConnSlot) {
         self.observer.now = now;
         self.deliver_relayed(conn.0);
+    }
+
+    fn answer_handshake(&mut self, conn: ConnSlot) -> Option<Message> {
+        self.send_handshake_answer(conn.0)
+    }
+
+    fn announce_orderly_close(&mut self, conn: ConnSlot) {
+        self.end_tls_session(conn.0);
     }
 
     fn request_bytes(&mut self, request: Request) -> Vec<u8> {

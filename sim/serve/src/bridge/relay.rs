@@ -57,6 +57,16 @@ pub(super) struct RealServerConnectionState {
     pub interventions: Vec<Intervention>,
 }
 
+impl RealServerConnectionState {
+    /// Adds a piece for a message that carries only TLS. The model's connections have these too.
+    pub(super) fn push_empty_piece(&mut self) {
+        self.incoming.push_back(OutputPiece {
+            bytes: Vec::new(),
+            frame: Vec::new(),
+        });
+    }
+}
+
 /// Returns the message for a piece that completes no request or reply.
 pub(crate) fn opaque_message(bytes: &[u8]) -> Message {
     Message::Bytes {

@@ -30,12 +30,6 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         }
     }
 
-    pub(super) fn send_bytes(&mut self, conn: u32, bytes: &[u8]) {
-        self.hash_bytes(conn, bytes);
-        self.observer.on_delivered(conn, bytes.len());
-        self.frontend.send(conn, bytes);
-    }
-
     /// Delivers a published message, a Sentinel event, or the error that rejects a connection.
     pub(super) fn deliver_push(&mut self, conn: u32, reply: Reply) {
         if self.is_real {
@@ -92,6 +86,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             }
             // Valkey closes the connection without a reply if a request looks like HTTP.
             if is_http(&self.requests[&call].args) {
+                self.end_tls_session(conn);
                 return self.hang_up(conn, CloseReason::Fin, effects);
             }
             if let RespFrame::Integer(count) = frame {
@@ -127,6 +122,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         // A real server's own FIN follows, but stored sessions end the connection with the reply.
         let awaits_fin = self.is_real && self.connections[conn as usize].is_direct;
         if connection.is_quitting && is_last && !awaits_fin {
+            self.end_tls_session(conn);
             self.hang_up(conn, CloseReason::Fin, effects);
         }
     }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
+use rebound_sim::scenario::AclLogin;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{Addr, BaseVersion, Command, ErrorKind, MessageId, Role};
 
 use super::lookup::wrong_arity;
@@ -28,6 +30,7 @@ pub(crate) struct ServerSideClientState {
     version: Option<Arg>,
     pub(super) database: u8,
     authenticated: bool,
+    user: Arg,
     pub mode: ProtocolAndSubscriptions,
     /// The deliveries of messages that the connection published to itself, while they cross the
     /// network.
@@ -46,6 +49,7 @@ impl ServerSideClientState {
             version: None,
             database: 0,
             authenticated: false,
+            user: Arg::new("default"),
             mode: ProtocolAndSubscriptions::default(),
             own_messages: BTreeMap::new(),
         }
@@ -62,18 +66,39 @@ impl CommandCall<'_> {
         self.server.requirepass && !self.client.authenticated
     }
 
-    /// `ACLAuthenticateUser`: the only user is `default`.
+    /// `ACLAuthenticateUser`. The model has no permissions, so it admits only users who have all.
     fn authenticate(&mut self, user: &[u8], password: &[u8]) -> HandlerResult {
-        let configured = self.config.plan.password.as_ref();
-        let is_wrong_password = self.server.requirepass
-            && configured.is_some_and(|expected| expected.as_bytes() != password);
-        if user != b"default" || is_wrong_password {
-            let text = "WRONGPASS invalid username-password pair or user is disabled.";
-            return Err(CommandError::Usage(text.to_owned()));
-        }
+        let text = "WRONGPASS invalid username-password pair or user is disabled.".to_owned();
+        let plan = &self.config.plan;
+        let login = if user != b"default" {
+            plan.acl_login(self.server.process, user, password)
+        } else if self.is_default_password(password) {
+            AclLogin::Accepted
+        } else {
+            AclLogin::WrongPassword
+        };
 
-        self.client.authenticated = true;
-        Ok(RespFrame::OK)
+        match login {
+            AclLogin::Accepted => {
+                self.client.authenticated = true;
+                self.client.user = Arg::new(user);
+                Ok(RespFrame::OK)
+            }
+            AclLogin::UnknownUser | AclLogin::WrongPassword => Err(CommandError::Usage(text)),
+            AclLogin::Restricted => Err(CommandError::Unknown {
+                what: "AUTH for a user with ACL restrictions".to_owned(),
+                text,
+            }),
+        }
+    }
+
+    fn is_default_password(&self, password: &[u8]) -> bool {
+        let plan = &self.config.plan;
+        let expected = match self.server.process {
+            InstanceId::Node(_) => plan.password.clone(),
+            InstanceId::Sentinel(_) => plan.access_of(self.server.process).required_password,
+        };
+        !self.server.requirepass || expected.is_none_or(|expected| expected.as_bytes() == password)
     }
 }
 
@@ -215,6 +240,7 @@ pub(super) fn reset(call: &mut CommandCall, node: &mut Node) -> HandlerResult {
     call.client.name = None;
     call.client.database = 0;
     call.client.authenticated = false;
+    call.client.user = Arg::new("default");
     call.client.mode = ProtocolAndSubscriptions::default();
     Ok(RespFrame::Status("RESET"))
 }
@@ -249,13 +275,14 @@ pub(super) fn info(call: &mut CommandCall) -> HandlerResult {
     let [name, library, version] = [&client.name, &client.library, &client.version]
         .map(|arg| arg.as_ref().map(Arg::for_error_message).unwrap_or_default());
     Ok(RespFrame::Verbatim(format!(
-        "id={} addr={}:{} laddr={} name={name} db={} user=default resp={} lib-name={library} \
+        "id={} addr={}:{} laddr={} name={name} db={} user={} resp={} lib-name={library} \
          lib-ver={version}\n",
         client.id,
         client.ip,
         client.port,
         call.announced().socket(client.address),
         client.database,
+        client.user.for_error_message(),
         client.mode.protocol as u8,
     )))
 }

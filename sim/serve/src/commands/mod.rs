@@ -26,7 +26,7 @@ pub(crate) use sentinel::event;
 pub(crate) use store::KeyspaceForRealClients;
 pub(crate) use table::CommandTableEntry;
 
-use rebound_sim::sentinel::SentinelInfo;
+use rebound_sim::sentinel::{InstanceId, SentinelInfo};
 use rebound_sim::valkey::{
     Behaviour, Command, ErrorKind, ExternalCommandContext as Node, ExternalCommandOutcome, Reply,
     Role,
@@ -75,6 +75,7 @@ impl<'a> CommandCall<'a> {
 /// The properties of the executing server that handlers need.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct ExecutingServerInfo {
+    pub process: InstanceId,
     pub behaviour: &'static Behaviour,
     /// `None` for a Sentinel.
     pub role: Option<Role>,
@@ -85,6 +86,7 @@ impl ExecutingServerInfo {
     pub(crate) fn of(node: &Node) -> ExecutingServerInfo {
         let primary = node.server().primary();
         ExecutingServerInfo {
+            process: InstanceId::Node(node.connection().0),
             behaviour: node.behaviour(),
             role: Some(primary.map_or(Role::Primary, |_| Role::Replica)),
             requirepass: node.config().requirepass,

@@ -4,6 +4,7 @@
 //! reports the client's end of each connection as the run proceeds, and the trace supplies the
 //! server's end afterwards (`servers`). The model and real servers look the same from here.
 
+mod admission;
 mod attempt;
 mod caller;
 mod connection;
@@ -16,6 +17,7 @@ mod servers;
 mod stalls;
 mod texts;
 
+pub(crate) use admission::ObservedTls;
 pub(crate) use attempt::{AttemptId, AttemptOutcome, RequestAttempt};
 pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
@@ -68,6 +70,10 @@ pub(crate) struct TrafficObserver {
     /// The attempts whose reply was late, each with the time from which the client waited in vain.
     pub delays: BTreeMap<AttemptId, Time>,
     pub setbacks: Vec<ConnectionSetback>,
+    /// By connection.
+    pub tls: BTreeMap<u32, ObservedTls>,
+    /// The user of each login that names one.
+    pub login_users: BTreeMap<ExternalRequestId, Arg>,
     /// The keys or channels of each request that consumes from them, by fingerprint.
     consumed_keys: BTreeMap<u64, Vec<Arg>>,
     pub waits: BTreeMap<ExternalRequestId, ObservedWait>,
@@ -132,18 +138,6 @@ impl TrafficObserver {
         self.consumed_keys
             .get(&attempt.fingerprint)
             .map_or(&[], Vec::as_slice)
-    }
-
-    /// Returns the program of each request that a server has answered with `WRONGPASS`.
-    pub(crate) fn programs_with_wrong_password(&self) -> impl Iterator<Item = usize> {
-        let requests = (0..self.texts.next_id().0).map(ExternalRequestId);
-        requests
-            .filter(|request| {
-                self.texts
-                    .reply(*request)
-                    .is_some_and(|reply| reply.starts_with("-WRONGPASS"))
-            })
-            .filter_map(|request| self.connection(self.texts.connection_of(request)).program)
     }
 
     /// Returns the way in which an attempt has failed, if it has.

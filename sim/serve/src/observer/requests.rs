@@ -70,6 +70,7 @@ impl TrafficObserver {
         } = *request;
 
         let id = self.texts.next_id();
+        self.record_login(id, args);
         let connection = &mut self.connections[number as usize];
         connection.requests += 1;
         connection.identity.observe(args);

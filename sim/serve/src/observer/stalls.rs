@@ -59,6 +59,12 @@ impl TrafficObserver {
             return is_overdue.then_some((StallKind::Dial, connection.opened_at..self.now));
         };
 
+        // Most libraries count a TLS handshake as a part of the dial.
+        if let Some(since) = self.handshake_wait(number) {
+            let is_overdue = self.now > since + SHORTEST_STALL;
+            return is_overdue.then_some((StallKind::Dial, connection.opened_at..self.now));
+        }
+
         let state = self.open.get(&number)?;
         let oldest = state.awaited.front()?;
         let since = oldest.sent.max(state.last_reply_at).max(connected_at);

@@ -25,7 +25,7 @@ pub(crate) struct RequestTexts {
 }
 
 impl RequestTexts {
-    pub(super) fn next_id(&self) -> ExternalRequestId {
+    pub(crate) fn next_id(&self) -> ExternalRequestId {
         ExternalRequestId(self.reply_offsets.len() as u32)
     }
 

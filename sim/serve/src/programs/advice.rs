@@ -7,19 +7,25 @@ use rebound_sim::scenario::quoted;
 
 use crate::config::SessionConfig;
 
-pub(super) const NO_TLS: &str = "it began a TLS handshake, but the simulated servers have no TLS; \
-    turn TLS off for this test, for example with redis:// in place of rediss://";
-
-pub(super) const WRONG_PASSWORD: &str = "a server rejected its password; Rebound replaces those in \
-    server_config with password-1, password-2 and so on, so log in with REBOUND_PASSWORD, or choose \
-    the password of requirepass=yes with --env REBOUND_PASSWORD=VALUE";
+pub(super) const SIMULATED_DATE: &str = "it printed that something is not yet valid, and the \
+    simulated date is 1 January 2026; give its own certificates an earlier start, or issue them in the \
+    same command";
 
 pub(super) const BUFFERED_CALLS: &str = "its calls in REBOUND_CALLS take no time, so they were only \
     counted; write each line at once, without a buffer";
 
-/// Returns whether the first bytes of a connection are a TLS handshake record (RFC 8446, 5.1).
-pub(super) fn is_tls_handshake(bytes: &[u8]) -> bool {
-    matches!(bytes, [22, 3, 0..=4, ..])
+/// Returns whether a line has the words with which OpenSSL, Go, Java or rustls reject a certificate
+/// from the future.
+pub(super) fn mentions_future_certificate(line: &str) -> bool {
+    [
+        "not yet valid",
+        "NOT_YET_VALID",
+        "NotYetValid",
+        "not valid yet",
+        "NotValidYet",
+    ]
+    .iter()
+    .any(|words| line.contains(words))
 }
 
 pub(super) fn unknown_name(config: &SessionConfig, name: &str) -> String {

@@ -28,7 +28,6 @@ pub(super) type SocketOfProgram = (usize, ProgramSocket);
 struct OpenEndpoint {
     socket: SocketOfProgram,
     window: SendWindow,
-    has_written: bool,
     /// The bytes that it has read since its last window update.
     newly_read: usize,
     /// The segments on their way from another program. An empty one is a half-close.
@@ -92,7 +91,6 @@ impl ProgramConnectionTable {
         let end = OpenEndpoint {
             socket,
             window: SendWindow::default(),
-            has_written: false,
             newly_read: 0,
             arriving: VecDeque::new(),
         };
@@ -130,12 +128,6 @@ impl ProgramConnectionTable {
         }
     }
 
-    /// Returns whether a socket leads to a server, and has sent nothing yet.
-    pub(super) fn is_new_server_connection(&mut self, socket: SocketOfProgram) -> bool {
-        self.end_of(socket)
-            .is_some_and(|(endpoint, end)| endpoint.slot().is_some() && !end.has_written)
-    }
-
     /// Counts bytes that have entered a socket's send buffer, and returns its end.
     fn count_sent(
         &mut self,
@@ -149,7 +141,6 @@ impl ProgramConnectionTable {
 
         let (endpoint, end) = self.end_of(socket)?;
         end.window.on_write(now, count);
-        end.has_written = true;
         self.sending.insert(endpoint);
         Some(endpoint)
     }

@@ -8,9 +8,11 @@ use rebound_host::programs::ProgramMachine;
 use rebound_sim::scenario::portable_file_name;
 use rebound_sim::scenario::programs::{ConnectionWaits, ProgramDependencies, ProgramExecution};
 
+use super::rejections::ProgramRejections;
 use super::routes::ProgramRoute;
 use super::{ListedProgram, ProgramSet};
 use crate::commands::ServerKind;
+use crate::config::SessionConfig;
 use crate::observer::TrafficObserver;
 
 /// The executions of one program that have ended in a run.
@@ -46,12 +48,17 @@ impl EndedExecutions {
     }
 }
 
-/// Returns the ended executions of each program.
+/// Returns the ended executions of each program, and adds its rejections to its warnings.
 pub(super) fn executions_of(
+    config: &SessionConfig,
     programs: &[ListedProgram],
     traffic: &TrafficObserver,
 ) -> Vec<Vec<ProgramExecution>> {
-    let of_program = |(index, ListedProgram { ended, .. }): (usize, &ListedProgram)| {
+    let of_program = |(index, program): (usize, &ListedProgram)| {
+        let rejections = ProgramRejections::of(config, traffic, index);
+        program.report().warnings.extend(rejections.warnings);
+
+        let ended = &program.ended;
         let mut executions = ended
             .summaries
             .lock()
@@ -60,6 +67,8 @@ pub(super) fn executions_of(
         for execution in &mut executions {
             let dependencies = &mut execution.dependencies;
             dependencies.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
+            dependencies.tls_obstacle = rejections.tls_obstacle.clone();
+            dependencies.login_obstacle = rejections.login_obstacle.clone();
             add_connections(dependencies, traffic, index);
         }
         executions

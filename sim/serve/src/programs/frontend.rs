@@ -67,6 +67,13 @@ impl<'a> ProgramClientIo<'a> {
         self.error.map_or(Ok(()), Err)
     }
 
+    /// Kills the programs of a run that starts over.
+    pub(super) fn discard(self) {
+        for instance in self.instances.into_iter().flatten() {
+            instance.discard();
+        }
+    }
+
     /// Returns the earliest turn, with its program's index.
     fn next_turn(&self) -> Option<(Time, usize)> {
         let instances = self.instances.iter().enumerate();

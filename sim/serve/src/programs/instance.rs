@@ -17,7 +17,7 @@ use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent, Pro
 
 use super::connections::ProgramConnectionTable;
 use super::routes::{ProgramRoute, ProgramRoutes};
-use super::{ListedProgram, advice};
+use super::{ListedProgram, advice, trust};
 use crate::addresses::{ServerAddresses, host_name_variables};
 use crate::config::SessionConfig;
 use crate::control::CONTROL_ADDRESS;
@@ -44,6 +44,8 @@ pub(super) enum ProgramStatus {
 pub(super) struct ProgramInstance<'a> {
     pub machine: ProgramMachine,
     pub is_paused: bool,
+    /// True if another execution replaces this one, which then leaves no files and no summary.
+    is_discarded: bool,
     /// The configuration with its own group.
     config: SessionConfig,
     routes: ProgramRoutes,
@@ -97,11 +99,17 @@ impl<'a> ProgramInstance<'a> {
                 .variables
                 .push(("REBOUND_CONTROL".to_owned(), CONTROL_ADDRESS.to_string()));
         }
+        if config.plan.tls().is_some() {
+            let ca_files = program.report().tls_ca_files.clone();
+            trust::add_authority(&mut options, &program.command, &ca_files)
+                .map_err(|error| ProgramError::caused_by(&error))?;
+        }
 
         options.wall_clock = wall_clock.unwrap_or(Duration::millis(config.unix_ms.unsigned_abs()));
         Ok(ProgramInstance {
             machine: ProgramMachine::start(&program.command, options)?,
             is_paused: false,
+            is_discarded: false,
             config: program_config,
             routes: ProgramRoutes::new(config),
             program,
@@ -131,6 +139,12 @@ impl<'a> ProgramInstance<'a> {
             .unwrap_or(self.config.plan.program_deadline() + EXIT_GRACE);
         self.kill_at = Some(latest.min(now + grace));
         self.machine.terminate();
+    }
+
+    /// Kills the program, because its run starts over.
+    pub(super) fn discard(mut self) {
+        self.is_discarded = true;
+        self.program.command.report_start_over();
     }
 
     pub(super) fn queue_dns_answer(&mut self, at: Time, socket: ProgramSocket, bytes: Vec<u8>) {
@@ -222,11 +236,6 @@ impl<'a> ProgramInstance<'a> {
                     process,
                 } => self.connect(socket, to, process, table),
                 ProgramOutput::Wrote { socket, bytes } => {
-                    if advice::is_tls_handshake(&bytes)
-                        && table.is_new_server_connection((index, socket))
-                    {
-                        self.warn(advice::NO_TLS.to_owned());
-                    }
                     table.write(now, (index, socket), thread, bytes);
                 }
                 ProgramOutput::Keepalive(socket, options) => {
@@ -243,6 +252,9 @@ impl<'a> ProgramInstance<'a> {
                     bytes,
                 } => table.push_event(index, ProgramEvent::DnsQuery { socket, bytes }),
                 ProgramOutput::Line(line) => {
+                    if advice::mentions_future_certificate(&line) {
+                        self.warn(advice::SIMULATED_DATE.to_owned());
+                    }
                     self.log(format!("prints: {line}"), table);
                     self.program.caller().printed.push((now, line));
                 }
@@ -396,6 +408,10 @@ impl<'a> ProgramInstance<'a> {
 
 impl Drop for ProgramInstance<'_> {
     fn drop(&mut self) {
+        if self.is_discarded {
+            return;
+        }
+
         let calls = self.machine.unsupported_calls();
         self.program.report().unsupported_calls.extend(calls);
         self.program

@@ -11,8 +11,10 @@ mod connections;
 mod ending;
 mod frontend;
 mod instance;
+mod rejections;
 mod routes;
 mod send_window;
+mod trust;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,7 +22,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use rebound_host::programs::ProgramCommand;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{
-    PASSWORD_VARIABLE, ProgramLauncher, ProgramReport, RunChoices,
+    CertificateScope, ProgramLauncher, ProgramReport, RunChoices,
 };
 use rebound_sim::valkey::Behaviour;
 
@@ -82,6 +84,16 @@ impl ProgramSet {
             program.report().address_map = mappings.to_vec();
         }
     }
+
+    /// Sets the values of `--tls` and `--tls-ca` for the programs that have been added.
+    #[doc(hidden)]
+    pub fn set_tls(&mut self, scope: Option<CertificateScope>, ca_files: &[String]) {
+        for program in &self.programs {
+            let mut report = program.report();
+            report.tls = scope;
+            report.tls_ca_files = ca_files.to_vec();
+        }
+    }
 }
 
 impl ProgramLauncher for ProgramSet {
@@ -92,11 +104,11 @@ impl ProgramLauncher for ProgramSet {
             .collect()
     }
 
-    fn password(&self) -> Option<String> {
+    fn variable(&self, name: &str) -> Option<String> {
         self.programs
             .first()?
             .command
-            .variable(PASSWORD_VARIABLE)
+            .variable(name)
             .map(str::to_owned)
     }
 
@@ -132,6 +144,16 @@ impl ProgramSet {
             )
             .map_err(|error| error.to_string())?;
 
+        // A runtime reads its trusted CAs when it starts, so a program that has turned out to use
+        // TLS must start over. Any other keeps its environment, and with it its trace.
+        if bridge.lacks_trust {
+            bridge.frontend.discard();
+            self.discard_run(&programs);
+            let mut trusting = Plan::clone(plan);
+            trusting.set_tls(Some(CertificateScope::All));
+            return self.execute(&Arc::new(trusting), behaviour, choices, may_start_over);
+        }
+
         // The run has revealed the node or slot of a request that the scenario acts on. Start over,
         // at most once, with the scenario aimed at it.
         if let Some(names) = bridge.request_names.take() {
@@ -143,13 +165,7 @@ impl ProgramSet {
             return self.execute(&Arc::new(aimed), behaviour, choices, false);
         }
 
-        for program in bridge.observer.programs_with_wrong_password() {
-            programs[program]
-                .report()
-                .warnings
-                .insert(advice::WRONG_PASSWORD.to_owned());
-        }
-
+        bridge.model.add_essential_housekeeping(&bridge.observer);
         let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
         bridge.frontend.finish()?;
@@ -164,7 +180,7 @@ impl ProgramSet {
             bridge.observer.callers.push(caller);
         }
 
-        let executions = ending::executions_of(&programs, &bridge.observer);
+        let executions = ending::executions_of(&config, &programs, &bridge.observer);
         let printed = bridge
             .observer
             .callers

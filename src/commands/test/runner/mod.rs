@@ -2,6 +2,7 @@
 
 mod copies;
 mod relay;
+mod repeats;
 mod toolchains;
 
 use std::path::{Path, PathBuf};

@@ -2,12 +2,13 @@
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use rebound_host::programs::{ProgramExit, ProgramListener};
 use rebound_sim::text::mask_secret_bytes;
 
 use super::copies::CopiedPaths;
+use super::repeats::RepeatedLines;
 use crate::exit::{Exit, Failure};
 use crate::output::ignore_broken_pipe;
 
@@ -17,6 +18,7 @@ const SIGNAL_EXIT_BASE: i32 = 128;
 pub struct ProgramRelay {
     pub is_transparent: bool,
     copies: CopiedPaths,
+    lines: Mutex<RepeatedLines>,
     exit: OnceLock<ProgramExit>,
     /// A failed write must not change the run, so it is reported afterwards.
     first_error: OnceLock<String>,
@@ -27,6 +29,7 @@ impl ProgramRelay {
         ProgramRelay {
             is_transparent,
             copies,
+            lines: Mutex::default(),
             exit: OnceLock::new(),
             first_error: OnceLock::new(),
         }
@@ -54,8 +57,12 @@ impl ProgramRelay {
         }
     }
 
+    fn lines(&self) -> MutexGuard<'_, RepeatedLines> {
+        self.lines.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     fn pass_on(&self, line: &[u8], mut stream: impl Write) -> io::Result<()> {
-        if self.is_transparent {
+        if self.is_transparent && self.lines().admit(line) {
             stream.write_all(&mask_secret_bytes(line))?;
             stream.flush()?;
         }
@@ -71,6 +78,10 @@ impl ProgramListener for ProgramRelay {
     fn on_standard_error(&self, line: &[u8]) {
         // There is no place left to report this error.
         let _ = self.pass_on(line, io::stderr());
+    }
+
+    fn on_start_over(&self) {
+        self.lines().start_over();
     }
 
     fn on_exit(&self, exit: ProgramExit) {

@@ -57,6 +57,14 @@ impl ClientAdviser<'_> {
                 | ReasonKind::Outage
                 | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls)
         );
+        if is_about_time || is_exit(reason) {
+            // No timeout or retry helps a client that cannot complete its handshake.
+            let mut executions = self.run.executions();
+            if let Some(obstacle) = executions.find_map(|one| one.dependencies.tls_obstacle.clone())
+            {
+                return vec![ProgramRemedy::FixTls(obstacle)];
+            }
+        }
         if is_about_time {
             remedies = self.of_delays();
         }

@@ -20,6 +20,8 @@ pub enum ProgramRemedy {
     Diagnosed(ClientRemedy),
     SetTimeouts(MissingTimeouts),
     Authenticate,
+    /// The warning about a TLS handshake that kept failing.
+    FixTls(String),
     CatchAndRetry,
     KeepJobs,
     MakeRequestsUnique,
@@ -39,6 +41,9 @@ impl ProgramRemedy {
     pub fn describe(&self, profile: &ClientProfile) -> String {
         if let Self::Untested(change) = self {
             return describe_untested(change);
+        }
+        if let Self::FixTls(warning) = self {
+            return format!("Correct the program's TLS settings: {warning}.");
         }
 
         let parts = self.parts(&profile.usage);
@@ -86,7 +91,7 @@ impl ProgramRemedy {
     fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
-            Self::Untested(_) => return Vec::new(),
+            Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),

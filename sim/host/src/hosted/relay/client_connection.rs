@@ -92,7 +92,8 @@ impl ServerSideClientConnection {
     pub(super) fn take_opaque_bytes(&mut self, context: &mut Context<'_>) -> Option<Vec<u8>> {
         let bytes = context.external.as_mut()?.opaque_bytes(self.slot);
         self.unread += bytes.len();
-        Some(bytes)
+        // A part of a TLS handshake has no bytes for the server.
+        (!bytes.is_empty()).then_some(bytes)
     }
 
     /// Records that the server has read `bytes` bytes.

@@ -60,6 +60,7 @@ impl TracedKernel {
                     ),
                     Err(error) => files.push((host_path, Err(error))),
                 },
+                Ok(_) if self.filesystem.provided.contains(&host_path) => {}
                 Ok(metadata) if !metadata.is_file() || machine_files::is_generated(&host_path) => {}
                 result => files.push((host_path, result.map(|_| source))),
             }

@@ -8,7 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
-use crate::traced::TracedKernelOptions;
+use crate::traced::{TracedKernel, TracedKernelOptions};
 
 /// The starts of the paths that are hidden. The last holds the IDs of the real machine's JVMs.
 const HIDDEN_PREFIXES: [&str; 8] = [
@@ -138,6 +138,23 @@ impl OverlayFileSystem {
             let placeholder = self.write_machine_file(&Path::new("/usr/bin").join(name), b"")?;
             fs::set_permissions(placeholder, Permissions::from_mode(0o755))?;
         }
+        Ok(())
+    }
+}
+
+impl TracedKernel {
+    /// Shows the program `contents` at a canonical path of the real machine, whether or not a file
+    /// is there. It is never among the [written files](Self::written_files).
+    ///
+    /// # Errors
+    /// If the private copy cannot be written, or the path is on a volume, which has no copies.
+    pub fn provide_file(&mut self, host_path: &Path, contents: &[u8]) -> io::Result<()> {
+        let filesystem = &mut self.filesystem;
+        if filesystem.volume_of(host_path).is_some() {
+            return Err(io::ErrorKind::ReadOnlyFilesystem.into());
+        }
+        fs::write(filesystem.prepare_private_path(host_path)?, contents)?;
+        filesystem.provided.insert(host_path.to_owned());
         Ok(())
     }
 }

@@ -124,6 +124,8 @@ pub(super) struct OverlayFileSystem {
     known_directories: RefCell<BTreeSet<OsString>>,
     /// The host paths of the user's files that the program has opened or executed.
     opened: RefCell<BTreeSet<PathBuf>>,
+    /// The host paths of the files that the caller has provided. They never leave the machine.
+    provided: BTreeSet<PathBuf>,
     /// True if a JVM's class-data archive is among them.
     has_class_archive: Cell<bool>,
     policy: &'static FilePolicy,
@@ -179,6 +181,7 @@ impl OverlayFileSystem {
             removed: BTreeSet::new(),
             known_directories: Default::default(),
             opened: Default::default(),
+            provided: BTreeSet::new(),
             has_class_archive: Cell::new(false),
             policy: options.file_policy,
             inodes: InodeTable::default(),

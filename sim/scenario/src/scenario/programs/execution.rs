@@ -43,6 +43,10 @@ pub struct ProgramDependencies {
     /// True if it dialled a port on `localhost` that always leads to the same server.
     pub dials_fixed_port: bool,
     pub dials_sentinel: bool,
+    /// The warning about a TLS handshake that failed, if that server never served it afterwards.
+    pub tls_obstacle: Option<String>,
+    /// The same for a login.
+    pub login_obstacle: Option<String>,
 }
 
 /// The child processes with one command that ended with the same failing status.

@@ -15,9 +15,9 @@ pub trait ProgramLauncher: Debug + Send + Sync {
     /// Describes each program, as of the runs so far.
     fn reports(&self) -> Vec<ProgramReport>;
 
-    /// Returns the password that the command line has chosen for nodes with `requirepass`.
+    /// Returns the value of a variable that the command line has set, such as a password.
     #[doc(hidden)]
-    fn password(&self) -> Option<String> {
+    fn variable(&self, _name: &str) -> Option<String> {
         None
     }
 

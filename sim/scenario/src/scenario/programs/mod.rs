@@ -15,6 +15,7 @@ mod report;
 pub mod requests;
 #[doc(hidden)]
 pub mod sockets;
+mod tls;
 mod waits;
 
 #[doc(hidden)]
@@ -22,6 +23,8 @@ pub use address_map::AddressMapping;
 pub use execution::{FailedChild, ProgramDependencies, ProgramExecution};
 pub use interface::{ProgramEvent, ProgramInput, ProgramLauncher, RunChoices};
 pub use report::{ProgramReport, split_program_option};
+#[doc(hidden)]
+pub use tls::CertificateScope;
 #[doc(hidden)]
 pub use waits::{ConnectionStall, ConnectionWaits, StallKind};
 
@@ -66,6 +69,7 @@ pub struct ProgramPlan {
     /// The plan before the execution, if this one holds a recording.
     pub unrecorded: Option<Arc<Plan>>,
     address_map: Vec<AddressMapping>,
+    tls: Option<CertificateScope>,
     /// The recorded clients of each program.
     clients: Vec<Vec<ExternalClientIdentity>>,
     /// The recorded executions of each program.
@@ -81,7 +85,8 @@ impl Plan {
     /// Returns this plan with a program in place of each group that `launcher` targets.
     ///
     /// # Errors
-    /// If a target is not one of the groups, or an address is mapped to no server.
+    /// If a target is not one of the groups, an address is mapped to no server, or the variable of
+    /// a password is missing.
     pub fn with_programs(&self, launcher: Arc<dyn ProgramLauncher>) -> Result<Plan, ScenarioError> {
         let programs = launcher.reports();
         let targets: Vec<&str> = programs.iter().map(|program| &*program.group).collect();
@@ -99,8 +104,9 @@ impl Plan {
 
         let mut plan = self.clone();
         if self.password.is_none() && self.nodes.iter().any(|node| node.config.requirepass) {
-            plan.password = launcher.password();
+            plan.password = launcher.variable(PASSWORD_VARIABLE);
         }
+        plan.fill_in_passwords(&|name| launcher.variable(name))?;
 
         plan.groups = origins
             .iter()
@@ -144,6 +150,7 @@ impl Plan {
             first_group,
             address_map: self
                 .resolve_address_map(programs.first().map_or(&[], |first| &first.address_map))?,
+            tls: programs.first().and_then(|first| first.tls),
             unrecorded: None,
             clients: Vec::new(),
             executions: Vec::new(),
@@ -178,10 +185,12 @@ impl Plan {
     /// # Errors
     /// If the variant lacks a program's group.
     pub fn with_programs_of(self, original: &Plan) -> Result<Plan, ScenarioError> {
-        match original.programs() {
-            Some(programs) => self.with_programs(Arc::clone(&programs.launcher)),
-            None => Ok(self),
-        }
+        let Some(programs) = original.programs() else {
+            return Ok(self);
+        };
+        let mut plan = self.with_programs(Arc::clone(&programs.launcher))?;
+        plan.set_tls(programs.tls);
+        Ok(plan)
     }
 
     /// Returns the plan whose groups are those of the scenario file.

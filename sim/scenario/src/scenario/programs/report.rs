@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::ProgramExecution;
+use super::{CertificateScope, ProgramExecution};
 use crate::scenario::Plan;
 
 /// A program that ran in the simulation.
@@ -30,6 +30,14 @@ pub struct ProgramReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub address_map: Vec<String>,
+    /// The hosts that the servers' certificates covered, if it was given their CA.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls: Option<CertificateScope>,
+    /// The values of `--tls-ca`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tls_ca_files: Vec<String>,
     /// The system calls that failed because Rebound does not simulate them.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub unsupported_calls: BTreeSet<String>,
@@ -71,7 +79,13 @@ pub fn split_program_option(text: &str) -> Option<(&str, &str)> {
     parts.filter(|(option, _)| {
         matches!(
             *option,
-            "--program" | "--program-hash" | "--map" | "--env" | "--plain-env"
+            "--program"
+                | "--program-hash"
+                | "--map"
+                | "--env"
+                | "--plain-env"
+                | "--tls"
+                | "--tls-ca"
         )
     })
 }
@@ -83,6 +97,9 @@ impl Plan {
             return Vec::new();
         };
         let mut reports = programs.launcher.reports();
+        for report in &mut reports {
+            report.tls = programs.tls;
+        }
         for (report, executions) in reports.iter_mut().zip(&programs.executions) {
             report.executions.clone_from(executions);
         }
@@ -126,6 +143,12 @@ impl Plan {
             }
             for mapping in &first.address_map {
                 options.push(format!("--map {mapping}"));
+            }
+            if let Some(scope) = first.tls {
+                options.push(format!("--tls {}", scope.name()));
+            }
+            for path in &first.tls_ca_files {
+                options.push(format!("--tls-ca {path}"));
             }
         }
         options

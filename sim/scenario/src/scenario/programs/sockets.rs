@@ -53,6 +53,8 @@ pub enum EndpointAction {
     /// It lets a real server send this many more bytes.
     OpenWindow(usize),
     Send(Message),
+    /// It has sent a part of a TLS handshake, which the server's process must answer.
+    AwaitHandshake,
     Close,
     Abort,
 }
