@@ -91,7 +91,7 @@ def test_the_environment_is_inherited_and_not_stored(run, pytester, monkeypatch)
         ("rebound.failover('crash'); rebound.wait_recovered()", "sent no data request"),
         ("shop.call('GET a')", "started no failover"),
         ("shop.survive(rebound); os._exit(0)", "did not finish"),
-        ("shop.survive(rebound); shop.call('SCARD a')", "Put valkey-server into PATH"),
+        ("shop.survive(rebound); shop.call('SCARD a')", "apt install valkey-server"),
         ("rebound.failover('crsh')", 'ReboundError: the failover "crsh"'),
     ],
 )

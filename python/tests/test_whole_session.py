@@ -154,7 +154,7 @@ def test_blocks(rebound): asyncio.run(wait(rebound))
 def test_a_command_that_the_model_lacks_is_a_usage_error(run):
     result = run(CRASH + "    shop.call('SCARD a')", "--rebound=dns")
     assert result.ret == pytest.ExitCode.USAGE_ERROR
-    result.stderr.fnmatch_lines(["*Put valkey-server into PATH*"])
+    result.stderr.fnmatch_lines(["*apt install valkey-server*"])
 
 
 def test_pytest_also_runs_as_the_command_of_rebound(run, pytester):

@@ -186,8 +186,26 @@ fn placeholders_keep_passwords_equal_or_different() {
     let [one, other] =
         ["canary", "other"].map(|it| load(&json!({"server_config": {"requirepass": it}})).unwrap());
     assert_eq!((one.hash, &one.written), (other.hash, &other.written));
+
+    let settings = [
+        "user=app on >canary",
+        "user=web on >canary",
+        "user=app on >canary ~*",
+    ];
+    let changed = one
+        .with_overrides(&settings.map(|text| text.parse().unwrap()))
+        .unwrap();
+    assert_eq!(
+        changed.written["server_config"]["user"],
+        json!([
+            "web on >${REBOUND_PASSWORD_WEB}",
+            "app on >${REBOUND_PASSWORD_APP} ~*"
+        ])
+    );
+    assert!(!format!("{changed:?} {}", changed.arguments()).contains("canary"));
+
     let error = one
-        .with_overrides(&["user=app on >canary".parse().unwrap()])
+        .with_overrides(&[r#"user=["app on >canary"]"#.parse().unwrap()])
         .unwrap_err()
         .to_string();
     assert!(

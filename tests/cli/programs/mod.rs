@@ -1,5 +1,6 @@
 //! `-- PROGRAM` and `--program`: the user's programs in virtual time, on the model.
 
+pub mod accounts;
 pub mod actors;
 mod adapters;
 pub mod advice;
@@ -24,6 +25,7 @@ mod rows;
 pub mod secrets;
 mod suite;
 mod test_suites;
+pub mod tls;
 mod transparent;
 mod trials;
 

@@ -140,8 +140,8 @@ fn a_mapping_is_part_of_replay_commands_and_checkpoints() {
 }
 
 #[test]
-fn an_unknown_name_an_unknown_port_and_tls_are_reported_with_their_fix() {
-    let script = r"say redis/6379 PING; say cache/7001 PING; say a/6379 $'\x16\x03\x01'; false";
+fn an_unknown_name_and_an_unknown_port_are_reported_with_their_fix() {
+    let script = "say redis/6379 PING; say cache/7001 PING; false";
     let text = output(
         &lab_of(json!({}), script),
         "run s.json --map cache:7000=a -- bash job.sh",
@@ -151,7 +151,6 @@ fn an_unknown_name_an_unknown_port_and_tls_are_reported_with_their_fix() {
         &text,
         &[
             "--map cache:7001=a",
-            "turn TLS off",
             "\"redis\" does not resolve",
             "--map redis:6379=a",
         ],

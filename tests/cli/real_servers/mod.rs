@@ -28,6 +28,7 @@ mod manual;
 mod misbehaving;
 mod owners;
 mod pod_networks;
+mod production;
 mod programs;
 mod protocol;
 mod retests;

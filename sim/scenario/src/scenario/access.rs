@@ -11,6 +11,8 @@ use super::{Plan, ServerSetting};
 /// The prefix of the ACL user and of the command names that Rebound keeps for itself.
 pub const RESERVED_NAME_PREFIX: &str = "rebound-";
 
+const DEFAULT_PASSWORD: &str = "rebound";
+
 /// The access settings of a node or a Sentinel.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
@@ -137,7 +139,15 @@ impl Plan {
 
     /// Returns the password that clients send, and that `"requirepass": true` stands for.
     pub fn shared_password(&self) -> &str {
-        self.password.as_deref().unwrap_or("rebound")
+        self.password.as_deref().unwrap_or(DEFAULT_PASSWORD)
+    }
+
+    /// Returns whether a node requires a password that the scenario does not name.
+    pub(super) fn leaves_password_open(&self) -> bool {
+        // With any access setting, validation has stored the default in `password`.
+        self.written["password"].is_null()
+            && self.shared_password() == DEFAULT_PASSWORD
+            && self.nodes.iter().any(|node| node.config.requirepass)
     }
 
     /// Returns the access settings with which a process starts.

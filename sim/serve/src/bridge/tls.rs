@@ -113,15 +113,18 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
 
         let new_ending = session.ending().filter(|_| !had_ended).cloned();
         let needs_answer = session.output().len() > queued_before;
-        self.observer
-            .on_tls_input(conn, session.requested_name(), new_ending.as_ref());
+        let requested_name = session.requested_name().map(str::to_owned);
 
         if !plain_text.is_empty() {
             self.write(conn, thread, &plain_text);
         }
+        // OpenSSL answers the death of a server with an alert, which is no failure of its own.
         if self.observer.connection(conn).closed.is_some() {
             return;
         }
+
+        self.observer
+            .on_tls_input(conn, requested_name, new_ending.as_ref());
         if plain_text.is_empty() {
             if self.is_real {
                 let relay = &mut self.connections[conn as usize].relay;
@@ -189,10 +192,17 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
     }
 
     /// Delivers the alert with which a running server ends a session, if the connection has one.
+    ///
+    /// Valkey sends no `close_notify` once its input has ended (`connTLSClose`, 8.0.1, tls.c).
     pub(super) fn end_tls_session(&mut self, conn: u32) {
-        if let Some(session) = self.tls_session(conn) {
+        let has_input_ended = self.connections[conn as usize].half_closed_by.is_some();
+        let Some(session) = self.tls_session(conn) else {
+            return;
+        };
+
+        if !has_input_ended {
             session.close();
-            self.send_bytes(conn, &[]);
         }
+        self.send_bytes(conn, &[]);
     }
 }

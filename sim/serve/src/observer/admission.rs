@@ -1,11 +1,14 @@
 //! Records the steps by which a connection gets ready for work: its TLS handshake and its login.
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::ExternalRequestId;
 use rebound_tls::TlsEnding;
 
-use super::TrafficObserver;
+use super::{ConnectionCloseCause, TrafficObserver};
 use crate::resp::Arg;
+
+/// The time within which a client has verified a certificate.
+const VERIFICATION_TIME: Duration = Duration::millis(100);
 
 /// The TLS of one connection.
 #[derive(Debug, Default)]
@@ -46,13 +49,11 @@ impl TrafficObserver {
     pub(crate) fn on_tls_input(
         &mut self,
         connection: u32,
-        requested_name: Option<&str>,
+        requested_name: Option<String>,
         new_ending: Option<&TlsEnding>,
     ) {
         let tls = self.tls.entry(connection).or_default();
-        if tls.requested_name.is_none() {
-            tls.requested_name = requested_name.map(str::to_owned);
-        }
+        tls.requested_name = requested_name;
 
         if let Some(ending) = new_ending {
             tls.ending = Some(ending.clone());
@@ -81,6 +82,41 @@ impl TrafficObserver {
         let tls = self.tls.entry(connection).or_default();
         tls.waits_since = None;
         tls.answered_at = Some(self.now);
+    }
+
+    /// Records the setback of a connection that has just closed, if its handshake had not succeeded.
+    pub(super) fn end_handshake(&mut self, connection: u32, cause: ConnectionCloseCause) {
+        if let Some(since) = self.handshake_wait(connection) {
+            if cause == ConnectionCloseCause::Server || self.is_late(connection, since) {
+                self.add_setback(connection, since);
+            }
+        } else if self.has_silently_rejected_name(connection) {
+            self.add_setback(connection, self.now);
+        }
+    }
+
+    /// Returns whether a client has closed a connection right after the certificate, without a request.
+    /// Node.js rejects a certificate that way, but a health check looks the same.
+    pub(crate) fn has_left_after_certificate(&self, number: u32) -> bool {
+        let connection = self.connection(number);
+        let answered_at = self.tls.get(&number).and_then(|tls| tls.answered_at);
+        let (Some((closed_at, cause)), Some(answered_at)) = (connection.closed, answered_at) else {
+            return false;
+        };
+
+        cause != ConnectionCloseCause::Server
+            && connection.requests == 0
+            && self.handshake_wait(number).is_none()
+            && closed_at <= answered_at + VERIFICATION_TIME
+    }
+
+    /// Returns whether such a close counts as a failed dial. It does where a certificate can be wrong
+    /// for only some connections, because the client would otherwise seem idle during its outage.
+    pub(crate) fn has_silently_rejected_name(&self, number: u32) -> bool {
+        let cause = self.connection(number).closed.map(|(_, cause)| cause);
+        self.certifies_only_names
+            && cause == Some(ConnectionCloseCause::Client)
+            && self.has_left_after_certificate(number)
     }
 
     /// Returns the start of a client's present wait in a handshake.

@@ -177,11 +177,7 @@ impl TrafficObserver {
         self.connections[number as usize].closed = Some((self.now, cause));
         let mut state = self.open.remove(&number).unwrap_or_default();
         let is_lost = cause == ConnectionCloseCause::Server;
-        if let Some(since) = self.handshake_wait(number)
-            && (is_lost || self.is_late(number, since))
-        {
-            self.add_setback(number, since);
-        }
+        self.end_handshake(number, cause);
         if let Some(first) = state.awaited.front() {
             let held_until = state.held_until(first);
             self.connections[number as usize].held_until = held_until;

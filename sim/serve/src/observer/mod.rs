@@ -34,6 +34,7 @@ use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::observed::FailureKind;
+use rebound_sim::scenario::programs::CertificateScope;
 use rebound_sim::valkey::{ExternalRequestId, Redirect, WriteId};
 
 use self::connection::OpenConnectionState;
@@ -72,6 +73,8 @@ pub(crate) struct TrafficObserver {
     pub setbacks: Vec<ConnectionSetback>,
     /// By connection.
     pub tls: BTreeMap<u32, ObservedTls>,
+    /// True with `--tls names`.
+    certifies_only_names: bool,
     /// The user of each login that names one.
     pub login_users: BTreeMap<ExternalRequestId, Arg>,
     /// The keys or channels of each request that consumes from them, by fingerprint.
@@ -110,6 +113,7 @@ impl TrafficObserver {
                 .times(HEALTHY_ROUND_TRIPS)
         };
         TrafficObserver {
+            certifies_only_names: config.plan.tls() == Some(CertificateScope::Names),
             healthy_latencies: groups.map(latency).collect(),
             ..TrafficObserver::default()
         }

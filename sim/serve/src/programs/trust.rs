@@ -7,6 +7,7 @@ use rebound_host::programs::{ProgramCommand, ProgramMachineOptions};
 use rebound_sim::scenario::quoted;
 use rebound_tls::trust::{self, UnknownTrustFormat};
 
+const DIRECTORY: &str = "/_tls";
 const PEM_FILE: &str = "/_tls/ca.pem";
 const JAVA_TRUST_STORE: &str = "/_tls/ca.p12";
 
@@ -14,6 +15,7 @@ const JAVA_TRUST_STORE: &str = "/_tls/ca.p12";
 /// and `rustls-native-certs`.
 const PEM_VARIABLES: [&str; 3] = ["DENO_CERT", "NODE_EXTRA_CA_CERTS", "SSL_CERT_FILE"];
 
+const DIRECTORY_VARIABLE: &str = "SSL_CERT_DIR";
 const JAVA_VARIABLE: &str = "JAVA_TOOL_OPTIONS";
 
 #[derive(Debug, thiserror::Error)]
@@ -53,6 +55,11 @@ pub(super) fn add_authority(
             Some(file) => files.push(file),
             None => variables.push((name.to_owned(), PEM_FILE.to_owned())),
         }
+    }
+
+    // Go would also parse each of the system's CAs.
+    if command.variable(DIRECTORY_VARIABLE).is_none() {
+        variables.push((DIRECTORY_VARIABLE.to_owned(), DIRECTORY.to_owned()));
     }
 
     // The last value of a property applies.

@@ -57,7 +57,7 @@ impl ClientAdviser<'_> {
                 | ReasonKind::Outage
                 | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls)
         );
-        if is_about_time || is_exit(reason) {
+        if is_about_time || is_exit(reason) || reason.kind() == ReasonKind::StoppedEarly {
             // No timeout or retry helps a client that cannot complete its handshake.
             let mut executions = self.run.executions();
             if let Some(obstacle) = executions.find_map(|one| one.dependencies.tls_obstacle.clone())

@@ -103,8 +103,10 @@ impl Plan {
         let first_group = origins.len();
 
         let mut plan = self.clone();
-        if self.password.is_none() && self.nodes.iter().any(|node| node.config.requirepass) {
-            plan.password = launcher.variable(PASSWORD_VARIABLE);
+        if self.leaves_password_open()
+            && let Some(password) = launcher.variable(PASSWORD_VARIABLE)
+        {
+            plan.password = Some(password);
         }
         plan.fill_in_passwords(&|name| launcher.variable(name))?;
 

@@ -144,9 +144,7 @@ fn describe(traffic: &ProgramTraffic<'_>, rejected: &RejectedRequest<'_>) -> Str
     let password_setting = match process {
         InstanceId::Sentinel(_) => "--set sentinel:requirepass=PASSWORD",
         InstanceId::Node(_) if rejected.error == LoginError::WrongPassword => {
-            "--set requirepass=PASSWORD in `test`, or else with --set requirepass=yes --env \
-             REBOUND_PASSWORD=PASSWORD; a password in server_config becomes a placeholder such as \
-             password-1"
+            "--set requirepass=PASSWORD in `test`, or log in with REBOUND_PASSWORD"
         }
         InstanceId::Node(_) => "--set requirepass=PASSWORD",
     };
