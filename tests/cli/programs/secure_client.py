@@ -11,6 +11,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--plain", action="store_true")
 parser.add_argument("--tls12", action="store_true")
 parser.add_argument("--verify-afterwards", action="store_true", help="as Node.js does")
+parser.add_argument("--reconnect", action="store_true", help="for each call")
 parser.add_argument("--ca")
 parser.add_argument("--host", default=os.environ["REBOUND_HOST"])
 parser.add_argument("--login", help="the words after AUTH")
@@ -82,6 +83,8 @@ while time.monotonic() < end and calls != options.calls:
         connection.call("CLIENT CAPA redirect")
         connection.call(f"SET order:{calls} paid")
         report("served again" if any("failed" in line for line in reported) else "served")
+        if options.reconnect:
+            connection = None
     except OSError as error:
         report(f"failed: {error}")
         connection = None

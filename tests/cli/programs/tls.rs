@@ -88,6 +88,28 @@ fn a_handshake_stalls_at_a_frozen_node() {
 }
 
 #[test]
+fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
+    let lab = lab_with(json!([]));
+    let test = |options: &str| {
+        let test = "test --behaviour 9.1 --max-time 0 --duration 5s";
+        let client = format!("{CLIENT} --timeout 1000 --reconnect");
+        output(&lab, &format!("{test} {options} -- {client}"), 1)
+    };
+
+    // After a reply, the next handshake is the first to meet the frozen node.
+    test("--failover frozen-primary");
+    lab.shell("sed s/before-execution/after-reply/ $(ls rebound-test/* | head -1) > after.json");
+    assert_in_order(
+        &test("after.json --failover drill"),
+        &[
+            "stuck-client",
+            "no answer from `old`",
+            "Give up a connection attempt",
+        ],
+    );
+}
+
+#[test]
 fn a_test_has_the_same_results_as_without_tls() {
     assert_same_results_as_without_tls("--behaviour 9.1");
 }

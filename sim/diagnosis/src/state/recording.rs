@@ -10,6 +10,7 @@ use rebound_engine::{CompactSort, Time};
 use rebound_net::{HostId, OutgoingMessage, TcpEvent};
 use rebound_scenario::results::ReadOrWrite;
 use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::programs::sockets::is_handshake_message;
 use rebound_server::valkey::{
     Addr, ErrorKind, Gate, HashSlot, Message, NodeId, RedirectKind, Reply, ServerEvent,
 };
@@ -313,6 +314,11 @@ impl Sink for OutageRecorder<'_> {
             && let Some(history) = self.history_at(sent.from)
         {
             let event = history.traffic.decode_request(sent.conn, sent.to, request);
+            history.push(sent.at, ClientChange::Traffic(event));
+        } else if is_handshake_message(sent.message)
+            && let Some(history) = self.history_at(sent.from)
+        {
+            let event = history.traffic.decode_handshake(sent.conn, sent.to);
             history.push(sent.at, ClientChange::Traffic(event));
         }
     }

@@ -7,6 +7,7 @@ use rebound_client::CommandOutcome;
 use rebound_engine::Time;
 use rebound_net::{ConnId, ConnectFailure, HostId, TcpEvent};
 use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::programs::sockets::is_handshake_message;
 use rebound_server::valkey::{CommandKind, ErrorKind, Message, NodeId, Reply, Request, RequestTag};
 
 /// A command of the application. Resends keep its number.
@@ -109,6 +110,11 @@ impl TrafficDecoder {
         TrafficEvent::Sent(self.connection(conn, to), self.command(request.tag))
     }
 
+    /// Returns the event for a part of a TLS handshake, which counts as a request of the library.
+    pub(crate) fn decode_handshake(&self, conn: ConnId, to: HostId) -> TrafficEvent {
+        TrafficEvent::Sent(self.connection(conn, to), None)
+    }
+
     pub(crate) fn decode(&mut self, at: Time, event: &TcpEvent<Message>) -> Option<TrafficEvent> {
         Some(match *event {
             TcpEvent::Dialled { conn, to, .. } => {
@@ -138,6 +144,18 @@ impl TrafficDecoder {
                 over: self.connection(conn, from),
                 command: self.command(tag),
                 reply,
+                sent_at,
+            },
+            TcpEvent::Delivered {
+                conn,
+                from,
+                message,
+                sent_at,
+                ..
+            } if is_handshake_message(message) => TrafficEvent::Replied {
+                over: self.connection(conn, from),
+                command: None,
+                reply: Reply::Ok,
                 sent_at,
             },
             TcpEvent::Delivered { .. } => return None,

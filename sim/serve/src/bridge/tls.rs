@@ -7,7 +7,9 @@
 use std::collections::BTreeSet;
 
 use rebound_sim::dns::{command_line_host_ip, program_ip, simulated_ip};
-use rebound_sim::scenario::programs::sockets::{EndpointAction, HALF_CLOSE, ProgramEndpoint};
+use rebound_sim::scenario::programs::sockets::{
+    EndpointAction, HALF_CLOSE, ProgramEndpoint, handshake_message,
+};
 use rebound_sim::scenario::programs::{CertificateScope, ProgramEvent};
 use rebound_sim::valkey::Message;
 use rebound_tls::{CertifiedHost, TlsAcceptor, TlsEnding, TlsSession, begins_handshake};
@@ -112,7 +114,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let plain_text = session.receive(bytes);
 
         let new_ending = session.ending().filter(|_| !had_ended).cloned();
-        let needs_answer = session.output().len() > queued_before;
+        let needs_answer = new_ending.is_none() && session.output().len() > queued_before;
         let requested_name = session.requested_name().map(str::to_owned);
 
         if !plain_text.is_empty() {
@@ -130,7 +132,12 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let relay = &mut self.connections[conn as usize].relay;
                 relay.outgoing.push_back(Vec::new());
             }
-            self.forward(conn, opaque_message(bytes));
+            let message = if needs_answer {
+                handshake_message(bytes)
+            } else {
+                opaque_message(bytes)
+            };
+            self.forward(conn, message);
         }
 
         if let Some(ending) = new_ending {
@@ -166,7 +173,7 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
             return None;
         }
 
-        let message = opaque_message(output);
+        let message = handshake_message(output);
         self.connections[conn as usize].relay.push_empty_piece();
         Some(message)
     }

@@ -8,6 +8,22 @@ use rebound_server::valkey::Message;
 /// The segment that stands for the FIN of a half-close. The network's own FIN ends both directions.
 pub const HALF_CLOSE: Message = Message::Bytes { len: 0, sum: 0 };
 
+/// The checksum that marks a segment as a question or an answer in a TLS handshake.
+const HANDSHAKE_SUM: u32 = u32::MAX;
+
+/// Returns the segment for a part of a TLS handshake that needs an answer, or for that answer.
+pub fn handshake_message(bytes: &[u8]) -> Message {
+    Message::Bytes {
+        len: bytes.len() as u32,
+        sum: HANDSHAKE_SUM,
+    }
+}
+
+/// Returns whether a message is from [`handshake_message`].
+pub fn is_handshake_message(message: Message) -> bool {
+    matches!(message, Message::Bytes { sum, .. } if sum == HANDSHAKE_SUM)
+}
+
 /// A program's end of a connection. Connections between programs are numbered from zero, in the order
 /// in which they were opened.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
