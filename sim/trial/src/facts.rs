@@ -9,7 +9,9 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
 
+use crate::churn::ProgramChurn;
 use crate::figures::FailoverFigures;
+use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
 use crate::tally::{HarmTally, MeasuredOutage};
 
@@ -22,6 +24,10 @@ pub struct TrialFacts {
     /// The findings of all runs, the most important first.
     pub findings: Vec<FindingFact>,
     pub checks_off: Vec<CheckId>,
+    /// Present if the clients are programs.
+    pub churn: Option<ProgramChurn>,
+    /// The clause that says what kept a failed test from being served when it ended.
+    pub final_obstacle: Option<String>,
     /// The reason why the failover did not meet the clients.
     pub miss: Option<TrialMiss>,
     /// True if a replica should have been promoted.
@@ -34,6 +40,10 @@ pub struct TrialFacts {
     pub silences: Vec<(String, RequestSilence)>,
     /// The signs that a client was unserved for longer than the figures show.
     pub hidden_outages: Vec<HiddenOutage>,
+    /// The messages that the fault has added to a program's output, if it also ran without one.
+    pub output: Option<NewOutput>,
+    /// The client's part of a test's outage until the end of a fault that the outage outlasted.
+    pub wait_until_fault_end: Duration,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
 }

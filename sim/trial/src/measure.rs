@@ -11,6 +11,7 @@ use rebound_server::valkey::Behaviour;
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
 use crate::observation::TrialRun;
+use crate::output::NewOutput;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
 use crate::tally::MeasuredOutage;
@@ -33,6 +34,8 @@ pub struct MeasuredTrial {
     pub followed_for: Option<Duration>,
     /// The kinds of request that a program neglected. The caller adds them.
     pub silences: Vec<(String, RequestSilence)>,
+    /// The messages that the fault has added to a program's output. The caller adds them too.
+    pub output: Option<NewOutput>,
     pub intent: FailoverIntent,
 }
 
@@ -45,11 +48,19 @@ impl MeasuredTrial {
             .map(|(request, _)| request.as_str())
     }
 
-    /// Returns whether the program resumed a regular request after a long pause.
-    pub fn has_paused(&self, request: &str) -> bool {
-        let mut silences = self.silences.iter();
-        silences
-            .any(|(own, silence)| own == request && matches!(silence, RequestSilence::Paused(_)))
+    /// Returns whether the program resumed a regular request that had stopped in a `shorter` trial:
+    /// after a long pause, or after an outage whose end that trial did not reach.
+    pub fn has_resumed(&self, request: &str, shorter: &MeasuredTrial) -> bool {
+        let silence = self.silences.iter().find(|(own, _)| own == request);
+        match silence {
+            Some((_, RequestSilence::Paused(_))) => true,
+            Some((_, RequestSilence::Stopped(_))) => false,
+            None => {
+                let is_longer =
+                    self.figures.outage_ns > shorter.figures.outage_ns + REACTION_TIME.0;
+                self.figures.recovered && is_longer
+            }
+        }
     }
 }
 
@@ -163,6 +174,7 @@ impl Trial {
             figures,
             followed_for,
             silences: Vec::new(),
+            output: None,
             intent: self.intent,
         })
     }

@@ -1,6 +1,6 @@
 //! The record of one run of a trial, and the sink that collects it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -11,12 +11,13 @@ use rebound_diagnosis::state::DeploymentState;
 use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
 use rebound_scenario::results::{
     Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
 };
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
-use rebound_server::valkey::{NodeId, Role};
+use rebound_server::valkey::NodeId;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -49,9 +50,17 @@ pub struct TrialRun {
     /// The first restart of a node.
     pub(crate) restarted_at: Option<Time>,
     pub(crate) has_fault: bool,
+    /// The last start or end of a fault.
+    pub(crate) last_fault_at: Option<Time>,
+    /// The nodes whose processes do not run at the end.
+    pub(crate) stopped_nodes: BTreeSet<NodeId>,
     /// The nodes whose hosts are down at the end.
     pub(crate) dead_hosts: Vec<NodeId>,
     pub(crate) lost_by_probes: u64,
+    /// The times of the programs' connection attempts.
+    pub(crate) dials: Vec<Time>,
+    /// The pauses after a failure that the program also makes without the fault.
+    pub(crate) idle_periods: Vec<Range<Time>>,
 }
 
 impl TrialRun {
@@ -131,9 +140,8 @@ pub fn last_contact(plan: &Plan) -> Time {
 
 /// The sink that collects a [`TrialRun`].
 pub struct TrialObserver {
-    /// The nodes until the first promotion, or the whole deployment if it `follows_state`.
+    /// The nodes until the first promotion.
     state: DeploymentState,
-    follows_state: bool,
     /// The worst outages, each with the time since which its client has been busy with failures.
     pub(crate) outages: Vec<(ClientOutage, Time)>,
     /// The end of each outage including think time, by its client, kind and start.
@@ -142,41 +150,29 @@ pub struct TrialObserver {
     pub(crate) promoted_at: Option<Time>,
     restarted_at: Option<Time>,
     has_fault: bool,
+    last_fault_at: Option<Time>,
+    stopped_nodes: BTreeSet<NodeId>,
     dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
+    dials: Vec<Time>,
 }
 
 impl TrialObserver {
     pub fn new(plan: &Arc<Plan>) -> TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.behaviour),
-            follows_state: false,
             outages: Vec::new(),
             served_again: BTreeMap::new(),
             step_times: BTreeMap::new(),
             promoted_at: None,
             restarted_at: None,
             has_fault: false,
+            last_fault_at: None,
+            stopped_nodes: BTreeSet::new(),
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
+            dials: Vec::new(),
         }
-    }
-
-    pub(crate) fn with_final_state(plan: &Arc<Plan>) -> TrialObserver {
-        TrialObserver {
-            follows_state: true,
-            ..TrialObserver::new(plan)
-        }
-    }
-
-    /// Returns the number of running primaries in each shard.
-    pub(crate) fn primaries_by_shard(&self) -> Vec<u32> {
-        let mut primaries = BTreeMap::<_, u32>::new();
-        for (id, node) in self.state.nodes() {
-            *primaries.entry(self.state.plan.shard_of(id)).or_default() +=
-                u32::from(node.up && node.is.role == Role::Primary);
-        }
-        primaries.into_values().collect()
     }
 
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.
@@ -211,8 +207,12 @@ impl TrialObserver {
             promoted_at: self.promoted_at,
             restarted_at: self.restarted_at,
             has_fault: self.has_fault,
+            last_fault_at: self.last_fault_at,
+            stopped_nodes: self.stopped_nodes,
             dead_hosts: self.dead_hosts,
             lost_by_probes: self.lost_by_probes,
+            dials: self.dials,
+            idle_periods: Vec::new(),
         })
     }
 }
@@ -243,7 +243,7 @@ impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
         let may_be_promotion =
             self.promoted_at.is_none() && matches!(record.event, Event::Node(..));
-        if self.follows_state || may_be_promotion {
+        if may_be_promotion {
             self.state.observe(record);
         }
 
@@ -257,6 +257,7 @@ impl Sink for TrialObserver {
             }
             Event::Fault { kind, from, .. } => {
                 self.has_fault = true;
+                self.last_fault_at = Some(record.at);
 
                 let node = self.state.plan.node_at(from);
                 if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
@@ -267,9 +268,24 @@ impl Sink for TrialObserver {
                 {
                     self.dead_hosts.push(node);
                 }
+
+                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
+                    self.stopped_nodes.retain(|stopped| Some(*stopped) != node);
+                } else if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
+                    self.stopped_nodes.extend(node);
+                }
             }
             Event::Sentinel { what, .. } => {
                 self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+            }
+            Event::Net(TcpEvent::Dialled { from, .. }) => {
+                let plan = &self.state.plan;
+                if plan
+                    .client_at(from)
+                    .is_some_and(|client| plan.is_external(client))
+                {
+                    self.dials.push(record.at);
+                }
             }
             Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
         }

@@ -14,6 +14,7 @@ use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::rhythm::RequestRhythm;
 
+use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
 use crate::advice::client::ClientProfile;
@@ -29,7 +30,7 @@ pub(super) const WIND_DOWN: Duration = Duration::secs(3);
 const MAX_PATTERNS: usize = 8;
 
 /// The most segments of a key that a pattern keeps.
-const MAX_DEPTH: usize = 7;
+pub(super) const MAX_DEPTH: usize = 7;
 
 /// The requests with one command and one pattern of keys.
 pub(super) struct RequestKind {
@@ -60,6 +61,7 @@ pub(super) struct ControlRequests {
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
     pub profile: ClientProfile,
+    pub output: ControlOutput,
     /// The value of [`Plan::tls`] with which the control ended.
     pub tls: Option<CertificateScope>,
 }
@@ -112,7 +114,7 @@ fn without_identifiers(key: &str) -> String {
 }
 
 /// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
-fn key_pattern(key: &str, depth: usize) -> String {
+pub(super) fn key_pattern(key: &str, depth: usize) -> String {
     let key = without_identifiers(key);
     let mut segments: Vec<&str> = key.splitn(depth + 1, ':').collect();
     if !key.is_empty()

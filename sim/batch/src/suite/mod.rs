@@ -6,11 +6,15 @@
 mod acceptance;
 mod blind_spots;
 mod combination;
+mod control_output;
 mod deployment;
 mod kept;
+mod kept_requests;
 mod on_request;
 mod opened_files;
 mod report;
+mod request_settings;
+mod run_inputs;
 mod state;
 mod trial;
 
@@ -41,12 +45,15 @@ use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};
 use combination::{Combination, ControlRequests};
+use control_output::ControlOutput;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
-pub use on_request::{OnRequestReport, test_on_request};
+pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_request};
 use opened_files::OpenedFiles;
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
+pub use request_settings::OnRequestSettings;
+pub use run_inputs::{InputDifference, RunInputs, SavedTrace, saved_seed_of};
 pub(crate) use state::TestCheckpointState;
 
 /// The options of [`test()`].
@@ -137,7 +144,7 @@ impl TestOptions {
             return Err(TestError::NoCalls(name));
         }
         let first_execution = program.executions.drain(..).next().unwrap_or_default();
-        let used = first_execution.dependencies;
+        let used = &first_execution.dependencies;
         // A client of one fixed address cannot follow a Sentinel failover.
         if case.plan.sentinel.is_some() && used.dials_fixed_port && !used.dials_sentinel {
             return Err(TestError::FixedAddress(name));
@@ -165,7 +172,8 @@ impl TestOptions {
             kinds,
             regular_work,
             files: files.clone(),
-            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, &used),
+            profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
+            output: ControlOutput::new(index, &first_execution, works_until),
             tls: case.plan.tls(),
         };
 
@@ -206,6 +214,7 @@ impl TestOptions {
             description: script.map(|script| script.description).unwrap_or_default(),
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             accepted: Vec::new(),
             unused_accepts: Vec::new(),
             changes: Vec::new(),
@@ -213,6 +222,7 @@ impl TestOptions {
             reused: 0,
             decisive_run: None,
             scenario: None,
+            trace: None,
             worst: None,
             failures: Vec::new(),
             doubts: Vec::new(),

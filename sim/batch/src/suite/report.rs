@@ -11,6 +11,7 @@ use rebound_sim::scenario::scenario_arguments;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::output::NewMessage;
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,7 +19,7 @@ use serde_json::Value;
 
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
-use super::{BlindSpot, BlindSpotKind, DiscoveryMode};
+use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
 use crate::advice::recipe::RecipeExcerpt;
 use crate::baseline::FindingBaselineStatus;
 use crate::verify::RunSpec;
@@ -129,8 +130,13 @@ impl TestedProgram {
     pub fn replay_without_finding(&self, row: &FailoverResult, seed: &str) -> Option<String> {
         let options = self.replay_options.as_ref()?;
         let scenario = scenario_arguments(&self.file_without_finding(row)?, &options.program);
+        let trace = row
+            .trace
+            .as_ref()
+            .map(SavedTrace::option)
+            .unwrap_or_default();
         Some(format!(
-            "rebound replay {scenario} --seed {seed} {}",
+            "rebound replay {scenario} --seed {seed} {}{trace}",
             options.servers
         ))
     }
@@ -166,6 +172,10 @@ pub struct FailoverResult {
     /// The first resend of each kind whose harm only the program can know.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unjudged_repeats: Vec<UnjudgedRepeat>,
+    /// Up to five messages that the fault has added to the program's output, the most serious first.
+    /// They come from the first run that has messages as serious as these.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_output: Vec<NewMessage>,
     /// The failures and doubts that `--accept` names.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub accepted: Vec<TestFinding>,
@@ -187,6 +197,14 @@ pub struct FailoverResult {
     /// The scenario of the combination with the longest outage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
+    /// The trace hash of the run of `scenario`.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        rename = "trace_hash"
+    )]
+    #[schemars(with = "Option<String>")]
+    pub trace: Option<SavedTrace>,
     /// The number of runs that could not test the program, by reason.
     pub not_judged: BTreeMap<String, u64>,
 }
@@ -221,7 +239,8 @@ pub struct TestDiagnosis {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, or the option of a limit.
+    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`, or
+    /// the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -252,7 +271,15 @@ pub struct TestFinding {
     pub stage: RequestStage,
     /// The run's scenario.
     pub scenario: Value,
-    /// The file in which that is saved.
+    /// The trace hash of the run, unless it could not be executed.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        rename = "trace_hash"
+    )]
+    #[schemars(with = "Option<String>")]
+    pub trace: Option<SavedTrace>,
+    /// The file in which the scenario is saved.
     pub file: String,
     /// The command that replays the run.
     pub replay: String,

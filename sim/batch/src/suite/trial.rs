@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
@@ -14,16 +15,17 @@ use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
+use rebound_trial::output::NewMessage;
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use rebound_trial::whole_run::ProgramHabits;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::TestOptions;
 use super::combination::{Combination, WIND_DOWN};
 use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
+use super::{SavedTrace, TestOptions};
 use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
 use crate::verify::RunSpec;
@@ -34,6 +36,9 @@ pub(super) const SAVED_BY_TEST: &str = "test";
 
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
+
+/// The most new messages that a result stores.
+const MAX_MESSAGES: usize = 5;
 
 /// The result of one combination.
 #[derive(Serialize, Deserialize)]
@@ -50,8 +55,12 @@ pub struct CombinationResult {
     /// The first resend of each kind whose harm only the program can know.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unjudged_repeats: Vec<UnjudgedRepeat>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_output: Vec<NewMessage>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Value>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub trace: Option<SavedTrace>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub execution: Option<ProgramExecution>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -127,10 +136,12 @@ impl Combination<'_> {
         remark: &TrialRemark,
         options: &TestOptions,
         scenario: &Value,
+        trace: Option<SavedTrace>,
     ) -> Result<TestFinding, Error> {
         let case = self.case(options, scenario)?;
         let servers = (case.behaviour.binaries())
             .map_or(String::new(), |_| format!(" {}", case.behaviour.options()));
+        let trace_option = trace.as_ref().map(SavedTrace::option).unwrap_or_default();
         let is_placed = self.failover != FailoverKind::Drill;
 
         let reason = &remark.reason;
@@ -152,12 +163,13 @@ impl Combination<'_> {
             summary,
             placed_at: String::from_iter(is_placed.then_some(&*self.kind.pattern)),
             stage: self.stage,
-            replay: case.replay(),
+            replay: case.replay() + &trace_option,
             keep: format!(
-                "rebound check --bless {}{servers}",
+                "rebound check --bless {}{servers}{trace_option}",
                 arguments_without_hash(&case.plan)
             ),
             scenario: scenario.clone(),
+            trace,
             file: case.plan.path.clone(),
         })
     }
@@ -182,11 +194,24 @@ impl Combination<'_> {
         harms_data.then(|| self.control.pattern_of(request).to_owned())
     }
 
+    /// Executes one run of a trial, and a control if that must decide where an outage ends.
+    fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, RunError> {
+        let mut run = trials::observe(&self.case(options, &plan.written)?)?;
+
+        let recorded = Arc::clone(&run.plan);
+        if let Some(observed) = ObservedRun::of(&recorded)
+            && observed.outages.iter().any(|outage| outage.pause.is_some())
+        {
+            let control = self.long_control(options, &recorded)?;
+            run.settle_pauses(&observed.outages, &control.plan);
+        }
+        Ok(run)
+    }
+
     /// Measures a trial, with the regular requests that the program neglected in it.
     fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, RunError> {
         let measure = |trial: &Trial| -> Result<MeasuredTrial, RunError> {
-            let mut measured =
-                trial.measure(|plan| trials::observe(&self.case(options, &plan.written)?))?;
+            let mut measured = trial.measure(|plan| self.observe(options, &plan))?;
             measured.silences = self.silences(options, &measured)?;
             Ok(measured)
         };
@@ -199,7 +224,7 @@ impl Combination<'_> {
             let followed = measure(&longer)?;
             if measured
                 .stopped_work()
-                .all(|request| followed.has_paused(request))
+                .all(|request| followed.has_resumed(request, &measured))
             {
                 return Ok(followed);
             }
@@ -330,39 +355,49 @@ impl Combination<'_> {
             not_judged: None,
             harms: Vec::new(),
             unjudged_repeats: Vec::new(),
+            new_output: Vec::new(),
             scenario: Some(scenario.clone()),
+            trace: None,
             execution: None,
             files: self.opened_files(options, &[]),
             profile: None,
         };
 
-        let doubt = |check: CheckId, why| {
+        let doubt = |check: CheckId, why, trace| {
             let reason = TrialReason::NotMeasured { check, why };
             let remark = TrialPolicy::test(options.limits).weigh(reason);
-            self.finding(&remark, options, &scenario)
+            self.finding(&remark, options, &scenario, trace)
         };
         if let Some(why) = trial.obstacle() {
-            result.doubts.push(doubt(CheckId::NotSimulated, why)?);
+            result.doubts.push(doubt(CheckId::NotSimulated, why, None)?);
             return Ok(result);
         }
 
-        let measured = match self.measure(options, &trial) {
+        let mut measured = match self.measure(options, &trial) {
             Ok(measured) => measured,
             Err(RunError::Job(error)) => return Err(error),
             Err(RunError::Process(why)) => {
                 result
                     .doubts
-                    .push(doubt(CheckId::NotJudged, why.to_string())?);
+                    .push(doubt(CheckId::NotJudged, why.to_string(), None)?);
                 return Ok(result);
             }
         };
 
+        let output = self.control.output.compare(&measured.runs[0], options)?;
+        result.new_output = output.messages.iter().take(MAX_MESSAGES).cloned().collect();
+        measured.output = Some(output);
+
         let first = &measured.runs[0];
+        result.trace = Some(SavedTrace::of(first, options));
+
         // The program's traffic can exhaust the run's budget. That is a doubt, which makes the
         // result inconclusive, so that another combination cannot make up for it.
         if let Some(stop) = &first.report.stopped {
             let why = format!("The run stopped early: raise {}.", stop.setting);
-            result.doubts.push(doubt(CheckId::BudgetExceeded, why)?);
+            result
+                .doubts
+                .push(doubt(CheckId::BudgetExceeded, why, result.trace.clone())?);
         }
 
         result.scenario = Some(Value::clone(&first.plan.written));
@@ -472,7 +507,12 @@ impl Combination<'_> {
                 .collect(),
             subject,
             diagnosis: Some(diagnose(run, followed_for)),
-            ..self.finding(remark, options, &run.plan.written)?
+            ..self.finding(
+                remark,
+                options,
+                &run.plan.written,
+                Some(SavedTrace::of(run, options)),
+            )?
         });
         Ok(())
     }

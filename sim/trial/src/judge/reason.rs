@@ -4,9 +4,11 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::CheckId;
 use strum::VariantArray;
 
+use super::recovery::RecoveryDoubt;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitKind, UnmetLimit};
+use crate::output::{MessageHarm, NewMessage};
 use crate::tally::MeasuredOutage;
 
 /// A reason why a trial is not "ok", with the facts that its explanation needs.
@@ -23,6 +25,10 @@ pub enum TrialReason {
         /// The outage of the whole trial.
         length: OutageLength,
     },
+    /// A test's client needlessly waited for this long, and only the end of the fault released it.
+    WaitedForFault(Duration),
+    /// A test does not show whether its client would have followed the servers.
+    UnshownRecovery(RecoveryDoubt),
     /// A client would be slow if the unexplained part of its outage were its own.
     UnexplainedOutage,
     /// A service stopped at this time, without an error.
@@ -35,6 +41,23 @@ pub enum TrialReason {
     },
     /// A regular request resumed only after a long pause.
     WorkPaused { request: String, length: Duration },
+    /// Commands returned to a node that had redirected them. The finding has the first of them.
+    Bounced {
+        count: u64,
+        example: Option<FindingFact>,
+    },
+    /// The client neither followed these redirects nor sent their requests elsewhere.
+    IgnoredRedirects {
+        count: u64,
+        /// The first one's request.
+        request: String,
+        /// The text of that redirect.
+        redirect: String,
+    },
+    /// The program tried to connect this often in one second of an outage.
+    DialStorm(u64),
+    /// A failed test ended while this obstacle kept its client from being served.
+    EndedUnserved(String),
     /// A limit was exceeded, or may have been.
     Limit(UnmetLimit),
     /// The test that asked for the failover failed, with this message.
@@ -60,6 +83,14 @@ pub enum TrialReason {
         longest: Option<MeasuredOutage>,
         /// True if a test ended during its outage.
         is_cut_short: bool,
+    },
+    /// The program printed errors that the failover does not excuse.
+    NewErrors {
+        /// The most serious of them.
+        example: NewMessage,
+        harm: MessageHarm,
+        /// The number of their occurrences.
+        count: u64,
     },
     /// A run on request has a problem that belongs to none of its failovers.
     Session(SessionProblem),
@@ -112,6 +143,7 @@ pub enum ReasonKind {
     Missed,
     NoFailover,
     Outage,
+    NewErrors,
 }
 
 impl ReasonKind {
@@ -122,7 +154,12 @@ impl ReasonKind {
         checks
             .chain([Self::StoppedEarly, Self::Paused])
             .chain(limits)
-            .chain([Self::Missed, Self::NoFailover, Self::Outage])
+            .chain([
+                Self::Missed,
+                Self::NoFailover,
+                Self::Outage,
+                Self::NewErrors,
+            ])
     }
 
     /// Returns the released name.
@@ -135,6 +172,7 @@ impl ReasonKind {
             Self::Missed => "missed",
             Self::NoFailover => "no-failover",
             Self::Outage => "outage",
+            Self::NewErrors => "new-errors",
         }
     }
 
@@ -157,9 +195,15 @@ impl TrialReason {
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => {
                 ReasonKind::Check(fact.finding.check)
             }
-            Self::SlowRecovery { .. } => ReasonKind::Check(CheckId::StuckClient),
+            Self::SlowRecovery { .. } | Self::WaitedForFault(_) | Self::UnshownRecovery(_) => {
+                ReasonKind::Check(CheckId::StuckClient)
+            }
             Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
             Self::WorkPaused { .. } => ReasonKind::Paused,
+            Self::Bounced { .. } => ReasonKind::Check(CheckId::Bounce),
+            Self::IgnoredRedirects { .. } => ReasonKind::Check(CheckId::ErrorSurfaced),
+            Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
+            Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
                 ReasonKind::Check(CheckId::ProgramFailed)
@@ -172,11 +216,15 @@ impl TrialReason {
             Self::NotMeasured { check, .. } => ReasonKind::Check(*check),
             Self::ChecksOff(checks) => ReasonKind::Check(checks[0]),
             Self::OutlastedFault | Self::MeasuredHarm { .. } => ReasonKind::Outage,
+            Self::NewErrors { .. } => ReasonKind::NewErrors,
         }
     }
 
     /// Returns the finding behind it, if a check has given the reason.
     pub fn fact(&self) -> Option<&FindingFact> {
+        if let Self::Bounced { example, .. } = self {
+            return example.as_ref();
+        }
         let (Self::Finding(fact) | Self::ExcusedExit(fact, _)) = self else {
             return None;
         };
@@ -190,7 +238,10 @@ impl TrialReason {
 
     /// Returns the affected request of a program.
     pub fn request(&self) -> Option<&str> {
-        if let Self::WorkStopped { request, .. } | Self::WorkPaused { request, .. } = self {
+        if let Self::WorkStopped { request, .. }
+        | Self::WorkPaused { request, .. }
+        | Self::IgnoredRedirects { request, .. } = self
+        {
             return Some(request);
         }
         self.fact()?.request.as_deref()

@@ -3,14 +3,16 @@
 use std::fmt;
 
 use itertools::Itertools;
-use rebound_diagnosis::words::short_span;
+use rebound_diagnosis::words::{self, short_span};
 use rebound_scenario::results::{Cause, CheckId, Owner};
 use rebound_scenario::scenario::truncate;
 
+use super::recovery::RecoveryDoubt;
 use super::{SessionProblem, TrialReason, UnknownFigure};
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
+use crate::output::{MessageHarm, NewMessage};
 use crate::prolong::PROLONGATION;
 use crate::tally::MeasuredOutage;
 
@@ -26,6 +28,12 @@ impl TrialReason {
             }
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => fact.finding.why.clone(),
             Self::SlowRecovery { outage, length, .. } => describe_slow_recovery(outage, *length),
+            Self::WaitedForFault(wait) => format!(
+                "The client only waited out the fault: a correct client would have been served for \
+                 {} of that time.",
+                short_span(wait.0)
+            ),
+            Self::UnshownRecovery(doubt) => describe_recovery_doubt(*doubt),
             Self::UnexplainedOutage => {
                 "A long part of the outage is unexplained, so the client may be at fault.".into()
             }
@@ -37,6 +45,22 @@ impl TrialReason {
                 "The program {}. Without the fault, it keeps sending that request.",
                 self.summary().unwrap_or_default()
             ),
+            Self::Bounced { count, example } => describe_bounces(*count, example.as_ref()),
+            Self::IgnoredRedirects {
+                count,
+                request,
+                redirect,
+            } => format!(
+                "The client did not follow {}: {request} got \"{redirect}\", and was not sent again.",
+                words::count(*count, "redirect")
+            ),
+            Self::DialStorm(dials) => format!(
+                "The program made {} in one second of the outage, far more than its work needs.",
+                words::count(*dials, "connection attempt")
+            ),
+            Self::EndedUnserved(obstacle) => {
+                format!("The test ended before its client was served again: {obstacle}.")
+            }
             Self::Limit(limit) => describe_limit(limit),
             Self::TestFailed(message) => format!("The test failed: {message}"),
             Self::NeverFired(predicate) => format!("The failover {predicate}."),
@@ -59,6 +83,7 @@ impl TrialReason {
                 longest,
                 is_cut_short,
             } => describe_outage(longest.as_ref(), *is_cut_short),
+            Self::NewErrors { example, harm, .. } => describe_new_errors(example, *harm),
             Self::Session(problem) => describe_session(problem),
         }
     }
@@ -67,7 +92,10 @@ impl TrialReason {
     pub fn summary(&self) -> Option<String> {
         match self {
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => summarize_finding(fact),
-            Self::SlowRecovery { .. } => Some("client: stuck-client".into()),
+            Self::SlowRecovery { .. } | Self::WaitedForFault(_) => {
+                Some("client: stuck-client".into())
+            }
+            Self::UnshownRecovery(_) => Some("the client may be stuck".into()),
             Self::UnexplainedOutage => Some("the outage is unexplained".into()),
             Self::WorkStopped { request, at, .. } => {
                 Some(format!("sends no {request} after {}", short_span(at.0)))
@@ -75,8 +103,25 @@ impl TrialReason {
             Self::WorkPaused { request, length } => {
                 Some(format!("sends no {request} for {}", short_span(length.0)))
             }
+            Self::Bounced { .. } => Some("commands bounce".into()),
+            Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
+            Self::DialStorm(_) => Some("connection storm".into()),
+            Self::EndedUnserved(_) => Some("ends before it recovers".into()),
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
             Self::OutlastedFault => Some("recovers only after the fault".into()),
+            Self::NewErrors {
+                harm,
+                count: errors,
+                ..
+            } => Some(match harm {
+                MessageHarm::Continues => format!(
+                    "prints {}, also after the recovery",
+                    words::count(*errors, "error")
+                ),
+                MessageHarm::Needless => {
+                    format!("prints {}", words::count(*errors, "needless error"))
+                }
+            }),
             Self::ProgramStopped(_)
             | Self::Limit(_)
             | Self::TestFailed(_)
@@ -115,6 +160,17 @@ fn summarize_finding(fact: &FindingFact) -> Option<String> {
     }
 }
 
+fn describe_bounces(count: u64, example: Option<&FindingFact>) -> String {
+    let total = format!(
+        "The client sent a command back to a node that had already redirected it, {}.",
+        words::times(count)
+    );
+    match example {
+        Some(fact) => format!("{total} {}", fact.finding.why),
+        None => total,
+    }
+}
+
 fn describe_slow_recovery(outage: &MeasuredOutage, length: OutageLength) -> String {
     let lasted = if length.ends_with_fault() {
         length.to_string()
@@ -128,6 +184,26 @@ fn describe_slow_recovery(outage: &MeasuredOutage, length: OutageLength) -> Stri
         outage.client,
         short_span(outage.client_ns)
     )
+}
+
+fn describe_recovery_doubt(doubt: RecoveryDoubt) -> String {
+    match doubt {
+        RecoveryDoubt::FaultEndedFirst(wait) => format!(
+            "The client may be stuck: it had needlessly waited for {} when the fault ended. Send \
+             the test's request earlier, so that a timeout can fire during the fault.",
+            short_span(wait.0)
+        ),
+        RecoveryDoubt::TestEndedFirst(wait) => format!(
+            "The client may be stuck: it had needlessly waited for {} when the test ended. Let \
+             the test go on until the client is served again.",
+            short_span(wait.0)
+        ),
+        RecoveryDoubt::DialsOldPrimary => {
+            "The client may be stuck: after the failover, it dialled only the old primary. Let \
+             the test go on until the client is served again."
+                .into()
+        }
+    }
 }
 
 fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> String {
@@ -146,6 +222,18 @@ fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> Strin
     text
 }
 
+fn describe_new_errors(example: &NewMessage, harm: MessageHarm) -> String {
+    let circumstance = match harm {
+        MessageHarm::Continues => "After the servers had recovered, the program kept printing",
+        MessageHarm::Needless => "The servers only redirected the program, and yet it printed",
+    };
+
+    format!(
+        "{circumstance} this new error: {}",
+        truncate(&example.text, 160)
+    )
+}
+
 fn describe_limit(unmet: &UnmetLimit) -> String {
     use LimitEvidence::*;
 
@@ -153,6 +241,7 @@ fn describe_limit(unmet: &UnmetLimit) -> String {
         LimitKind::Outage => "outage",
         LimitKind::FailedCalls => "number of failed calls",
         LimitKind::LostWrites => "number of lost writes",
+        LimitKind::Errors => "number of errors that were needless or outlasted the failover",
     };
 
     let fact = match unmet.evidence {

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
+use rebound_engine::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +32,7 @@ pub struct ProgramExecution {
     pub dependencies: ProgramDependencies,
 }
 
-/// The files, libraries and addresses that a program has used. Reports do not store them.
+/// The files, libraries and addresses that a program has used, and its whole output. Reports do not store them.
 #[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ProgramDependencies {
@@ -47,6 +49,15 @@ pub struct ProgramDependencies {
     pub tls_obstacle: Option<String>,
     /// The same for a login.
     pub login_obstacle: Option<String>,
+    pub printed: Arc<[PrintedLine]>,
+}
+
+/// A line of standard output or standard error, without secrets or colour codes.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PrintedLine {
+    pub at: Time,
+    pub text: String,
 }
 
 /// The child processes with one command that ended with the same failing status.

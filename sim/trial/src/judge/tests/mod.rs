@@ -1,9 +1,11 @@
 //! One row for each rule, with its result in each command.
 
+mod recovery;
 mod whole_runs;
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use serde_json::{from_value, json};
 
 use super::TrialResult::{Failed, Harm, Inconclusive, NotTested, Ok};
@@ -11,6 +13,7 @@ use super::*;
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, ServerOutcome, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::HarmLimits;
+use crate::output::{MessageHarm, MessageKind, NewMessage, NewOutput};
 use crate::rhythm::RequestSilence::{self, Paused, Stopped};
 use crate::tally::MeasuredOutage;
 
@@ -20,6 +23,7 @@ const LIMITS: HarmLimits = HarmLimits {
     outage: Some(Duration::secs(20)),
     failed_calls: Some(5),
     lost_writes: None,
+    errors: None,
 };
 
 /// Returns the facts of a harmless failover, after an edit.
@@ -74,6 +78,45 @@ fn neglect(facts: &mut TrialFacts, silence: RequestSilence) {
     facts.silences.push(("SET a".into(), silence));
 }
 
+fn print(facts: &mut TrialFacts, harm: Option<MessageHarm>) {
+    let message = NewMessage {
+        text: "call failed".into(),
+        new_part: "failed".into(),
+        kind: MessageKind::Error,
+        count: 3,
+        last_at_ns: 0,
+        harm,
+    };
+    let output = facts.output.get_or_insert_with(NewOutput::default);
+    output.messages.push(message);
+}
+
+fn bounce(facts: &mut TrialFacts, is_program: bool) {
+    facts.figures.bounces = 1;
+    facts.churn = is_program.then(Default::default);
+}
+
+/// Adds a redirect that ended its command. `is_ignored` says that the client could have followed it.
+fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
+    find(facts, Cause::Error("REDIRECT"), Owner::Scenario);
+
+    let churn = facts.churn.get_or_insert_default();
+    if is_ignored {
+        churn.ignored_redirects.push(ProgramRequest {
+            command: "SET".into(),
+            key: "k".into(),
+            qualifier: String::new(),
+            sent_at: Time(1),
+            node: None,
+            slot: None,
+            risk: RequestRisk::Overwrites,
+            failed_or_empty: true,
+            is_refused: true,
+            error: Some("MOVED 1 b:6379".into()),
+        });
+    }
+}
+
 fn end_in_outage(facts: &mut TrialFacts, program: ProgramOutcome) {
     facts.figures.recovered = false;
     facts.program = program;
@@ -89,6 +132,12 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an outage beyond the limit", |facts| wait(facts, 21, 0), [Failed, Failed, Harm, Harm]),
     ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), [Failed, Harm, Harm, Harm]),
     ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm; 4]),
+    ("a program's bounce", |facts| bounce(facts, true), [Harm; 4]),
+    ("a modelled client's bounce without a finding", |facts| bounce(facts, false), [Ok; 4]),
+    ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),
+    ("a redirect to a dead node", |facts| end_at_redirect(facts, false), [Ok; 4]),
+    ("a connection storm", |facts| facts.churn.get_or_insert_default().storm = Some(600), [Harm; 4]),
+    ("a test that ends unserved", |facts| facts.final_obstacle = Some("a was down".into()), [Harm; 4]),
     ("an unavoidable wait", |facts| find(facts, Cause::NoReply, Owner::Scenario), [Ok; 4]),
     ("an unowned finding", |facts| find(facts, Cause::Unseen, Owner::Unknown), [Inconclusive, Harm, Harm, Harm]),
     ("an undecided check", |facts| find(facts, Cause::IdenticalRequests, Owner::Unknown), [Inconclusive, Inconclusive, Harm, Harm]),
@@ -105,6 +154,8 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an unknown loss", |facts| facts.figures.lost_writes = None, [Inconclusive, Inconclusive, Inconclusive, Harm]),
     ("a check that is off", |facts| facts.checks_off.push(CheckId::Bounce), [Harm; 4]),
     ("lost messages", |facts| facts.figures.lost_messages = 64, [Harm; 4]),
+    ("errors during the outage", |facts| print(facts, None), [Ok; 4]),
+    ("errors that continue", |facts| print(facts, Some(MessageHarm::Continues)), [Harm; 4]),
     ("many failed calls", |facts| facts.figures.failed_calls = Some(6), [Ok, Failed, Ok, Ok]),
     ("unknown failed calls", |facts| facts.figures.failed_calls = None, [Ok, Inconclusive, Ok, Ok]),
     ("dials of the old primary", |facts| facts.hidden_outages.push(HiddenOutage::DialsOldPrimary), [Ok, Inconclusive, Ok, Ok]),
@@ -177,6 +228,23 @@ fn a_command_that_the_model_lacks_turns_a_failure_into_a_doubt() {
         });
         assert_eq!(policy.severity(&reason), expected);
     }
+}
+
+#[test]
+fn the_limit_of_errors_counts_only_the_harmful_ones() {
+    let result = |edit, errors| {
+        let limits = HarmLimits {
+            errors: Some(errors),
+            ..HarmLimits::default()
+        };
+        judge(&facts_with(edit), &TrialPolicy::test(limits)).result()
+    };
+
+    assert_eq!(result(|facts| print(facts, None), 0), Ok);
+    let needless: FactEdit = |facts| print(facts, Some(MessageHarm::Needless));
+    assert_eq!(result(needless, 3), Harm);
+    assert_eq!(result(needless, 2), Failed);
+    assert_eq!(result(|_| (), 0), Inconclusive);
 }
 
 #[test]
