@@ -3,6 +3,7 @@
 mod copies;
 mod go_console;
 mod relay;
+mod repeats;
 mod toolchains;
 
 use std::path::{Path, PathBuf};

@@ -58,6 +58,14 @@ impl ClientAdviser<'_> {
                 | ReasonKind::NewErrors
                 | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls | LimitKind::Errors)
         );
+        if is_about_time || is_exit(reason) || reason.kind() == ReasonKind::StoppedEarly {
+            // No timeout or retry helps a client that cannot complete its handshake.
+            let mut executions = self.run.executions();
+            if let Some(obstacle) = executions.find_map(|one| one.dependencies.tls_obstacle.clone())
+            {
+                return vec![ProgramRemedy::FixTls(obstacle)];
+            }
+        }
         if is_about_time {
             remedies = self.of_delays();
         }

@@ -20,6 +20,8 @@ pub enum ProgramRemedy {
     Diagnosed(ClientRemedy),
     SetTimeouts(MissingTimeouts),
     Authenticate,
+    /// The warning about a TLS handshake that kept failing.
+    FixTls(String),
     CatchAndRetry,
     /// A test ended at its first error. The retry may need a further change.
     RetryInTest(Option<ClientRemedy>),
@@ -42,6 +44,9 @@ impl ProgramRemedy {
     pub fn describe(&self, profile: &ClientProfile) -> String {
         if let Self::Untested(change) = self {
             return describe_untested(change);
+        }
+        if let Self::FixTls(warning) = self {
+            return format!("Correct the program's TLS settings: {warning}.");
         }
 
         let parts = self.parts(&profile.usage);
@@ -98,7 +103,7 @@ impl ProgramRemedy {
     fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
-            Self::Untested(_) => return Vec::new(),
+            Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::RetryInTest(needed) => return retry_in_test(needed),
             Self::PauseBetweenRedirects => (
                 "Wait before each further attempt once a command has been redirected twice, and \
