@@ -187,11 +187,14 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
     }
 
     fn resume(&mut self, saved: Self, file: &CheckpointFile) -> Result<(), Error> {
-        file.agree([(O::PARTS, &*saved.own.to_string(), &*self.own.to_string())])?;
-        if saved.judge != self.judge && !saved.trials.is_empty() {
-            self.outline.note_other_judge();
+        // Another release may have had another number of trials for the same job.
+        if saved.judge != self.judge {
+            if !saved.trials.is_empty() {
+                self.outline.note_other_judge();
+            }
             return Ok(());
         }
+        file.agree([(O::PARTS, &*saved.own.to_string(), &*self.own.to_string())])?;
 
         self.trials = saved.trials;
         self.trials.truncate(self.outline.reuse(&self.trials));

@@ -13,6 +13,7 @@ use crate::churn::ProgramChurn;
 use crate::figures::FailoverFigures;
 use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
+use crate::stall::StallTimeouts;
 use crate::tally::{HarmTally, MeasuredOutage};
 
 /// The facts of one failover.
@@ -44,6 +45,8 @@ pub struct TrialFacts {
     pub output: Option<NewOutput>,
     /// The client's part of a test's outage until the end of a fault that the outage outlasted.
     pub wait_until_fault_end: Duration,
+    /// The commands that a program gave up during a brief stall.
+    pub stall_timeouts: Option<StallTimeouts>,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
 }
@@ -159,6 +162,10 @@ pub enum TrialMiss {
     /// No request followed a migrating slot.
     SlotNotFollowed,
     TestEndedFirst,
+    /// The failover strikes a replica, and the program uses none.
+    NoReplicaRead,
+    /// The program found the new primary without the frozen Sentinel.
+    SentinelNotUsed,
 }
 
 impl From<HarmTally> for RunFacts {

@@ -26,6 +26,7 @@ pub mod facts;
 pub mod features;
 #[doc(hidden)]
 pub mod figures;
+mod frozen_sentinel;
 #[doc(hidden)]
 pub mod judge;
 #[doc(hidden)]
@@ -50,6 +51,8 @@ pub mod rhythm;
 pub mod rollout;
 #[doc(hidden)]
 pub mod site;
+#[doc(hidden)]
+pub mod stall;
 mod steps;
 #[doc(hidden)]
 pub mod tally;

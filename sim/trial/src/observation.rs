@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
+use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_diagnosis::diagnosis::DiagnosedOutage;
 use rebound_diagnosis::events::{ClientOutage, Event, FaultKind, Record, Sink};
 use rebound_diagnosis::report::ExplainedOutage;
@@ -18,6 +19,9 @@ use rebound_scenario::results::{
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::NodeId;
+
+use crate::frozen_sentinel::FrozenSentinelWatch;
+use crate::stall::TimedOutCommand;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -61,6 +65,10 @@ pub struct TrialRun {
     pub(crate) dials: Vec<Time>,
     /// The pauses after a failure that the program also makes without the fault.
     pub(crate) idle_periods: Vec<Range<Time>>,
+    /// The programs' commands that ended with a timeout.
+    pub(crate) timeouts: Vec<TimedOutCommand>,
+    /// True if a Sentinel was frozen while no client had a connection to it.
+    pub(crate) has_frozen_unused_sentinel: bool,
 }
 
 impl TrialRun {
@@ -155,6 +163,8 @@ pub struct TrialObserver {
     dead_hosts: Vec<NodeId>,
     lost_by_probes: u64,
     dials: Vec<Time>,
+    timeouts: Vec<TimedOutCommand>,
+    frozen_sentinel: FrozenSentinelWatch,
 }
 
 impl TrialObserver {
@@ -172,6 +182,8 @@ impl TrialObserver {
             dead_hosts: Vec::new(),
             lost_by_probes: 0,
             dials: Vec::new(),
+            timeouts: Vec::new(),
+            frozen_sentinel: FrozenSentinelWatch::default(),
         }
     }
 
@@ -213,6 +225,8 @@ impl TrialObserver {
             lost_by_probes: self.lost_by_probes,
             dials: self.dials,
             idle_periods: Vec::new(),
+            timeouts: self.timeouts,
+            has_frozen_unused_sentinel: self.frozen_sentinel.has_missed_clients(),
         })
     }
 }
@@ -246,6 +260,8 @@ impl Sink for TrialObserver {
         if may_be_promotion {
             self.state.observe(record);
         }
+
+        self.frozen_sentinel.note_record(&self.state.plan, record);
 
         match record.event {
             Event::Node(id, _) if self.promoted_at.is_none() => {
@@ -287,12 +303,30 @@ impl Sink for TrialObserver {
                     self.dials.push(record.at);
                 }
             }
+            Event::Client(
+                client,
+                ClientEvent::Ended {
+                    outcome: CommandOutcome::TimedOut,
+                    took,
+                    ..
+                },
+            ) if self.state.plan.is_external(client) => {
+                self.timeouts.push(TimedOutCommand {
+                    ended_at: record.at,
+                    waited: took,
+                });
+            }
             Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
         }
     }
 
     fn step(&mut self, at: Time, index: usize) {
         self.step_times.entry(index).or_insert(at);
+
+        let plan = &self.state.plan;
+        if let Some(step) = plan.timeline.get(index) {
+            self.frozen_sentinel.note_step(plan, at, step);
+        }
     }
 
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {

@@ -13,6 +13,9 @@ use crate::steps::{after, command, first, once, optional, send, then};
 /// `CLUSTER FORGET` bans a node for 60 s (`cluster-blacklist-ttl`), and gossip rounds that up.
 const FORGET_BAN: Duration = Duration::secs(65);
 
+/// A Sentinel that was frozen leads no failover for 30 s (`sentinelHandleValkeyInstance`, 8.0.1).
+const TILT_TIME: Duration = Duration::secs(31);
+
 impl FailoverSite<'_> {
     /// Returns the operator's work after a failover of `struck`. Sentinel and the cluster reattach
     /// an old primary themselves.
@@ -39,9 +42,15 @@ impl FailoverSite<'_> {
             Vec::new()
         };
 
-        // That failover has raised the detection timeouts to delay the promotion, so restore them.
-        if kind == FailoverKind::LongOutage && intent.moves_primary {
+        // These failovers have raised the detection timeouts, so restore them.
+        let has_delayed_promotion = kind == FailoverKind::LongOutage && intent.moves_primary;
+        let has_hidden_stall = kind == FailoverKind::SlowServer && self.would_detect_stall();
+        if has_delayed_promotion || has_hidden_stall {
             steps.extend(self.set_detection_time(None));
+        }
+
+        if kind == FailoverKind::FrozenSentinel {
+            steps.push(after(TILT_TIME, None));
         }
 
         // TCP doubles its timeout, so bytes from a cut can arrive as long after its end as it lasted.

@@ -35,7 +35,7 @@ impl MeasuredTrial {
         let miss = if program == ProgramOutcome::PassedEarly {
             None
         } else {
-            first.miss()
+            first.miss().or_else(|| self.sentinel_miss())
         };
 
         // A lost message shows the subscriber's outage, so the figures then have it.
@@ -60,6 +60,9 @@ impl MeasuredTrial {
             hidden_outages,
             output: self.output.clone(),
             wait_until_fault_end: Duration::default(),
+            stall_timeouts: first
+                .brief_stall()
+                .and_then(|stall| first.timeouts_in(stall)),
             // The time that a client may take to follow the servers, plus its usual pause.
             patience: first.patience().map(|time| time + habits.think_time),
         }
@@ -83,6 +86,12 @@ impl MeasuredTrial {
 
         let has_felt_fault = self.figures.outage_ns > 0 || first.exits_during_outage();
         has_felt_fault && (facts.has_stuck_client() || facts.has_unexcused_exit())
+    }
+
+    /// A client that recovers without contacting the frozen Sentinel has met only a crash.
+    fn sentinel_miss(&self) -> Option<TrialMiss> {
+        let is_spared = self.runs[0].has_frozen_unused_sentinel && self.figures.recovered;
+        (is_spared && !self.intent.is_custom).then_some(TrialMiss::SentinelNotUsed)
     }
 
     fn findings(&self, habits: ProgramHabits) -> Vec<FindingFact> {

@@ -63,8 +63,9 @@ pub struct Arguments {
     on_request: on_request::OnRequestArguments,
     #[command(flatten)]
     runner: TestRunnerArguments,
-    /// The failovers to run; all means each that fits, except split-brain [default: all, without
-    /// long-outage, client-partition, closed-connection and failback]
+    /// The failovers to run; all means each that fits, except planned-failover and split-brain
+    /// [default: all, without long-outage, client-partition, closed-connection, failback, moved-name,
+    /// replica-loss, frozen-sentinel and slow-server]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = selection::parser())]
     failover: Vec<selection::FailoverSelection>,
     /// Try no further combination of a fault and a request after this much wall time; each failover
@@ -200,6 +201,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
     let options = TestOptions {
         deployment,
         programs,
+        optional: selection::unnamed(&arguments.failover, &failovers),
         failovers,
         limits: HarmLimits {
             outage: arguments.max_outage,

@@ -69,3 +69,9 @@ pub fn resolve(
     }
     Ok(fitting)
 }
+
+/// Returns those of the selected `failovers` that the user has not named.
+pub fn unnamed(selections: &[FailoverSelection], failovers: &[FailoverKind]) -> Vec<FailoverKind> {
+    let is_unnamed = |kind: &FailoverKind| !selections.contains(&FailoverSelection::One(*kind));
+    failovers.iter().copied().filter(is_unnamed).collect()
+}

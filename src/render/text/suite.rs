@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use itertools::Itertools;
+use itertools::{Itertools, chain};
 use rebound_batch::suite::{BlindSpot, FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
-use rebound_trial::catalogue::TrialCommand;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::facts::TrialMiss;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::platform::PlatformReport;
@@ -111,7 +112,12 @@ fn explain_miss(
         .iter()
         .map(|(reason, runs)| describe_miss(reason, *runs))
         .collect_vec();
-    if reasons.is_empty() {
+    if result.failover == FailoverKind::ReplicaLoss && result.placements == 0 {
+        reasons.push(format!(
+            "It was not run, because {}.",
+            TrialMiss::NoReplicaRead
+        ));
+    } else if reasons.is_empty() {
         reasons.push("None of its combinations was run.".to_owned());
     }
     Some(RowExplanation {
@@ -121,7 +127,7 @@ fn explain_miss(
             .replay_without_finding(result, &report.seed)
             .into_iter()
             .collect(),
-        is_minor: result.runs == 0,
+        is_minor: result.runs == 0 && result.placements > 0,
         ..RowExplanation::default()
     })
 }
@@ -296,19 +302,23 @@ pub fn table(report: &TestReport) -> Vec<Vec<String>> {
         return program_table(report, only, ExplanationDetail::Full).cells();
     }
 
-    let mut rows = vec![vec!["failover".to_owned()]];
-    let failovers = report
-        .programs
-        .iter()
-        .take(1)
-        .flat_map(|first| &first.failovers);
-    rows.extend(failovers.map(|result| vec![result.failover.name().to_owned()]));
+    let names = report.programs.iter().map(|program| escape(&program.name));
+    let mut rows = vec![chain!(["failover".to_owned()], names).collect()];
 
-    for program in &report.programs {
-        rows[0].push(escape(&program.name));
-        for (row, result) in rows[1..].iter_mut().zip(&program.failovers) {
-            row.push(program_cell(result));
+    for failover in FailoverKind::all_of(TrialCommand::Test) {
+        if report
+            .results()
+            .all(|(_, result)| result.failover != failover)
+        {
+            continue;
         }
+
+        let cells = report.programs.iter().map(|program| {
+            let mut results = program.failovers.iter();
+            let result = results.find(|result| result.failover == failover);
+            result.map_or("skipped".to_owned(), program_cell)
+        });
+        rows.push(chain!([failover.name().to_owned()], cells).collect());
     }
     rows
 }
@@ -418,6 +428,7 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         notes.push("A longer --max-time covers more.".to_owned());
     }
     notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
+    notes.extend(skipped_note(report));
     notes.extend(reuse_notes(report));
 
     let mut not_judged = BTreeMap::<&str, u64>::new();
@@ -441,6 +452,19 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         ));
     }
     notes
+}
+
+/// Says why a failover of `all` has no row, or no result for some programs.
+fn skipped_note(report: &TestReport) -> Option<String> {
+    let skipped = report.programs.iter().flat_map(|program| &program.skipped);
+    let names = skipped.map(|failover| failover.name()).unique().join(", ");
+    if names.is_empty() {
+        return None;
+    }
+    Some(format!(
+        "Skipped {names}, because {}.",
+        TrialMiss::NoReplicaRead
+    ))
 }
 
 /// Says why some rows have no count of failed calls or of duplicates.

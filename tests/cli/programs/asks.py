@@ -13,8 +13,10 @@ rebound = Rebound()
 
 # These failovers must be armed for a request.
 NEED_REQUEST = ("lost-reply", "closed-connection")
+# These failovers need a client that reads from replicas, or that follows +switch-master.
+NEED_OTHER_CLIENT = ("replica-loss", "planned-failover")
 # After these failovers, the same node is the primary.
-KEEP_PRIMARY = ("restart", "client-partition", "failback")
+KEEP_PRIMARY = ("restart", "client-partition", "failback", "slow-server")
 
 
 def read(replies):
@@ -56,7 +58,7 @@ def fitting():
 
 def each(*names):
     """Runs each failover twice, so that it also meets the roles that it has left behind."""
-    names = [name for name in names or fitting() if name not in NEED_REQUEST]
+    names = [name for name in names or fitting() if name not in NEED_REQUEST + NEED_OTHER_CLIENT]
     for name in [name for name in names for _ in range(2)]:
         rebound.send("TEST", name)
         before, count = send("INCR a")

@@ -13,7 +13,9 @@ fn only_the_long_faults_exhaust_a_programs_retries() {
     let released = output(&lab(), &format!("{test} {PATIENT} retries=15"), 0);
     assert_in_order(
         &released,
-        &[&format!("Not run: {ADDED} (pass --failover all).")],
+        &[&format!(
+            "Not run: {ADDED}, replica-loss, slow-server (pass --failover all)."
+        )],
     );
 
     let all = report(

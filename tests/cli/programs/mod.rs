@@ -24,6 +24,7 @@ pub mod one_judge;
 mod owners;
 mod replays;
 pub mod resends;
+pub mod routing;
 mod rows;
 pub mod secrets;
 mod suite;

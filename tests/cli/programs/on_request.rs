@@ -44,10 +44,10 @@ pub fn check_every_failover(servers: &str) {
     for (mode, rows) in one_in(
         4,
         [
-            ("dns", 22),
-            ("standalone", 20),
-            ("sentinel", 24),
-            ("cluster", 26),
+            ("dns", 24),
+            ("standalone", 22),
+            ("sentinel", 28),
+            ("cluster", 28),
         ],
     ) {
         let result = passed(

@@ -92,15 +92,21 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
     requested
 }
 
-/// Compares the commands in every `step`th failover. A scenario's own timeline cannot be requested.
+/// Compares the commands in every `step`th failover. A scenario's own timeline cannot be requested,
+/// and `routing` tests the failovers that need host names or replica reads.
 pub fn check_every_failover(servers: &str, step: usize) {
     let lab = lab();
-    let all = FailoverKind::all_of(TrialCommand::Test).filter(|kind| *kind != FailoverKind::Drill);
+    let left_out = [
+        FailoverKind::Drill,
+        FailoverKind::MovedName,
+        FailoverKind::ReplicaLoss,
+    ];
+    let all = FailoverKind::all_of(TrialCommand::Test).filter(|kind| !left_out.contains(kind));
 
     for failover in one_in(step, all.map(FailoverKind::name)) {
         let mode = match failover {
             "slot-migration" | "retired-node" | "split-brain" => "cluster",
-            "silent-host-and-sentinel" => "sentinel",
+            "silent-host-and-sentinel" | "frozen-sentinel" | "planned-failover" => "sentinel",
             "planned-readonly" => "dns --platform memorystore",
             _ => "dns",
         };

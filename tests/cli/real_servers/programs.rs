@@ -222,6 +222,20 @@ fn the_added_failovers_work_on_real_servers() {
 }
 
 #[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn the_routing_failovers_work_on_real_servers() {
+    use crate::programs::routing;
+
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    routing::check_moved_name(&servers);
+    routing::check_frozen_sentinel(&servers);
+    for mode in ["sentinel", "cluster"] {
+        routing::check_replica_loss(&servers, mode);
+        routing::check_slow_server(&servers, mode);
+    }
+}
+
+#[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_function_that_a_demoted_primary_keeps_refusing_fails_the_program() {
     let lab = crate::programs::advice::lab();

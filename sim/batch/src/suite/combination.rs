@@ -23,6 +23,10 @@ const WARM_UP: Duration = Duration::secs(1);
 /// A request that first appears this close to the end of the load belongs to the program's shutdown.
 pub(super) const WIND_DOWN: Duration = Duration::secs(3);
 
+/// The time by which a slow hand-over precedes a program's first request. Both nodes are replicas by
+/// then, and stay so for over a second.
+const HAND_OVER_LEAD: Duration = Duration::millis(500);
+
 /// The most patterns of keys for one command. More are merged by their prefixes.
 const MAX_PATTERNS: usize = 8;
 
@@ -53,6 +57,9 @@ impl RequestKind {
 /// The requests of a program without faults.
 pub(super) struct ControlRequests {
     pub kinds: Vec<RequestKind>,
+    /// The kinds that a replica served, each with an example that went there.
+    pub replica_kinds: Vec<RequestKind>,
+    pub first_request_at: Time,
     /// Empty for a short job or a test suite.
     pub regular_work: Vec<RequestRhythm>,
     /// Only a test with a checkpoint needs them.
@@ -171,9 +178,10 @@ fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> 
 
 /// Returns the kinds of request in a control run (one without faults) that ended at `end`, the
 /// riskiest first. Also returns the patterns of the shutdown, which would follow any failover that
-/// is placed at them.
+/// is placed at them. A kind without a request that `may_be_example` counts as one of those.
 pub(super) fn kinds(
     requests: &[ProgramRequest],
+    may_be_example: impl Fn(&ProgramRequest) -> bool,
     load_until: Time,
     end: Time,
 ) -> (Vec<RequestKind>, Vec<String>) {
@@ -188,7 +196,7 @@ pub(super) fn kinds(
         // The best example follows the program's start, and has succeeded.
         let example = alike
             .into_iter()
-            .filter(|request| !is_late(request.sent_at))
+            .filter(|request| !is_late(request.sent_at) && may_be_example(request))
             .min_by_key(|request| (request.sent_at < started, request.failed_or_empty));
         let Some(example) = example else {
             late.push(pattern);
@@ -215,6 +223,12 @@ pub(super) fn kinds(
     (kinds, late)
 }
 
+/// Returns whether a replica served a request in a run without faults.
+pub(super) fn is_served_by_replica(plan: &Plan, request: &ProgramRequest) -> bool {
+    let is_at_replica = request.node.is_some_and(|node| plan.root_of(node) != node);
+    is_at_replica && !request.is_refused
+}
+
 /// One failover at one stage of one kind of request.
 pub(super) struct Combination<'a> {
     pub program: usize,
@@ -224,6 +238,8 @@ pub(super) struct Combination<'a> {
     /// A saved scenario, whose steps replace those of the catalogue.
     pub saved: Option<&'a Plan>,
     pub stage: RequestStage,
+    /// True if the failover is under way at the program's first request, whatever its kind and stage.
+    pub precedes_program: bool,
     /// Its index among the combinations of its program and failover.
     pub round: usize,
 }
@@ -235,9 +251,16 @@ impl<'a> Combination<'a> {
         failover: FailoverKind,
         control: &'a ControlRequests,
     ) -> Vec<Self> {
+        let is_at_replica = failover == FailoverKind::ReplicaLoss;
+        let kinds = if is_at_replica {
+            &control.replica_kinds
+        } else {
+            &control.kinds
+        };
+
         let mut all = Vec::new();
         for &stage in failover.stages() {
-            for kind in &control.kinds {
+            for kind in kinds {
                 // Nothing depends on the reply of a request that failed or found its queue empty.
                 let is_possible =
                     stage == RequestStage::BeforeExecution || !kind.example.failed_or_empty;
@@ -249,12 +272,18 @@ impl<'a> Combination<'a> {
                         control,
                         saved: None,
                         stage,
+                        precedes_program: false,
                         round: 0,
                     });
                 }
             }
         }
         all.compact_sort_by_key(Combination::is_at_start);
+
+        // A program that uses a replica only while it starts does not depend on it.
+        if is_at_replica {
+            all.retain(|combination| !combination.is_at_start());
+        }
 
         // A drill has its own timeline, which no request triggers.
         if failover == FailoverKind::Drill {
@@ -264,6 +293,17 @@ impl<'a> Combination<'a> {
         // `test` runs round 0 of every failover before any round 1, and so on.
         for (round, combination) in all.iter_mut().enumerate() {
             combination.round = round;
+        }
+
+        // The write pause holds the connections that are in use when a hand-over begins, so only a
+        // newcomer meets the two replicas (Valkey issue 821). It is in round 0, which always runs.
+        if failover == FailoverKind::SlowHandOver
+            && let Some(first) = all.first()
+        {
+            all.push(Combination {
+                precedes_program: true,
+                ..*first
+            });
         }
         all
     }
@@ -277,6 +317,10 @@ impl<'a> Combination<'a> {
 
     /// Returns whether the failover meets the program while it starts.
     pub(super) fn is_at_start(&self) -> bool {
+        if self.precedes_program {
+            // A short job or a test suite has no start-up that is apart from its work.
+            return self.kind.works_until.is_some();
+        }
         self.kind.is_setup && !self.follows_subscription() && self.failover != FailoverKind::Drill
     }
 
@@ -303,28 +347,64 @@ impl<'a> Combination<'a> {
             return (deployment.own_scenario(arrival, observation), works_until);
         }
 
-        let trigger = StepSpec {
-            when: Some(TriggerSpec {
-                request: Some(kind.pattern.clone()),
-                stage: Some(self.stage),
-                ..TriggerSpec::default()
-            }),
-            not_before: kind.not_before,
-            // The delay lets a subscription become established before the fault.
-            after: self.follows_subscription().then_some(WARM_UP),
-            ..StepSpec::default()
-        };
-        let mut scenario = deployment.scenario(
-            self.failover,
-            script,
-            &trigger,
-            kind.example.sent_at,
-            observation,
-        );
+        let trigger = self.trigger(&deployment.plan);
+        let start = trigger.at.map_or(kind.example.sent_at, |at| Time(at.0));
+        let mut scenario = deployment.scenario(self.failover, script, &trigger, start, observation);
         if let Some(saved) = self.saved {
             self.use_saved_steps(&mut scenario, saved, &trigger, observation);
         }
         (scenario, kind.works_until)
+    }
+
+    /// Returns the time or the condition with which the failover begins.
+    fn trigger(&self, plan: &Plan) -> StepSpec {
+        if self.precedes_program {
+            let nanos = self
+                .control
+                .first_request_at
+                .0
+                .saturating_sub(HAND_OVER_LEAD.0);
+            return StepSpec {
+                at: Some(Duration::millis(nanos / 1_000_000)),
+                ..StepSpec::default()
+            };
+        }
+
+        let kind = self.kind;
+        let mut when = TriggerSpec {
+            request: Some(kind.pattern.clone()),
+            stage: Some(self.stage),
+            ..TriggerSpec::default()
+        };
+        // The primary may serve the same kind of request.
+        if self.failover == FailoverKind::ReplicaLoss
+            && let Some(replica) = kind.example.node
+        {
+            plan.node_name(replica).clone_into(&mut when.node);
+        }
+
+        StepSpec {
+            when: Some(when),
+            not_before: kind.not_before,
+            // The delay lets a subscription become established before the fault.
+            after: self.follows_subscription().then_some(WARM_UP),
+            ..StepSpec::default()
+        }
+    }
+
+    /// Returns the scripts to try, until one of them meets the program.
+    pub(super) fn scripts(&self, deployment: &TestDeployment) -> Vec<FailoverScript> {
+        // The first Sentinel is the one that most libraries ask, but some shuffle their list.
+        if self.failover == FailoverKind::FrozenSentinel && self.saved.is_none() {
+            return deployment.frozen_sentinel_scripts();
+        }
+
+        let script = if self.precedes_program {
+            deployment.script_without_request(self.failover)
+        } else {
+            deployment.script(self.failover).ok()
+        };
+        script.into_iter().collect()
     }
 
     /// Returns the time for which the load continues after the faults have healed, in whole seconds.
@@ -355,9 +435,10 @@ impl<'a> Combination<'a> {
                 .when
                 .as_ref()
                 .is_some_and(|when| when.request.is_some());
-            if waits_for_request {
-                let saved_start = step.not_before.unwrap_or(PROGRAM_START);
-                let later_ns = self.kind.example.sent_at.0.saturating_sub(saved_start.0);
+            if waits_for_request || (self.precedes_program && step.at.is_some()) {
+                let saved_start = step.at.or(step.not_before).unwrap_or(PROGRAM_START);
+                let start_ns = trigger.at.map_or(self.kind.example.sent_at.0, |at| at.0);
+                let later_ns = start_ns.saturating_sub(saved_start.0);
                 delay = Duration::secs(later_ns / 1_000_000_000);
                 *step = StepSpec {
                     action: step.action.take(),

@@ -6,8 +6,9 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::{NameList, StepSpec};
 use rebound_sim::scenario::{Plan, StepTiming};
-use rebound_sim::valkey::Behaviour;
-use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_sim::sentinel::SentinelId;
+use rebound_sim::valkey::{AddressBook, Behaviour};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, has_shard_names};
 use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::Platform;
@@ -28,6 +29,9 @@ const PROGRAM_GROUP: &str = "app";
 
 /// The name that leads to the primary in mode `dns`.
 const ENDPOINT: &str = "db";
+
+/// The port of each entry of `names`.
+const NAME_PORT: u16 = 6379;
 
 /// The way in which a client finds the primary.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
@@ -167,6 +171,7 @@ impl DiscoveryMode {
 }
 
 /// A deployment with its server version.
+#[derive(Clone)]
 pub struct TestDeployment {
     /// The scenario whose servers and network are used. Only [`FailoverKind::Drill`] has its timeline.
     pub plan: Arc<Plan>,
@@ -187,13 +192,70 @@ impl TestDeployment {
 
     /// Returns a failover of the primary of a request, or what the deployment lacks for it.
     pub fn script(&self, failover: FailoverKind) -> Result<FailoverScript, &'static str> {
-        FailoverSite::of_request(
-            &self.plan,
-            self.behaviour,
-            failover,
-            first_successor(&self.plan),
-        )
-        .script(failover)
+        self.fitted_to(failover).site(failover).script(failover)
+    }
+
+    fn site(&self, failover: FailoverKind) -> FailoverSite<'_> {
+        let successor = first_successor(&self.plan);
+        FailoverSite::of_request(&self.plan, self.behaviour, failover, successor)
+    }
+
+    /// Returns `frozen-sentinel` once for each Sentinel.
+    pub(super) fn frozen_sentinel_scripts(&self) -> Vec<FailoverScript> {
+        let site = self.site(FailoverKind::FrozenSentinel);
+        let script = |id: SentinelId| site.frozen_sentinel(id).ok();
+        self.plan.sentinels().filter_map(script).collect()
+    }
+
+    /// Returns a failover whose steps name their nodes, because no request triggers it.
+    pub(super) fn script_without_request(&self, failover: FailoverKind) -> Option<FailoverScript> {
+        let plan = &self.plan;
+        let successor = first_successor(plan)?;
+        let site = FailoverSite {
+            primary: plan.node_name(plan.root_of(successor)),
+            replica: Some((successor, plan.node_name(successor))),
+            ..self.site(failover)
+        };
+        site.script(failover).ok()
+    }
+
+    /// Returns the deployment on which a failover runs. Only `moved-name` needs a change to it.
+    pub(super) fn fitted_to(&self, failover: FailoverKind) -> TestDeployment {
+        let mut fitted = self.clone();
+        if failover == FailoverKind::MovedName
+            && let Some(plan) = self.with_shard_names()
+        {
+            fitted.plan = Arc::new(plan);
+        }
+        fitted
+    }
+
+    /// Gives each shard a host name that all of its nodes announce. It returns `None` if the shards
+    /// have such names already, or cannot have them.
+    fn with_shard_names(&self) -> Option<Plan> {
+        let plan = &self.plan;
+        let has_name_port = |node| plan.addresses.entry(AddressBook::of(node)).port == NAME_PORT;
+        if plan.cluster.is_none() || has_shard_names(plan) || !plan.buses().all(has_name_port) {
+            return None;
+        }
+
+        let name_of = |node| format!("shard-{}", plan.shard_of(node) + 1);
+        let mut scenario = self.control();
+        for node in plan.buses() {
+            scenario.set_hostname(plan.node_name(node), &name_of(node));
+            if plan.root_of(node) == node {
+                scenario.add_dns_name(&name_of(node), plan.node_name(node));
+            }
+        }
+
+        // A client that starts at a node's own address may never use the name of that shard.
+        let start = plan.groups.first().map(|group| group.start[0]);
+        let first_node = start.map_or(plan.buses().next(), |start| plan.addresses.node(start));
+        if let Some(node) = first_node {
+            scenario.edit_client_group(0, |group| group.set_start(&NameList::One(name_of(node))));
+        }
+
+        scenario.validate(&plan.path).ok()
     }
 
     /// Returns the scenario without faults.

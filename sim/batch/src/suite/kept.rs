@@ -54,6 +54,7 @@ impl KeptTest {
             },
             programs: vec![("the program".to_owned(), Arc::clone(plan))],
             failovers: vec![failover],
+            optional: Vec::new(),
             limits: HarmLimits::default().or_saved_in(plan),
             seed,
             folder: PathBuf::new(),
@@ -95,11 +96,12 @@ impl KeptTest {
         let was_regular = steps::read(saved)
             .iter()
             .any(|step| step.not_before.is_some());
-        let is_drill = self.options.failovers == [FailoverKind::Drill];
+        // A drill and a failover that precedes the program have times of their own.
+        let is_timed = trigger.is_none() || self.options.failovers == [FailoverKind::Drill];
         let is_saved = |kind: &RequestKind| {
             let has_pattern = trigger.is_some_and(|trigger| trigger.pattern == kind.pattern);
             let has_become_setup = was_regular && kind.not_before.is_none();
-            is_drill || (has_pattern && !has_become_setup)
+            is_timed || (has_pattern && !has_become_setup)
         };
 
         let (options, (mut program, control)) = match self.options.control(0) {
@@ -109,8 +111,12 @@ impl KeptTest {
         };
         let mut row = program.failovers.remove(0);
 
-        // The saved stage is kept, unless no present request has it.
         let mut all = Combination::all(0, row.failover, &control);
+        if row.failover == FailoverKind::SlowHandOver {
+            all.retain(|combination| combination.precedes_program == is_timed);
+        }
+
+        // The saved stage is kept, unless no present request has it.
         if let Some(trigger) = trigger
             && all
                 .iter()

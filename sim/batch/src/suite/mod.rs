@@ -44,7 +44,7 @@ use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};
-use combination::{Combination, ControlRequests};
+use combination::{Combination, ControlRequests, is_served_by_replica};
 use control_output::ControlOutput;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
@@ -63,6 +63,8 @@ pub struct TestOptions {
     pub programs: Vec<(String, Arc<Plan>)>,
     /// The deployment must have a [script](TestDeployment::script) for each.
     pub failovers: Vec<FailoverKind>,
+    /// The failovers that only `all` has selected. A program that one cannot meet skips it.
+    pub optional: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,
     /// The folder in which printed commands expect the scenarios of findings.
@@ -152,11 +154,17 @@ impl TestOptions {
 
         // The control's requests decide where the failovers are placed.
         let clients = case.plan.visit.as_ref().expect("the run has been recorded");
-        let (kinds, final_requests) = combination::kinds(
-            &clients.program_requests(),
-            case.plan.limits.load_until,
-            last_contact(&case.plan),
+        let sent = clients.program_requests();
+        let load_until = case.plan.limits.load_until;
+        let end = last_contact(&case.plan);
+        let (kinds, final_requests) = combination::kinds(&sent, |_| true, load_until, end);
+        let (replica_kinds, _) = combination::kinds(
+            &sent,
+            |request| is_served_by_replica(&case.plan, request),
+            load_until,
+            end,
         );
+
         let requests: Vec<String> = kinds.iter().map(|kind| kind.pattern.clone()).collect();
         let works_until = kinds.iter().find_map(|kind| kind.works_until);
         let regular_work = RequestLog::of(&case.plan).regular_work(
@@ -170,16 +178,15 @@ impl TestOptions {
         }
         let control = ControlRequests {
             kinds,
+            replica_kinds,
+            first_request_at: sent.first().map_or(Time::ZERO, |first| first.sent_at),
             regular_work,
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
             output: ControlOutput::new(index, &first_execution, works_until),
         };
 
-        let results = self.failovers.iter().map(|&failover| {
-            let combinations = Combination::all(index, failover, &control);
-            self.empty_result(failover, combinations.len() as u64)
-        });
+        let (results, skipped) = self.empty_results(index, &control);
         let pops = control.kinds.iter().filter(|kind| kind.may_pop());
         Ok((
             TestedProgram {
@@ -187,7 +194,8 @@ impl TestOptions {
                 program,
                 requests,
                 final_requests,
-                failovers: results.collect(),
+                failovers: results,
+                skipped,
                 pops: pops.map(|kind| kind.pattern.clone()).collect(),
                 blind_spots: Some(blind_spots::find(&case.plan)),
                 replay_options: Some(TestReplayOptions {
@@ -200,6 +208,27 @@ impl TestOptions {
             },
             control,
         ))
+    }
+
+    /// Returns a program's rows before any run, and the optional failovers that cannot meet it.
+    fn empty_results(
+        &self,
+        program: usize,
+        control: &ControlRequests,
+    ) -> (Vec<FailoverResult>, Vec<FailoverKind>) {
+        let mut rows = Vec::new();
+        let mut skipped = Vec::new();
+        for &failover in &self.failovers {
+            let count = Combination::all(program, failover, control).len();
+            let lacks_replica_reads = failover == FailoverKind::ReplicaLoss && count == 0;
+
+            if lacks_replica_reads && self.optional.contains(&failover) {
+                skipped.push(failover);
+            } else {
+                rows.push(self.empty_result(failover, count as u64));
+            }
+        }
+        (rows, skipped)
     }
 
     fn empty_result(&self, failover: FailoverKind, combinations: u64) -> FailoverResult {

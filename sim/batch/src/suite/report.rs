@@ -69,8 +69,12 @@ pub struct TestedProgram {
     pub requests: Vec<String>,
     /// The kinds that it sent only at its end, and at which none is placed.
     pub final_requests: Vec<String>,
-    /// One entry for each failover.
+    /// One entry for each failover that was not skipped.
     pub failovers: Vec<FailoverResult>,
+    /// The failovers of `--failover all` that cannot meet it: `replica-loss`, if it reads from no
+    /// replica.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<FailoverKind>,
     /// The kinds of request that take an element from a queue, or may do so in a script. The traffic
     /// does not show whether the program handled an element that it received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

@@ -10,7 +10,7 @@ use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::{FailoverKind, FailoverScript};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -25,7 +25,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::combination::{Combination, WIND_DOWN};
 use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
-use super::{SavedTrace, TestOptions};
+use super::{SavedTrace, TestDeployment, TestOptions};
 use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
 use crate::verify::RunSpec;
@@ -101,7 +101,12 @@ fn stored_execution(run: &TrialRun) -> Option<ProgramExecution> {
 
 fn diagnose(run: &TrialRun, followed_for: Option<Duration>) -> TestDiagnosis {
     let mut outages = run.outages.clone();
-    outages.sort_by_key(|outage| Reverse((outage.owned_ns(Owner::Client), outage.length_ns())));
+    outages.sort_by_key(|outage| {
+        // A moment's delay of the client must not hide an outage that never ended.
+        let delay = outage.owned_ns(Owner::Client);
+        let is_serious = !outage.ended || delay >= Duration::secs(1).0;
+        Reverse((is_serious, delay, outage.length_ns()))
+    });
     outages.truncate(MAX_OUTAGES);
     TestDiagnosis {
         outages,
@@ -141,7 +146,7 @@ impl Combination<'_> {
         let servers = (case.behaviour.binaries())
             .map_or(String::new(), |_| format!(" {}", case.behaviour.options()));
         let trace_option = trace.as_ref().map(SavedTrace::option).unwrap_or_default();
-        let is_placed = self.failover != FailoverKind::Drill;
+        let is_placed = self.failover != FailoverKind::Drill && !self.precedes_program;
 
         let reason = &remark.reason;
         let summary = if remark.result == TrialResult::Harm {
@@ -149,6 +154,11 @@ impl Combination<'_> {
         } else {
             None
         };
+
+        let mut why = reason.why();
+        if self.precedes_program {
+            why.insert_str(0, "The fault began before the program's first request. ");
+        }
 
         Ok(TestFinding {
             check: reason.kind().name().to_owned(),
@@ -158,7 +168,7 @@ impl Combination<'_> {
             remedies: Vec::new(),
             diagnosis: None,
             request: reason.request().unwrap_or(&self.kind.pattern).to_owned(),
-            why: reason.why(),
+            why,
             summary,
             placed_at: String::from_iter(is_placed.then_some(&*self.kind.pattern)),
             stage: self.stage,
@@ -320,14 +330,32 @@ impl Combination<'_> {
         Some(files)
     }
 
-    /// Builds the scenario of this combination, measures it and judges it.
+    /// Runs the scripts of this combination, until one of them meets the program.
     pub(super) fn run(&self, options: &TestOptions) -> Result<CombinationResult, Error> {
-        let deployment = &options.deployment;
+        let deployment = options.deployment.fitted_to(self.failover);
+        let scripts = self.scripts(&deployment);
+        let (last, earlier) = scripts.split_last().expect("the failover fits");
+
+        for script in earlier {
+            let result = self.run_script(options, &deployment, script)?;
+            if result.not_judged.is_none() || !result.failures.is_empty() {
+                return Ok(result);
+            }
+        }
+        self.run_script(options, &deployment, last)
+    }
+
+    /// Builds the scenario of a script, measures it and judges it.
+    fn run_script(
+        &self,
+        options: &TestOptions,
+        deployment: &TestDeployment,
+        script: &FailoverScript,
+    ) -> Result<CombinationResult, Error> {
         let failover = self.failover;
-        let script = deployment.script(failover).expect("the failover fits");
 
         // The scenario can be saved, so it has all that `check` needs to repeat this test.
-        let (mut scenario, works_until) = self.scenario(deployment, &script);
+        let (mut scenario, works_until) = self.scenario(deployment, script);
         scenario.set_name(&format!("{}-{}", deployment.mode().name(), failover.name()));
         saved_seed::write(
             scenario.document_mut(),

@@ -219,6 +219,11 @@ impl<'a> ClientView<'a> {
             return Some(Stale(Staleness::UnsyncedReplica(id, failure.clone(), 0)));
         }
 
+        // A client of a former primary has missed the failover, and has not chosen a replica.
+        if self.policy.is_none() && !state.is_running(id) && node.history.demoted_at.is_none() {
+            return Some(Stale(Staleness::LostReplica(id)));
+        }
+
         if !self.policy?.readonly {
             return None;
         }
@@ -253,6 +258,35 @@ impl<'a> ClientView<'a> {
         Delay(ClientActivity::DiallingDeadSentinel {
             sentinel,
             tries_others,
+        })
+    }
+
+    /// Explains a client that depends on one frozen Sentinel. Its failures at the old primary are
+    /// only the result, because no other Sentinel could tell it of the new one.
+    pub(super) fn frozen_sentinel_obstacle(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+    ) -> Option<Obstacle> {
+        if self.has_found(state, available) {
+            return None;
+        }
+
+        let plan = &state.plan;
+        let contacts = |id| {
+            let times = self.attempts.sentinel_contacts.get(&plan.sentinel_host(id));
+            times.into_iter().flatten().copied()
+        };
+
+        plan.sentinels().find_map(|id| {
+            let frozen_since = state.sentinels[usize::from(id.0)].frozen_since?;
+            let asked_at = contacts(id).rfind(|at| (frozen_since..=self.now).contains(at))?;
+
+            // The contacts cover the whole outage, so this also sees a client that moves on later.
+            let others = plan.sentinels().filter(|other| *other != id);
+            let since = asked_at.min(available.since);
+            let asks_others = others.flat_map(contacts).any(|at| at >= since);
+            (!asks_others).then_some(Stale(Staleness::FrozenSentinel(id)))
         })
     }
 

@@ -203,6 +203,10 @@ pub(crate) enum Staleness {
     /// The replica has answered `MASTERDOWN` this many times.
     UnsyncedReplica(NodeId, AttemptFailure, u64),
     UnavailableReplica(NodeId, ServerObstacle),
+    /// A real client keeps trying to read from this replica, which is down.
+    LostReplica(NodeId),
+    /// A real client asks this frozen Sentinel for the primary, and no other.
+    FrozenSentinel(SentinelId),
     Stays {
         old: StaleTarget,
         /// The way in which its attempts there fail.

@@ -517,6 +517,12 @@ fn external_obstacle(
         return Some(obstacle);
     }
 
+    // Without a failover, a client needs no Sentinel to find the primary again.
+    let has_new_primary = state.node(available.nodes[0]).promoted_at > Time::ZERO;
+    if has_new_primary && let Some(obstacle) = client.frozen_sentinel_obstacle(state, available) {
+        return Some(obstacle);
+    }
+
     // A consumer is the part of a client that pops or subscribes. If its outage goes on without
     // further failures or dials, it has stopped, and any traffic is that of the other parts.
     let may_be_dialling = last_failure

@@ -50,7 +50,7 @@ pub enum ClientRemedy {
     PingSubscription,
     /// Its subscriber stayed at a node that did not get the primary's messages.
     SubscribeAtPrimary,
-    /// It asked only a Sentinel that was down.
+    /// It asked only a Sentinel that was down or frozen.
     TryOtherSentinels,
     /// It resent a write whose reply depends on the first execution.
     RepeatFirstReply,
@@ -58,6 +58,8 @@ pub enum ClientRemedy {
     ReconnectOnSelfRedirect,
     /// It kept writing to a demoted primary, and followed no name, Sentinel or redirect.
     FindPrimary,
+    /// It kept reading from a replica that was down.
+    ReadElsewhere,
 }
 
 use ClientRemedy::*;
@@ -77,6 +79,8 @@ impl Obstacle {
                 let redials = outage.of_consumer && failure.is_some_and(AttemptFailure::is_dial);
                 remedy_for_staying(failure, reason.as_ref()).or(redials.then_some(MoveConsumer))
             }
+            Stale(LostReplica(_)) => Some(ReadElsewhere),
+            Stale(FrozenSentinel(_)) => Some(TryOtherSentinels),
             Loop(_, legs) => remedy_for_loop(legs),
             Undelivered(_, problem) => match problem {
                 DeliveryProblem::Unresponsive | DeliveryProblem::DisruptedConnection => {

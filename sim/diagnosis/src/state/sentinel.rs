@@ -31,6 +31,8 @@ pub struct SentinelState {
     pub is_dead: bool,
     /// `false` also while its process is stopped.
     pub(crate) is_running: bool,
+    /// The time since which its process has been stopped.
+    pub(crate) frozen_since: Option<Time>,
     /// The primary that it names, or `None` after `SENTINEL REMOVE`.
     pub(crate) primary: Option<NodeId>,
     /// The primary in `SENTINEL MASTERS`. For a leader that is the old one until its failover ends.
@@ -71,6 +73,7 @@ impl SentinelState {
         let state = SentinelState {
             is_dead: false,
             is_running: true,
+            frozen_since: None,
             primary,
             monitored: primary,
             relisted: None,
@@ -130,6 +133,10 @@ impl SentinelState {
         } else if let (E::MetSentinel, InstanceId::Sentinel(peer)) = (what, about) {
             let is_met_again = !self.peers.insert(peer);
             self.replaced_peers += u64::from(is_met_again);
+        }
+
+        if what.is_process_event() {
+            self.frozen_since = (what == E::Stopped).then_some(at);
         }
 
         match what {

@@ -233,6 +233,11 @@ impl Wording<'_> {
             UnavailableReplica(id, ref why) => {
                 clause!("{}and {}", reading(id), self.server_obstacle(why).text)
             }
+            LostReplica(id) => clause!("{}which was down", reading(id)),
+            FrozenSentinel(id) => clause!(
+                "{name} asked only {} for the primary, and that Sentinel was frozen",
+                self.sentinel(id)
+            ),
             Stays {
                 old,
                 ref evidence,

@@ -166,6 +166,18 @@ impl FailoverController {
             })
     }
 
+    /// Returns `node` if it is a replica of `primary`, or else the one that a program has last used.
+    fn replica_in_use(
+        &self,
+        run: &ControlView<'_>,
+        primary: NodeId,
+        node: Option<NodeId>,
+    ) -> Option<NodeId> {
+        let replicas: Vec<NodeId> = run.service.linked_replicas(primary).collect();
+        let mut candidates = node.into_iter().chain(self.last_replica);
+        candidates.find(|candidate| replicas.contains(candidate))
+    }
+
     /// Starts a failover at the current primary of the shard that `node` or else `slot` names.
     pub(super) fn begin(
         &mut self,
@@ -180,6 +192,11 @@ impl FailoverController {
         let member = self.shard_member(node, slot);
         let primary = current(member);
         let replica = successor_among(&self.plan, run.service.linked_replicas(primary));
+        let node = if kind == FailoverKind::ReplicaLoss {
+            self.replica_in_use(run, primary, node).or(replica)
+        } else {
+            node
+        };
         let names =
             RequestNames::with_roles(&self.plan, node.unwrap_or(member), slot, current, |_| {
                 replica

@@ -56,6 +56,8 @@ pub(crate) struct FailoverController {
     active: Vec<ActiveFailover>,
     repair: Option<RepairProgress>,
     last_slot: Option<HashSlot>,
+    /// The replica to which a program has last sent a request.
+    last_replica: Option<NodeId>,
     running_programs: usize,
     has_stopped: bool,
     test: ControlledTest,
@@ -82,6 +84,7 @@ impl FailoverController {
             active: Vec::new(),
             repair: None,
             last_slot: None,
+            last_replica: None,
             running_programs: config.program_count(),
             has_stopped: false,
             test: ControlledTest::default(),
@@ -255,6 +258,9 @@ impl FailoverController {
         // A command that waits keeps the slot that it found when it arrived.
         if stage == RequestStage::BeforeExecution && self.queue.is_empty() {
             self.last_slot = request.slot.or(self.last_slot);
+            if run.service.current_primary(node) != Some(node) {
+                self.last_replica = Some(node);
+            }
         }
 
         let Some((kind, trigger)) = &self.armed else {

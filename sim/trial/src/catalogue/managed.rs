@@ -20,7 +20,9 @@ impl FailoverKind {
         let is_imitated = match self {
             Planned | PlannedFailover | Crash | SilentHost | ZoneLoss | FrozenPrimary
             | LaggingReplica | LostReply | SlotMigration | RetiredNode | Drill
-            | ClientPartition | ClosedConnection => true,
+            | ClientPartition | ClosedConnection | ReplicaLoss | SlowServer => true,
+            // The reports of this loop come from ElastiCache, whose nodes announce host names.
+            MovedName => is_cluster && platform == Platform::ElastiCache,
             PlannedReadonly => !is_cluster && platform.profile().leaves_connections.is_some(),
             // No source says what an endpoint does with a primary that returns.
             Partition | SplitBrain | Failback => is_cluster,
@@ -29,6 +31,7 @@ impl FailoverKind {
             // A service fails over before it restarts a node, and has no Sentinels.
             SlowHandOver
             | SilentHostAndSentinel
+            | FrozenSentinel
             | Restart
             | QuickRestart
             | RollingRestart

@@ -5,6 +5,7 @@
 
 mod extended;
 mod managed;
+mod routing;
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
@@ -13,7 +14,7 @@ use rebound_scenario::scenario::steps::{
     self, ActionSpec, FailoverStateName, RoleName, StepSpec, TriggerSpec,
 };
 use rebound_scenario::scenario::{ActionKind, ActionTarget, NodePlan, Plan, TimelineAction};
-use rebound_server::sentinel::{FailoverMode, InstanceId};
+use rebound_server::sentinel::{FailoverMode, InstanceId, SentinelId};
 use rebound_server::valkey::{CommandKind, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -24,6 +25,7 @@ use crate::steps::{
     after, command, cut, first, once, optional, path, point, reset, restart, send, terminate, then,
 };
 use FailoverKind::*;
+pub use routing::has_shard_names;
 
 /// Sentinel's default `down-after-milliseconds`, which outlasts the retries of most libraries.
 pub(crate) const LONG_FAULT: Duration = Duration::secs(30);
@@ -75,6 +77,10 @@ pub enum FailoverKind {
     ClientPartition,
     ClosedConnection,
     Failback,
+    MovedName,
+    ReplicaLoss,
+    FrozenSentinel,
+    SlowServer,
     LostMajority,
     Drill,
 }
@@ -99,7 +105,9 @@ impl FailoverKind {
             Crash => [own, Some("primary-crash")],
             SilentHost => [own, Some("host-loss")],
             SplitBrain => [own, Some("partition")],
-            LaggingReplica | ClientPartition | Failback | PlannedReadonly => [own, own],
+            LaggingReplica | ClientPartition | Failback | PlannedFailover | PlannedReadonly => {
+                [own, own]
+            }
             Planned
             | SlowHandOver
             | SilentHostAndSentinel
@@ -111,9 +119,13 @@ impl FailoverKind {
             | RetiredNode
             | LongOutage
             | ClosedConnection
+            | MovedName
+            | ReplicaLoss
+            | FrozenSentinel
+            | SlowServer
             | Drill => [own, None],
-            PlannedFailover | RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss
-            | QuickRestart | LostMajority => [None, own],
+            RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss | QuickRestart
+            | LostMajority => [None, own],
         };
         match command {
             TrialCommand::Test => in_test,
@@ -151,7 +163,15 @@ impl FailoverKind {
     pub fn is_default_in(self, command: TrialCommand) -> bool {
         let is_addition = matches!(
             self,
-            LongOutage | ClientPartition | ClosedConnection | Failback | LostMajority
+            LongOutage
+                | ClientPartition
+                | ClosedConnection
+                | Failback
+                | MovedName
+                | ReplicaLoss
+                | FrozenSentinel
+                | SlowServer
+                | LostMajority
         );
         !is_addition && self.is_extended_in(command)
     }
@@ -160,7 +180,7 @@ impl FailoverKind {
     pub fn is_extended_in(self, command: TrialCommand) -> bool {
         match command {
             // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
-            TrialCommand::Test => self != SplitBrain,
+            TrialCommand::Test => !matches!(self, SplitBrain | PlannedFailover),
             // No setting of the servers prevents this loss.
             TrialCommand::Init => self != LaggingReplica,
         }
@@ -265,6 +285,14 @@ fn in_seconds(time: Duration) -> String {
 impl FailoverSite<'_> {
     /// Returns the script of a failover, unless it does not fit.
     pub fn script(&self, kind: FailoverKind) -> ScriptOrMisfit {
+        // Without Sentinel, it would be `planned` again for a program.
+        if kind == PlannedFailover
+            && self.primary == REQUEST_PRIMARY
+            && self.plan.sentinel.is_none()
+        {
+            return Err("needs Sentinel");
+        }
+
         // A managed service (`--platform`) rules out some failovers, and has its own form of
         // others.
         if let Some(script) = self.managed_script(kind) {
@@ -354,6 +382,10 @@ impl FailoverSite<'_> {
             ClientPartition => self.client_partition(),
             ClosedConnection => extended::closed_connection(),
             Failback => self.failback()?,
+            MovedName => self.moved_name()?,
+            ReplicaLoss => self.replica_loss()?,
+            FrozenSentinel => self.frozen_sentinel(SentinelId(0))?,
+            SlowServer => self.slow_server(),
             LostMajority => self.lost_majority()?,
             Drill => self.own_timeline()?,
         })

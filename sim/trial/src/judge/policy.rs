@@ -115,6 +115,9 @@ impl TrialPolicy {
             Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
             EndedUnserved(_) => Harm,
 
+            // A program may prefer a failed call to a slow one.
+            GaveUpInStall(_) => Harm,
+
             Limit(limit) if limit.is_exceeded() => Failed,
             Limit(_) => Inconclusive,
             TestFailed(_) | NeverFired(_) => Failed,

@@ -9,6 +9,7 @@ use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
+use crate::stall::StallTimeouts;
 use crate::tally::MeasuredOutage;
 
 /// A reason why a trial is not "ok", with the facts that its explanation needs.
@@ -56,6 +57,8 @@ pub enum TrialReason {
     },
     /// The program tried to connect this often in one second of an outage.
     DialStorm(u64),
+    /// The program gave up commands that a briefly stalled node was about to answer.
+    GaveUpInStall(StallTimeouts),
     /// A failed test ended while this obstacle kept its client from being served.
     EndedUnserved(String),
     /// A limit was exceeded, or may have been.
@@ -201,7 +204,9 @@ impl TrialReason {
             Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
             Self::WorkPaused { .. } => ReasonKind::Paused,
             Self::Bounced { .. } => ReasonKind::Check(CheckId::Bounce),
-            Self::IgnoredRedirects { .. } => ReasonKind::Check(CheckId::ErrorSurfaced),
+            Self::IgnoredRedirects { .. } | Self::GaveUpInStall(_) => {
+                ReasonKind::Check(CheckId::ErrorSurfaced)
+            }
             Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
             Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),

@@ -11,7 +11,7 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 16] = [
+pub(super) const ALL: [TrialRule; 17] = [
     slow_recovery,
     unshown_recovery,
     findings,
@@ -19,6 +19,7 @@ pub(super) const ALL: [TrialRule; 16] = [
     bounces,
     ignored_redirects,
     dial_storm,
+    tight_timeout,
     unserved_test,
     missed_fault,
     limits,
@@ -143,6 +144,11 @@ fn ignored_redirects(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
         return Vec::new();
     };
 
+    // A client that follows a redirect to a stalled node can time out in its handshake.
+    if facts.stall_timeouts.is_some() {
+        return Vec::new();
+    }
+
     // Without a finding, the user ignores this error, or the program has reported no failed call.
     let owners: Vec<Owner> = facts
         .findings
@@ -173,6 +179,14 @@ fn dial_storm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
 
     let storm = facts.churn.as_ref().and_then(|churn| churn.storm);
     storm.map(TrialReason::DialStorm).into_iter().collect()
+}
+
+/// An outage excuses the errors in it, but a client could have waited for the end of a brief stall.
+fn tight_timeout(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    match facts.stall_timeouts {
+        Some(timeouts) => vec![TrialReason::GaveUpInStall(timeouts)],
+        None => Vec::new(),
+    }
 }
 
 /// A test that ends at its first error has almost no outage, so no figure points to the cause.

@@ -58,6 +58,12 @@ impl TrialReason {
                 "The program made {} in one second of the outage, far more than its work needs.",
                 words::count(*dials, "connection attempt")
             ),
+            Self::GaveUpInStall(timeouts) => format!(
+                "The node only stalled, but the program gave up at least {}, after {} or less. The \
+                 node can still execute such a command.",
+                words::count(timeouts.count, "command"),
+                short_span(timeouts.longest_wait.0)
+            ),
             Self::EndedUnserved(obstacle) => {
                 format!("The test ended before its client was served again: {obstacle}.")
             }
@@ -106,6 +112,7 @@ impl TrialReason {
             Self::Bounced { .. } => Some("commands bounce".into()),
             Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
             Self::DialStorm(_) => Some("connection storm".into()),
+            Self::GaveUpInStall(_) => Some("times out too early".into()),
             Self::EndedUnserved(_) => Some("ends before it recovers".into()),
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
             Self::OutlastedFault => Some("recovers only after the fault".into()),
@@ -225,7 +232,9 @@ fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> Strin
 fn describe_new_errors(example: &NewMessage, harm: MessageHarm) -> String {
     let circumstance = match harm {
         MessageHarm::Continues => "After the servers had recovered, the program kept printing",
-        MessageHarm::Needless => "The servers only redirected the program, and yet it printed",
+        MessageHarm::Needless => {
+            "The servers only redirected or briefly delayed the program, and yet it printed"
+        }
     };
 
     format!(
@@ -355,6 +364,8 @@ impl fmt::Display for TrialMiss {
             Self::SlotNotFollowed => {
                 "no request had to leave the slot's old owner: use the slot while or after it moves"
             }
+            Self::NoReplicaRead => "the program does not keep reading from a replica",
+            Self::SentinelNotUsed => "the program did not use the frozen Sentinel",
             Self::TestEndedFirst => {
                 "the test ended before the failover affected it: send WAIT-RECOVERED first"
             }

@@ -6,6 +6,7 @@ use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::control::FailoverTarget;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
+use rebound_server::valkey::NodeId;
 
 use super::period::FailoverPeriod;
 use super::{body_end, shard_of};
@@ -70,6 +71,10 @@ impl FailoverPeriod<'_> {
             return Some(TrialMiss::UnrelatedErrors);
         }
 
+        if failover.name == FailoverKind::ReplicaLoss.name() {
+            return self.miss_of_replica_loss();
+        }
+
         // Until the downtime, a replica answers as it would without a failover. A test's body is
         // the part before its clean-up, on which no assertion depends.
         let uses_only_replicas =
@@ -98,6 +103,32 @@ impl FailoverPeriod<'_> {
 
         let is_affected = is_held_up || dials_in_vain || self.outlasts_recovery();
         (!is_affected).then_some(TrialMiss::TestEndedFirst)
+    }
+
+    /// The primary serves throughout, so only a client of the shard's replicas meets this failover.
+    fn miss_of_replica_loss(&self) -> Option<TrialMiss> {
+        let began_at = self.failover.began_at;
+
+        // A dial that the lost host does not answer leads to no request.
+        let period = began_at..self.body_end();
+        let mut dials = self.session.dials.iter();
+        if dials.any(|(time, node)| period.contains(time) && self.is_replica(*node)) {
+            return None;
+        }
+
+        let is_read = |request: &ProgramRequest| self.is_at_replica(request) && !request.is_refused;
+        if !self.requests_since(Time::ZERO).any(is_read) {
+            return Some(TrialMiss::NoReplicaRead);
+        }
+
+        // A subscription meets the loss without a further request.
+        let mut earlier = self
+            .requests_since(Time::ZERO)
+            .filter(|request| is_read(request));
+        let is_subscribed = earlier.any(|request| request.risk == RequestRisk::Subscribes);
+        let mut later = self.requests_since(began_at);
+        let goes_on = later.any(|request| request.risk == RequestRisk::Reads);
+        (!is_subscribed && !goes_on).then_some(TrialMiss::NoReplicaRead)
     }
 
     /// Returns whether a test did nothing after the downtime but dial the replaced primary. Without a
@@ -160,10 +191,13 @@ impl FailoverPeriod<'_> {
 
     /// Returns whether a request went to a node that was a replica of the affected primary.
     fn is_at_replica(&self, request: &ProgramRequest) -> bool {
+        request.node.is_some_and(|node| self.is_replica(node))
+    }
+
+    fn is_replica(&self, node: NodeId) -> bool {
         let plan = &self.session.run.plan;
         let primary = self.failover.primary;
-        let is_replica = |node| node != primary && plan.shard_of(node) == plan.shard_of(primary);
-        request.node.is_some_and(is_replica)
+        node != primary && plan.shard_of(node) == plan.shard_of(primary)
     }
 
     /// Returns whether the old primary has refused a request, or another node has served it.

@@ -8,9 +8,11 @@ use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFai
 use rebound_server::valkey::NodeId;
 
 use super::{ControlledRun, session, shard_of};
+use crate::catalogue::FailoverKind;
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, TrialFacts};
 use crate::figures::OutageLength;
 use crate::measure::spans;
+use crate::stall::{STALL_TIME, StallTimeouts};
 use crate::tally::{HarmTally, MeasuredOutage, ObservedCount};
 
 /// One failover of one test.
@@ -63,9 +65,19 @@ impl FailoverPeriod<'_> {
             },
             hidden_outages,
             wait_until_fault_end: self.wait_until_fault_end(&outages),
+            stall_timeouts: self.stall_timeouts(),
             patience: run.patience(),
             ..TrialFacts::default()
         }
+    }
+
+    fn stall_timeouts(&self) -> Option<StallTimeouts> {
+        if self.failover.name != FailoverKind::SlowServer.name() {
+            return None;
+        }
+
+        let start = self.failover.began_at;
+        self.session.run.timeouts_in(start..start + STALL_TIME)
     }
 
     fn tally(

@@ -6,6 +6,7 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::Owner;
 
 use crate::observation::TrialRun;
+use crate::site::failover_time;
 
 /// A pause of the servers that is shorter than this exceeds no sensible timeout.
 const LONGEST_PAUSE: Duration = Duration::millis(250);
@@ -39,7 +40,8 @@ impl FailoverCourse {
             recovered_at: recovered_at(run),
             load_until: run.plan.limits.load_until,
             leaves_node_down: !run.stopped_nodes.is_empty(),
-            needs_no_error: needs_no_error(run),
+            // A client can wait for the end of a brief stall.
+            needs_no_error: needs_no_error(run) || run.brief_stall().is_some(),
         }
     }
 }
@@ -61,9 +63,22 @@ fn recovered_at(run: &TrialRun) -> Option<Time> {
         .filter(|phase| is_unavoidable(phase))
         .map(|phase| Time(phase.since_ns + phase.length_ns));
     let steps = run.step_times.values().copied();
-    let events = steps.chain(run.promoted_at).chain(run.last_fault_at);
+    let events = steps
+        .chain(run.promoted_at)
+        .chain(run.last_fault_at)
+        .chain(replica_dropped_at(run));
 
     Some(events.chain(waits).max()? + REACTION_TIME)
+}
+
+/// Returns the time by which the servers stop offering a lost replica to its readers.
+fn replica_dropped_at(run: &TrialRun) -> Option<Time> {
+    let plan = &run.plan;
+    let mut dead_hosts = run.dead_hosts.iter();
+    if !dead_hosts.any(|node| plan.root_of(*node) != *node) {
+        return None;
+    }
+    Some(run.last_fault_at? + failover_time(plan)?)
 }
 
 /// Returns whether the servers did no more than redirect the program. After a refusal, a closed

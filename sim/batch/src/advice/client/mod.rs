@@ -10,14 +10,15 @@ use std::cmp::Reverse;
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{Cause, CheckId, Owner};
-use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ConnectionStall;
 use rebound_sim::scenario::programs::requests::RequestRisk;
-use rebound_sim::valkey::behaviour_named;
+use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::valkey::{NodeId, behaviour_named};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialReason, TrialRemark, TrialResult};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
+use rebound_trial::site::replicas_of;
 
 pub(crate) use modelled::{ModelledRemedy, imitates_library_with_recipe};
 pub use modelled::{RecipeAdvice, RecipeChange, preset_name};
@@ -75,8 +76,27 @@ impl ClientAdviser<'_> {
         if let Some(remedy) = self.of_rule(remark) {
             remedies.push(remedy);
         }
+        if self.is_price_of_timeout(reason) {
+            remedies.push(ProgramRemedy::WaitLonger);
+        }
+        if is_about_time && lacks_spare_replica(&self.run.plan) {
+            remedies.push(ProgramRemedy::AddReplica);
+        }
 
         remedies
+    }
+
+    /// Returns whether the harm followed from a timeout that was shorter than a brief stall.
+    fn is_price_of_timeout(&self, reason: &TrialReason) -> bool {
+        let follows_timeout = is_exit(reason)
+            || matches!(
+                reason.kind(),
+                ReasonKind::Check(CheckId::DuplicateWrite)
+                    | ReasonKind::Limit(LimitKind::FailedCalls | LimitKind::Errors)
+                    | ReasonKind::NewErrors
+            );
+        let is_in_stall = follows_timeout && self.run.brief_stall().is_some();
+        is_in_stall || matches!(reason, TrialReason::GaveUpInStall(_))
     }
 
     /// Returns the remedy for harm that needs no long delay, and so has no phase to show for it.
@@ -177,12 +197,22 @@ impl ClientAdviser<'_> {
 
     /// Returns the first candidate that the traffic does not show to be in place.
     fn first_needed(&self, candidates: &[ClientRemedy]) -> Option<ProgramRemedy> {
+        let missing = MissingTimeouts::find(&self.stalls(), &self.profile.usage);
+
         for &candidate in candidates {
+            let needs_timeout = |missing: &MissingTimeouts| {
+                // A client cannot turn to another server while it waits for the first.
+                let awaits_sentinel =
+                    candidate == ClientRemedy::TryOtherSentinels && missing.sentinel;
+                let awaits_replica = candidate == ClientRemedy::ReadElsewhere && missing.connect;
+                candidate == ClientRemedy::SetTimeout || awaits_sentinel || awaits_replica
+            };
+
+            if let Some(missing) = missing.filter(needs_timeout) {
+                return Some(ProgramRemedy::SetTimeouts(missing));
+            }
             if candidate != ClientRemedy::SetTimeout {
                 return Some(ProgramRemedy::Diagnosed(self.fit_to_mode(candidate)));
-            }
-            if let Some(missing) = MissingTimeouts::find(&self.stalls(), &self.profile.usage) {
-                return Some(ProgramRemedy::SetTimeouts(missing));
             }
         }
         None
@@ -262,6 +292,17 @@ pub fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
         !later.failed_or_empty && later.node == refused.node && later.command == refused.command
     });
     refused.failed_with(code) && !is_overcome
+}
+
+/// Returns whether a run ends with `NOREPLICAS` in a shard that needs all of its replicas.
+fn lacks_spare_replica(plan: &Plan) -> bool {
+    let needs_all = |(id, node): (NodeId, &NodePlan)| {
+        let needed = node.config.min_replicas_to_write as usize;
+        node.replica_of.is_none() && needed > 0 && replicas_of(plan, id).count() <= needed
+    };
+
+    let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
+    nodes.any(needs_all) && was_last_refused_with(plan, "NOREPLICAS")
 }
 
 fn is_exit(reason: &TrialReason) -> bool {

@@ -109,6 +109,7 @@ impl ModelledRemedy {
             | PingSubscription
             | SubscribeAtPrimary
             | TryOtherSentinels
+            | ReadElsewhere
             | RepeatFirstReply
             | ReconnectOnSelfRedirect
             | FindPrimary => None,

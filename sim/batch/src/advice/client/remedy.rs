@@ -28,6 +28,10 @@ pub enum ProgramRemedy {
     MakeRequestsUnique,
     CatchInLoop,
     ConfirmWithWait,
+    /// A brief stall outlasted the program's timeout.
+    WaitLonger,
+    /// `min-replicas-to-write` needs every replica of the shard.
+    AddReplica,
     /// It acts on the cause of a finding in which the program has made no mistake.
     Untested(Box<SuggestedScenarioChange>),
     /// The outage is that of the servers.
@@ -126,6 +130,17 @@ impl ProgramRemedy {
             ),
             Self::CatchInLoop => (
                 "Catch errors inside the loop that does this work, or restart it when it ends.",
+                &[],
+            ),
+            Self::WaitLonger => (
+                "Wait {timeout} s for a reply, which outlasts this stall. A shorter timeout turns \
+                 each such stall into failed or repeated calls.",
+                &[RecipeTag::Timeout],
+            ),
+            Self::AddReplica => (
+                "The shard has no replica to spare, so min-replicas-to-write refuses all writes \
+                 once a node is lost. Add a replica. The built-in deployments have only one for \
+                 each primary, so test with a drill or a scenario that has as many as you run.",
                 &[],
             ),
             Self::ConfirmWithWait => (
@@ -315,8 +330,14 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
             &[Tag::Subscriber],
         ),
         Remedy::TryOtherSentinels => (
-            "Ask the next Sentinel when one does not answer.",
+            "Give the client the addresses of all Sentinels, and ask the next one when one does \
+             not answer.",
             &[Tag::Sentinel],
+        ),
+        Remedy::ReadElsewhere => (
+            "When a read from a replica fails, repeat it at the primary or at another replica, and \
+             stay there. The servers stop listing a lost replica only after their detection time.",
+            &[],
         ),
         Remedy::ReuseConnections => (
             "Reuse connections, and back off between connection attempts.",

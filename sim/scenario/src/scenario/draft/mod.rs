@@ -65,6 +65,14 @@ impl From<Value> for ScenarioDraft {
     }
 }
 
+/// Appends to a list, which may not exist yet.
+fn push(list: &mut Value, item: Value) {
+    match list.as_array_mut() {
+        Some(items) => items.push(item),
+        None => *list = json!([item]),
+    }
+}
+
 /// The beginning and the end of a draft.
 impl ScenarioDraft {
     /// Starts a scenario that has only a name.
@@ -148,10 +156,7 @@ impl ScenarioDraft {
             node["replica_of"] = primary.into();
         }
 
-        match self.document["nodes"].as_array_mut() {
-            Some(nodes) => nodes.push(node),
-            None => self.document["nodes"] = json!([node]),
-        }
+        push(&mut self.document["nodes"], node);
     }
 
     /// Returns the name of the first node.
@@ -230,6 +235,26 @@ impl ScenarioDraft {
     pub fn set_endpoint(&mut self, name: &str, nodes: &NameList) {
         self.document["names"] = json!([{"name": name, "leads_to": nodes}]);
         self.edit_client_groups(|group| group.set_start(&NameList::One(name.to_owned())));
+    }
+
+    /// Adds an entry of `names` that leads to `node`, with a DNS record that follows it.
+    pub fn add_dns_name(&mut self, name: &str, node: &str) {
+        let record = json!({"name": name});
+        push(&mut self.document["dns"]["records"], record);
+
+        let entry = json!({"name": name, "leads_to": node});
+        push(&mut self.document["names"], entry);
+    }
+
+    /// Lets a node of a cluster announce an entry of `names` to clients.
+    pub fn set_hostname(&mut self, node: &str, hostname: &str) {
+        let nodes = &mut self.document["nodes"];
+        let mut entries = nodes.as_array_mut().into_iter().flatten();
+        match entries.find(|entry| entry["name"] == node) {
+            Some(entry) => entry["hostname"] = hostname.into(),
+            // A generated node has no entry yet.
+            None => push(nodes, json!({"name": node, "hostname": hostname})),
+        }
     }
 
     /// Sets `on_localhost` for the entry of `names` at `index`, which must exist.

@@ -15,6 +15,7 @@ use crate::figures::OutageLength;
 use crate::limits::HarmLimits;
 use crate::output::{MessageHarm, MessageKind, NewMessage, NewOutput};
 use crate::rhythm::RequestSilence::{self, Paused, Stopped};
+use crate::stall::StallTimeouts;
 use crate::tally::MeasuredOutage;
 
 type FactEdit = fn(&mut TrialFacts);
@@ -117,6 +118,13 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
     }
 }
 
+fn give_up(facts: &mut TrialFacts) {
+    facts.stall_timeouts = Some(StallTimeouts {
+        count: 2,
+        longest_wait: Duration::secs(1),
+    });
+}
+
 fn end_in_outage(facts: &mut TrialFacts, program: ProgramOutcome) {
     facts.figures.recovered = false;
     facts.program = program;
@@ -132,6 +140,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an outage beyond the limit", |facts| wait(facts, 21, 0), [Failed, Failed, Harm, Harm]),
     ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), [Failed, Harm, Harm, Harm]),
     ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm; 4]),
+    ("a timeout in a brief stall", give_up, [Harm; 4]),
     ("a program's bounce", |facts| bounce(facts, true), [Harm; 4]),
     ("a modelled client's bounce without a finding", |facts| bounce(facts, false), [Ok; 4]),
     ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),

@@ -86,6 +86,8 @@ fn measure(edit: Edit) -> MeasuredTrial {
             lost_by_probes: 0,
             dials: Vec::new(),
             idle_periods: Vec::new(),
+            timeouts: Vec::new(),
+            has_frozen_unused_sentinel: false,
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)

@@ -1,0 +1,133 @@
+//! The scripts of the failovers that mislead a client about a working primary: a name that moves, a
+//! lost replica, a frozen Sentinel and a stall.
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::Plan;
+use rebound_scenario::scenario::steps::{ActionSpec, RoleName, StepSpec, TriggerSpec};
+use rebound_server::sentinel::SentinelId;
+use rebound_server::valkey::NodeId;
+
+use super::{FailoverScript, ScriptOrMisfit, in_seconds};
+use crate::site::{FailoverSite, RestartPolicy};
+use crate::stall::STALL_TIME;
+use crate::steps::{first, optional, point, then};
+
+/// The detection time that a stall needs. A peer may have last heard from the node a while before it.
+const STALL_DETECTION_TIME: Duration = Duration::secs(6);
+
+/// Returns the entry of `names` that a node announces to clients, if its first primary does so too.
+fn shard_name(plan: &Plan, node: NodeId) -> Option<&str> {
+    let endpoint = plan.addresses.endpoint(node);
+    if endpoint != plan.addresses.endpoint(plan.root_of(node)) {
+        return None;
+    }
+    plan.written["names"][plan.dns_name_at(endpoint)?]["name"].as_str()
+}
+
+/// Returns whether the nodes of each shard announce one host name.
+pub fn has_shard_names(plan: &Plan) -> bool {
+    plan.cluster.is_some() && plan.buses().all(|node| shard_name(plan, node).is_some())
+}
+
+/// Returns the step in which a name follows a node's promotion.
+fn follow_promotion(name: &str, node: &str) -> StepSpec {
+    StepSpec {
+        when: Some(TriggerSpec {
+            node: node.to_owned(),
+            becomes: Some(RoleName::Primary),
+            ..TriggerSpec::default()
+        }),
+        ..first(point(name, node))
+    }
+}
+
+impl FailoverSite<'_> {
+    pub(super) fn moved_name(&self) -> ScriptOrMisfit {
+        let plan = self.plan;
+        if !has_shard_names(plan) {
+            return Err("needs a cluster in which the nodes of each shard share a \"hostname\"");
+        }
+        let (successor, _) = self.replica.ok_or("needs a replica")?;
+
+        // On request, the site has the right shard. Otherwise only the program's request shows it.
+        let candidates: Vec<NodeId> = if plan.extensions().is_on_request {
+            vec![successor]
+        } else {
+            let replicas = plan.buses().filter(|node| plan.root_of(*node) != *node);
+            replicas.collect()
+        };
+
+        let mut script = self.planned()?;
+        for node in candidates {
+            if let Some(name) = shard_name(plan, node) {
+                let step = follow_promotion(name, plan.node_name(node));
+                script.steps.push(optional(step));
+            }
+        }
+        script.description +=
+            " The shard's host name follows, so the old primary redirects to that same name.";
+        Ok(script)
+    }
+
+    /// The caller places this at a request that goes to a replica.
+    pub(super) fn replica_loss(&self) -> ScriptOrMisfit {
+        self.successor()?;
+
+        let power_off = ActionSpec::HostDown {
+            node: "request/node".to_owned(),
+            lasts: None,
+        };
+        Ok(FailoverScript::new(
+            "The replica that the program reads from loses its host, which stays silent for good.",
+            vec![first(power_off)],
+        ))
+    }
+
+    /// Returns a crash of the primary, during which this Sentinel is frozen.
+    pub fn frozen_sentinel(&self, frozen: SentinelId) -> ScriptOrMisfit {
+        let sentinels = self.plan.sentinel.as_ref().ok_or("needs Sentinel")?;
+        self.successor()?;
+
+        // A leader needs its quorum and a majority (`sentinelGetLeader`, 8.0.1, sentinel.c).
+        let count = usize::from(sentinels.count);
+        let votes = (sentinels.config.quorum as usize).max(count / 2 + 1);
+        if votes >= count {
+            return Err("needs Sentinels that can fail over without one of them");
+        }
+
+        let node = format!("sentinel/{}", frozen.0);
+        let lasts = Some(self.fault_length);
+
+        let mut script = self.crash(RestartPolicy::Never);
+        script.description += &format!(
+            " For {}, {node} accepts connections and does not answer.",
+            in_seconds(self.fault_length)
+        );
+        script.steps.push(then(ActionSpec::Pause { node, lasts }));
+        script.intent.arbitrary_length = lasts;
+        Ok(script)
+    }
+
+    pub(super) fn slow_server(&self) -> FailoverScript {
+        let mut steps = vec![first(ActionSpec::Pause {
+            node: self.primary.to_owned(),
+            lasts: Some(STALL_TIME),
+        })];
+        if self.would_detect_stall() {
+            steps.extend(self.set_detection_time(Some(STALL_DETECTION_TIME)));
+        }
+
+        let description = format!(
+            "The {} stalls for {}, and is not replaced.",
+            self.subject(),
+            in_seconds(STALL_TIME)
+        );
+        FailoverScript::new(description, steps)
+    }
+
+    /// Returns whether the deployment may take a stall for a failure, unless its timeouts are raised.
+    pub(crate) fn would_detect_stall(&self) -> bool {
+        let detection = self.plan.detection_time();
+        detection.is_some_and(|time| time < STALL_DETECTION_TIME)
+    }
+}
