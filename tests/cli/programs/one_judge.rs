@@ -80,6 +80,7 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
         "commands bounce",
         "does not follow",
         "connection storm",
+        "times out too early",
     ];
     let has_no_figure = |harm: &str| without_figure.iter().any(|start| harm.starts_with(start));
     let found: BTreeSet<String> = list(&requested, "harms")

@@ -33,10 +33,15 @@ fn a_correct_client_survives_every_failover_in_every_mode() {
         );
         assert_eq!(result["verdict"], "clean", "{result}");
         let rows = result["programs"][0]["failovers"].as_array().unwrap();
-        assert_eq!(
-            Vec::from_iter(rows.iter().map(|row| &row["runs"])),
-            vec![1; failovers]
-        );
+        assert_eq!(rows.len(), failovers);
+        for row in rows {
+            let runs = if row["failover"] == "slow-hand-over" {
+                2
+            } else {
+                1
+            };
+            assert_eq!(row["runs"], runs, "{row}");
+        }
     }
 }
 
