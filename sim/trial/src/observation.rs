@@ -21,7 +21,6 @@ use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::NodeId;
 
 use crate::frozen_sentinel::FrozenSentinelWatch;
-use crate::stall::TimedOutCommand;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -37,6 +36,13 @@ pub fn is_probe(group: &str) -> bool {
 pub fn stops_sentinel(step: &TimelineStep) -> bool {
     step.action.kind() == ActionKind::HostDown
         && matches!(step.action.target(), ActionTarget::Sentinel(_))
+}
+
+/// A command of a program that ended with a timeout.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct TimedOutCommand {
+    pub ended_at: Time,
+    pub waited: Duration,
 }
 
 /// One run of a trial.

@@ -11,13 +11,6 @@ use crate::observation::TrialRun;
 /// advises, which is 3 s, so that a program that follows the advice waits for its end.
 pub(crate) const STALL_TIME: Duration = Duration::millis(2500);
 
-/// A command of a program that ended with a timeout.
-#[derive(Copy, Clone, Debug)]
-pub(crate) struct TimedOutCommand {
-    pub ended_at: Time,
-    pub waited: Duration,
-}
-
 /// The commands that a program gave up, although their node was about to answer.
 #[derive(Copy, Clone, Debug)]
 pub struct StallTimeouts {
