@@ -184,6 +184,7 @@ impl TestOptions {
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
             output: ControlOutput::new(index, &first_execution, works_until),
+            tls: case.plan.tls(),
         };
 
         let (results, skipped) = self.empty_results(index, &control);
@@ -385,7 +386,8 @@ pub fn test(
 
             let of_finding = row.findings().next().map(|finding| &finding.scenario);
             if let Some(scenario) = of_finding.or(row.scenario.as_ref()) {
-                row.decisive_run = options.case(index, scenario, row.failover.name()).ok();
+                let case = options.case(index, scenario, row.failover.name()).ok();
+                row.decisive_run = case.map(|case| controls[index].with_trust(case));
             }
         }
     }

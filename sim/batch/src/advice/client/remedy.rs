@@ -20,6 +20,8 @@ pub enum ProgramRemedy {
     Diagnosed(ClientRemedy),
     SetTimeouts(MissingTimeouts),
     Authenticate,
+    /// The warning about a TLS handshake that kept failing.
+    FixTls(String),
     CatchAndRetry,
     /// A test ended at its first error. The retry may need a further change.
     RetryInTest(Option<ClientRemedy>),
@@ -46,6 +48,9 @@ impl ProgramRemedy {
     pub fn describe(&self, profile: &ClientProfile) -> String {
         if let Self::Untested(change) = self {
             return describe_untested(change);
+        }
+        if let Self::FixTls(warning) = self {
+            return format!("Correct the program's TLS settings: {warning}.");
         }
 
         let parts = self.parts(&profile.usage);
@@ -102,7 +107,7 @@ impl ProgramRemedy {
     fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
-            Self::Untested(_) => return Vec::new(),
+            Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::RetryInTest(needed) => return retry_in_test(needed),
             Self::PauseBetweenRedirects => (
                 "Wait before each further attempt once a command has been redirected twice, and \
@@ -145,7 +150,8 @@ impl ProgramRemedy {
             ),
             Self::ConfirmWithWait => (
                 "Confirm each write that must survive with WAIT and a timeout. If no replica has \
-                 the write, it may or may not survive, so repeat it only if it is idempotent.",
+                 the write, it may or may not survive, so repeat it only if it is idempotent. \
+                 Until a replica is back, each WAIT holds up its connection for the whole timeout.",
                 &[],
             ),
         };
@@ -211,8 +217,8 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         ));
     } else if missing.read {
         parts.push((
-            "Close a connection whose reply takes over {timeout} s, which exceeds the program's \
-             longest call.",
+            "Close a connection whose reply takes over {timeout} s, or over your longest call in \
+             production if that is longer.",
             &[Timeout],
         ));
     }
