@@ -2,7 +2,7 @@
 
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::suite::TestFinding;
-use rebound_sim::results::{Cause, CheckId};
+use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_trial::judge::ReasonKind;
 use rebound_trial::limits::LimitKind;
 
@@ -98,6 +98,9 @@ pub(super) fn describe_outage(outage: &ExplainedOutage) -> String {
 pub(super) fn describe_wait_for_fault(outage: &ExplainedOutage) -> String {
     let text = "The program was not served until the fault ended";
     match main_phase(outage) {
+        Some(phase) if phase.owner == Some(Owner::Client) => {
+            format!("{text}, although the servers had recovered: {}.", phase.why)
+        }
         Some(phase) => format!("{text}, mainly because {}.", phase.why),
         None => format!("{text}."),
     }

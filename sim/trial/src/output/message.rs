@@ -29,10 +29,10 @@ const TRACE_HEADINGS: [&str; 4] = [
 pub enum MessageKind {
     /// It states no problem, like "reconnected".
     Notice,
-    /// It states a problem that is no failure, or that the program handles, like "timeout, retrying".
-    Warning,
     /// It counts errors that happened at some earlier time.
     Tally,
+    /// It states a problem that is no failure, or that the program handles, like "timeout, retrying".
+    Warning,
     /// It states a failure.
     Error,
 }
@@ -285,9 +285,14 @@ fn states_failure(words: &[&str], index: usize, text: &str) -> bool {
     }
 }
 
-/// Returns whether a word states a lesser problem. It does not in "no errors" or `dropped=0`.
+/// Returns whether a word states a lesser problem, as in `ok=false`. It does not in "no errors" or
+/// `dropped=0`.
 fn states_problem(words: &[&str], index: usize) -> bool {
     let next = words.get(index + 1).copied().unwrap_or_default();
+    if vocabulary::is_success_word(words[index]) {
+        return next.eq_ignore_ascii_case("false");
+    }
+
     let is_denial = vocabulary::is_error_word(next) || vocabulary::is_counter_word(next);
 
     vocabulary::is_problem_word(words[index]) && !is_denial && !vocabulary::is_empty_value(next)

@@ -172,9 +172,10 @@ fn summarize(
 ) -> NewMessage {
     let last = occurrences[occurrences.len() - 1];
 
+    let reports_failure = matches!(last.kind, MessageKind::Tally | MessageKind::Error);
     let harm = if continues(occurrences, course) {
         Some(MessageHarm::Continues)
-    } else if course.needs_no_error && last.kind >= MessageKind::Tally {
+    } else if course.needs_no_error && reports_failure {
         Some(MessageHarm::Needless)
     } else {
         None

@@ -55,6 +55,7 @@ fn the_words_of_a_message_give_its_kind() {
         ("finished without error, errors={}", Notice),
         ("2026-01-01 00:00:03,120 WARNING cache is degraded", Warning),
         ("skipping cleanup of shard 3: not a primary", Warning),
+        (r#"{"level":"info","msg":"inventory","ok":false}"#, Warning),
         ("stats dropped=0, no errors", Notice),
         ("attempt 2 failed: ReadOnlyError, retrying in 0.2s", Warning),
         ("[main] INFO Watchdog - connection refused", Warning),

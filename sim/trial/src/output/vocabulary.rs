@@ -75,6 +75,10 @@ pub(super) fn is_problem_word(word: &str) -> bool {
     is_listed(word, PROBLEM_WORDS)
 }
 
+pub(super) fn is_success_word(word: &str) -> bool {
+    is_listed(word, "ok success healthy ready connected valid")
+}
+
 pub(super) fn names_standby(word: &str) -> bool {
     is_listed(word, STANDBY_WORDS)
 }

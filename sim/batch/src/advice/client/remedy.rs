@@ -217,8 +217,8 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         ));
     } else if missing.read {
         parts.push((
-            "Close a connection whose reply takes over {timeout} s, or over your longest call in \
-             production if that is longer.",
+            "Close a connection whose reply takes over {timeout} s. Allow more if a call can take \
+             longer in production.",
             &[Timeout],
         ));
     }
@@ -246,6 +246,7 @@ pub fn general_sentence(remedy: ClientRemedy) -> &'static str {
     diagnosed(remedy).0
 }
 
+#[expect(clippy::too_many_lines, reason = "one arm for each remedy")]
 fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
     use ClientRemedy as Remedy;
     use RecipeTag as Tag;
