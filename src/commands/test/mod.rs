@@ -232,12 +232,12 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     };
 
     // A failed handshake or login is the cause, so it moves from the warnings to the message.
-    let obstacle = program[0].executions.first().and_then(|execution| {
-        let used = &execution.dependencies;
-        used.tls_obstacle.clone().or(used.login_obstacle.clone())
-    });
     let is_unsimulated = finding.check == CheckId::NotSimulated;
-    let obstacle = obstacle.filter(|_| !is_unsimulated);
+    let mut obstacle = None;
+    if !is_unsimulated && let Some(execution) = program[0].executions.first() {
+        let used = &execution.dependencies;
+        obstacle = used.tls_obstacle.clone().or(used.login_obstacle.clone());
+    }
     if let Some(obstacle) = &obstacle {
         program[0].warnings.remove(obstacle);
     }

@@ -113,7 +113,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         let queued_before = session.output().len();
         let plain_text = session.receive(bytes);
 
-        let new_ending = session.ending().filter(|_| !had_ended).cloned();
+        let new_ending = if had_ended {
+            None
+        } else {
+            session.ending().cloned()
+        };
         let needs_answer = new_ending.is_none() && session.output().len() > queued_before;
         let requested_name = session.requested_name().map(str::to_owned);
 

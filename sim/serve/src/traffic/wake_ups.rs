@@ -39,7 +39,10 @@ struct QueuePops<'a> {
 pub(super) fn is_token(all: &ClientCommands, id: AttemptId) -> bool {
     let facts = &all.facts;
     let lost = facts.attempt(id);
-    let Some(element) = element_of(all, id).filter(|_| lost.is_wait()) else {
+    if !lost.is_wait() {
+        return false;
+    }
+    let Some(element) = element_of(all, id) else {
         return false;
     };
 

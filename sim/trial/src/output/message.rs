@@ -87,7 +87,7 @@ pub(super) struct LoggedMessage {
 }
 
 impl LoggedMessage {
-    /// Returns the messages in some lines. A line without words, such as a bare number, is none.
+    /// Groups lines into messages. It skips a line without words, such as a bare number.
     pub(super) fn all<'a>(lines: impl IntoIterator<Item = &'a PrintedLine>) -> Vec<LoggedMessage> {
         let mut records: Vec<LogRecord<'_>> = Vec::new();
         for line in lines {
