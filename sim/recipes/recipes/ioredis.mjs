@@ -1,37 +1,53 @@
 // Recipe: ioredis 6.2.0
-// Price: A call in flight is rejected when its connection closes, and the caller must
-//   handle that. Its write may have run. Outside a cluster, other calls wait in memory for
-//   the whole outage. A subscriber misses messages until it is back, and a job can be
-//   handled twice.
-// Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
-
-// --- all
-import { Cluster, Redis } from "ioredis";
-
-// The longest time for which a command blocks or runs.
-const LONGEST_COMMAND_SECONDS = 2;
-
-const socketOptions = {
-  // [timeout] Closes the connection to a silent server, which commandTimeout does not.
-  socketTimeout: (LONGEST_COMMAND_SECONDS + 1) * 1000,
-  // [connect] Gives up on an address that does not answer.
-  connectTimeout: 1000,
-  // [dead-connection] Probes an idle connection after 1 s, to notice a lost host.
-  keepAlive: 1000,
-};
+// Requires: 5.2.5
+// Recovery: 15 s
+// Price: A call in flight is rejected when its connection closes, and its write may have
+//   run. Each idle connection sends a keepalive probe every second. A Sentinel client stays
+//   connected to every Sentinel, and a cluster client opens a short connection every 5 s.
+// Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
+//   that moves.
+// Limit (dns, standalone, subscriber): No option makes a subscriber leave a frozen server,
+//   because socketTimeout runs only while a reply is due. Set it, and call
+//   subscriber.ping().catch(console.error) every few seconds.
+//   Fails: frozen-primary
 
 // --- dns, standalone, sentinel
+import { Redis } from "ioredis";
+// --- cluster
+import { Cluster } from "ioredis";
+
+// --- timeout
+// This must be 5 s more than the longest time for which a call blocks or runs.
+const READ_TIMEOUT_SECONDS = 7;
+
+// --- all
 /** @satisfies {import("ioredis").RedisOptions} */
 const options = {
-  ...socketOptions,
-  // [reconnect] Never gives up, and waits at most 0.5 s between attempts.
-  retryStrategy: (attempt) => Math.min(attempt * 100, 500),
-  maxRetriesPerRequest: null,
+  // [timeout, since 5.4.2] Leaves a silent server, which commandTimeout does not. By
+  // default, the calls in flight are then resent, so a longer stall can repeat a write.
+  // If a call blocks without a limit, omit this.
+  socketTimeout: READ_TIMEOUT_SECONDS * 1000,
+  // [dead-connection, subscriber] Probes an idle connection, to notice a lost host in 11 s.
+  keepAlive: 1000,
+  // [connect] Gives up on an address that does not answer.
+  connectTimeout: 5000,
+  // --- dns, standalone, sentinel
   // [readonly, dns] Leaves a demoted primary, and sends the refused command again.
+  // Omit this for a replica's address, where a write would be retried forever.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
-  // [resend, new] A resend can repeat a write. Omit this if your callers catch no errors,
-  // and before ioredis 6, where it leaves calls pending.
+  // [reconnect] Backs off to 2 s, with jitter. Calls wait in memory for about 75 s.
+  retryStrategy: (attempt) => Math.min(25 * 2 ** attempt, 2000) + Math.random() * 200,
+  maxRetriesPerRequest: 40,
+  // [resend, since 6.1] Rejects a call instead of repeating it. That ends the process if
+  // nothing catches it, so omit this for a client of socket.io's adapter or the like.
   autoResendUnfulfilledCommands: false,
+  // --- sentinel
+  // [sentinel] Asks the next Sentinel if one is silent.
+  sentinelCommandTimeout: 2000,
+  // [sentinel, subscriber, since 6.2] Follows the announcement of a failover. This keeps
+  // a connection to each Sentinel.
+  failoverDetector: true,
+  // --- all
 };
 
 // --- dns, standalone
@@ -43,44 +59,19 @@ export function connect(address, extra = {}) {
 // --- sentinel
 /** @param {{host: string, port: number}[]} sentinels @param {string} name */
 export function connectSentinel(sentinels, name, extra = {}) {
-  return new Redis({
-    sentinels, name, ...options, ...extra,
-    // [sentinel] Listens for the Sentinels' announcement, and skips a silent Sentinel.
-    failoverDetector: true,
-    sentinelCommandTimeout: 1000,
-  });
+  return new Redis({ sentinels, name, ...options, ...extra });
 }
 
 // --- cluster
 /** @param {{host: string, port: number}[]} seeds */
 export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
-    redisOptions: { ...socketOptions, ...extra },
-    // [topology] Finds a new primary even if no call fails.
-    slotsRefreshInterval: 3000,
-    // [resend] A resend can repeat a write. Omit this if your callers catch no errors.
+    redisOptions: { ...options, ...extra },
+    // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
+    // opens a short connection to one node, so raise this if you have many clients.
+    slotsRefreshInterval: 5000,
+    // [resend] Rejects a call instead of repeating it. That ends the process if nothing
+    // catches it, so omit this for a client of socket.io's adapter or the like.
     retryDelayOnFailover: 0,
   });
-}
-
-// --- subscriber
-// [subscriber] socketTimeout runs only while a reply is due, so repeat the SUBSCRIBE.
-/** @param {Redis | Cluster} client @param {string} channel */
-export async function staySubscribed(client, channel, isWanted = () => true) {
-  while (client.status !== "end" && isWanted()) {
-    await client.subscribe(channel).catch(console.error);
-    await new Promise((resolve) => setTimeout(resolve, 1000).unref());
-  }
-}
-
-// --- worker
-// [job] Keeps a job in `taken`, this worker's list in the queue's slot, until it is done.
-/** @param {Redis | Cluster} client @param {string} queue @param {string} taken
- * @param {(job: string) => unknown} handle */
-export async function workOnce(client, queue, taken, handle) {
-  const job = (await client.lindex(taken, 0)) ??
-    (await client.blmove(queue, taken, "LEFT", "RIGHT", LONGEST_COMMAND_SECONDS));
-  if (job === null) return;
-  await handle(job);
-  await client.lrem(taken, 1, job);
 }

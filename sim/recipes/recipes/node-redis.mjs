@@ -1,112 +1,88 @@
 // Recipe: node-redis 6.4.0
-// Price: Calls are rejected during a failover, and the caller must handle that. A write
-//   that failed may have run. A subscriber misses messages until it is back, and a job can
-//   be handled twice.
-// Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
-// Limit (sentinel): After `client-partition`, a client with overlapping calls waits for
-//   TCP's next retransmission. Nothing closes its connection if the primary is unchanged.
+// Recovery: 15 s
+// Price: Each connection sends a PING every second. The calls in flight are rejected when
+//   a connection times out, and their writes may have run.
+// Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
+//   that moves.
+// Limit (dns, standalone, readonly): No option leaves a demoted primary. When a call fails
+//   with READONLY, call client.destroy() and client.connect(). Or end your failover with
+//   CLIENT KILL TYPE normal on the old primary, after the name has moved.
+//   Fails: planned, failback, slow-hand-over
+// Limit (dns, standalone, cluster, timeout): No option makes a client that keeps sending
+//   leave a silent server, because each write restarts socketTimeout. Limit the number of
+//   calls in flight, so that the writes stop, or use ioredis.
+//   Fails: silent-host, frozen-primary, partition, client-partition
+// Limit (sentinel, timeout): Unless the primary changes, a client that keeps sending stays
+//   on a silent connection, because each write restarts socketTimeout. Limit the number of
+//   calls in flight, so that the writes stop.
+//   Fails: client-partition
+// Limit (sentinel, resend): No safe option stops a resend: maxCommandRediscovers: 0 also
+//   ends the search for a primary at its first error. Make your writes idempotent.
+//   Fails: lost-reply, closed-connection
 
 // --- all
 import * as redis from "redis";
 
-// The longest time for which a command blocks or runs.
-const LONGEST_COMMAND_SECONDS = 2;
+// --- timeout, subscriber
+// This must be 5 s more than the longest time for which a call blocks or runs.
+const READ_TIMEOUT_SECONDS = 7;
 
+// --- all
+/** @satisfies {redis.RedisClientOptions} */
 const options = {
   socket: {
-    // [connect] Gives up on an address that does not answer.
-    connectTimeout: 1000,
-    // [dead-connection] Probes an idle connection after 1 s, to notice a lost host.
+    // [dead-connection, subscriber, since 5.0] Notices a lost host in 11 s while idle.
+    // With TLS, Node 20 ignores this, and Node 24.16 applies it.
     keepAliveInitialDelay: 1000,
-    // [reconnect] Never gives up. The default does after a socketTimeout.
-    reconnectStrategy: 250,
+    // [timeout, subscriber, since 5.1] Leaves a silent server, rejecting calls in flight.
+    // socket.io's adapter does not catch that: handle "unhandledRejection", or Node exits.
+    // If a call blocks without a limit, omit this.
+    socketTimeout: READ_TIMEOUT_SECONDS * 1000,
+    // [timeout, subscriber, reconnect] Backs off with jitter, and never gives up.
+    // The default gives up after a socketTimeout.
+    reconnectStrategy: (retries) => Math.min(50 * 2 ** retries, 2000) + Math.random() * 200,
   },
+  // [timeout, subscriber, since 5.1] Stops socketTimeout from closing an idle connection.
+  // If a call blocks without a limit, omit this.
+  pingInterval: 1000,
 };
 
-// [timeout, subscriber] Set both or neither: socketTimeout alone closes healthy idle links.
-Object.assign(options, { pingInterval: 1000 });
-Object.assign(options.socket, { socketTimeout: (LONGEST_COMMAND_SECONDS + 1) * 1000 });
-
-// --- dns, standalone, cluster
-// Each write restarts socketTimeout, so no option makes a busy client leave its server.
-/** @param {any} client @param {boolean} needsPrimary */
-async function check(client, needsPrimary) {
-  if (!client?.isReady) return;
-  const reconnect = () => {
-    if (!client.isOpen || !client.isReady) return;
-    client.destroy();
-    client.connect().catch(console.error);
-    client.emit("reconnecting"); // A cluster reloads its slot map on this event.
-  };
-
-  const timers = [];
-  // [timeout] In check(), which runs every second: reconnects if HELLO gets no reply.
-  timers.push(setTimeout(
-    reconnect, (LONGEST_COMMAND_SECONDS + 1) * 1000));
-
-  // [readonly, dns] In check(), which runs every second: leaves a demoted primary.
-  const hello = await client.hello().catch(() => undefined);
-  if (needsPrimary && hello?.role === "replica") reconnect();
-
-  timers.forEach(clearTimeout);
-}
-
-/** @param {{isOpen: boolean}} client @param {() => Promise<unknown>} action */
-async function everySecond(client, action) {
-  while (client.isOpen) {
-    await action();
-    await new Promise((resolve) => setTimeout(resolve, 1000).unref());
-  }
-}
-
 // --- dns, standalone
-/** @param {{host: string, port: number}} address May have TLS options too. */
+/** @param {{host: string, port: number}} address @param {Record<string, any>} extra */
 export async function connect(address, extra = {}) {
-  const socket = { ...options.socket, ...address };
-  const client = redis.createClient({ ...options, socket, ...extra });
+  const socket = { ...options.socket, ...address, ...extra.socket };
+  const client = redis.createClient({ ...options, ...extra, socket });
   await client.on("error", console.error).connect();
-  everySecond(client, () => check(client, true));
   return client;
 }
 
 // --- sentinel
-/** @param {{host: string, port: number}[]} sentinelRootNodes @param {string} name */
-export function connectSentinel(sentinelRootNodes, name, extra = {}) {
+/** @param {{host: string, port: number}[]} sentinelRootNodes @param {string} name
+ * @param {Record<string, any>} extra @param {Record<string, any>} sentinelExtra */
+export function connectSentinel(sentinelRootNodes, name, extra = {}, sentinelExtra = {}) {
+  const socket = { ...options.socket, ...extra.socket };
   return redis.createSentinel({
-    name, sentinelRootNodes, nodeClientOptions: { ...options, ...extra },
-    // [sentinel] Skips a silent Sentinel, and asks again in case it missed an announcement.
+    name, sentinelRootNodes, nodeClientOptions: { ...options, ...extra, socket },
     sentinelClientOptions: {
-      pingInterval: 500, socket: { connectTimeout: 1000, socketTimeout: 1500 },
+      ...sentinelExtra,
+      // [sentinel, since 5.1] Leaves a silent Sentinel. Calls wait while the client tries
+      // each Sentinel in turn, so the connect timeout is short.
+      socket: { connectTimeout: 2000, socketTimeout: 5000, ...sentinelExtra.socket },
+      pingInterval: sentinelExtra.pingInterval ?? 1000,
     },
-    scanInterval: 3000,
-    // [resend] A resend can repeat a write. Omit this if your callers catch no errors.
-    maxCommandRediscovers: 0,
   }).on("error", console.error).connect();
 }
 
 // --- cluster
-/** @param {{host: string, port: number}[]} seeds */
+/** @param {{host: string, port: number}[]} seeds @param {Record<string, any>} extra */
 export async function connectCluster(seeds, extra = {}) {
   const cluster = redis.createCluster({
     rootNodes: seeds.map((socket) => ({ socket })),
-    defaults: { ...options, ...extra },
-    // [topology] Reloads the slot map soon after it has lost a node.
-    topologyRefreshOnReconnectionAttemptStrategy: 250,
+    defaults: { ...options, ...extra, socket: { ...options.socket, ...extra.socket } },
+    // [topology, subscriber, since 6.0] Reloads the slot map while a node is unreachable,
+    // at most once a second.
+    topologyRefreshOnReconnectionAttemptStrategy: 1000,
   });
   await cluster.on("error", console.error).connect();
-  everySecond(cluster, () =>
-    Promise.all(cluster.masters.map((node) => check(node.client, false))));
   return cluster;
-}
-
-// --- worker
-// [job] Keeps a job in `taken`, this worker's list in the queue's slot, until it is done.
-/** @param {any} client @param {string} queue @param {string} taken
- * @param {(job: string) => unknown} handle */
-export async function workOnce(client, queue, taken, handle) {
-  const job = (await client.lIndex(taken, 0)) ??
-    (await client.blMove(queue, taken, "LEFT", "RIGHT", LONGEST_COMMAND_SECONDS));
-  if (job === null) return;
-  await handle(job);
-  await client.lRem(taken, 1, job);
 }
