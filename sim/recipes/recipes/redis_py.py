@@ -1,102 +1,91 @@
 # Recipe: redis-py 8.2.1
-# Price: Calls raise errors during a failover, and the caller must handle them. A write that
-#   failed may have run. A subscriber misses messages until it is back, and a job can be
-#   handled twice.
-# Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
+# Requires: 5.0
+# Recovery: 10 s
+# Price: Without retries, calls raise errors during a failover, and a write that failed may
+#   have run. An idle connection sends a keepalive probe every 4 s.
+# Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
+#   that moves.
+# Limit (subscriber): No option makes a subscriber leave a frozen server, because
+#   health_check_interval never waits for its PONG. Call ping() on the PubSub, and subscribe
+#   on a new client if no reply arrives.
+#   Fails: frozen-primary
+# Limit (cluster, subscriber): A PubSub reconnects only to its first node. After an error,
+#   subscribe on a new client.
+#   Fails: crash, silent-host, partition, lagging-replica, long-outage, retired-node
+# Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
+#   keep the client, which connects again at the next call.
 
-# --- all
+# --- dead-connection
 import socket
 import sys
-
-# --- subscriber
-import time
-from collections.abc import Iterator
 
 # --- all
 from typing import Any
 
 import redis
-from redis.backoff import NoBackoff
+
+# --- readonly, resend
+from redis.backoff import default_backoff
 from redis.retry import Retry  # With asyncio, import it from redis.asyncio.retry.
 
-# The longest time for which a command blocks or runs. A call that blocks without a limit
-# needs socket_timeout=None, because the default can be 5 s.
-LONGEST_COMMAND_SECONDS = 2
+# --- timeout
+# This must be 5 s more than the longest time for which a call blocks or runs.
+READ_TIMEOUT_SECONDS = 7
 
+# --- all
+# These also suit redis.asyncio. If you build a connection pool, pass them to the pool.
 OPTIONS: dict[str, Any] = {
-    # [timeout] Closes the connection to a server that has gone silent.
-    "socket_timeout": LONGEST_COMMAND_SECONDS + 1,
-    # [connect] Gives up on an address that does not answer.
-    "socket_connect_timeout": 1,
-    # [dead-connection] Notices a lost host after 5 s, even in a call without a timeout.
-    "socket_keepalive": True,
-    "socket_keepalive_options": {
-        socket.TCP_KEEPIDLE: 2, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 5000,
-    } if sys.platform == "linux" else {},
-    # [resend] A retry can repeat a write. Omit this if your callers catch no errors.
-    "retry": Retry(NoBackoff(), 0),
+    # [timeout, topology] Closes the connection to a server that has gone silent. Before
+    # 8.1, a client that calls PubSub.listen() needs None, or it fails on a quiet channel.
+    # If a call blocks without a limit: "socket_timeout": None,
+    "socket_timeout": READ_TIMEOUT_SECONDS,
+    # [connect, topology] Gives up on an address that does not answer.
+    "socket_connect_timeout": 5,
+    # --- dns, standalone
+    # [readonly, dns] Leaves a demoted primary, and resolves the name again.
+    "retry_on_error": [redis.ReadOnlyError],
+    # --- dns, standalone, sentinel
+    # [resend] Never repeats a write, if you pass no `retry` of your own. Calls and
+    # subscribers then raise an error whenever a connection fails, and you must catch it.
+    "retry": Retry(default_backoff(), 0),
+    # --- all
 }
+# --- cluster
+# [resend, since 6.0] Never repeats a write, if you pass no `retry` of your own. Calls then
+# raise an error whenever a connection fails, and you must catch it.
+OPTIONS["retry"] = Retry(default_backoff(), 0)
+
+# --- all
+# [dead-connection, subscriber] Notices a lost host after 8 s, even without a timeout.
+if sys.platform == "linux":
+    OPTIONS["socket_keepalive"] = True
+    OPTIONS["socket_keepalive_options"] = {
+        socket.TCP_KEEPIDLE: 4, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 8000,
+    }
 
 
 # --- dns, standalone
-# Pass a password as `extra`. from_url() takes the same options. It has no retries by
-# default, but retry_on_error without `retry` makes it resend after any network error.
 def connect(host: str, port: int, **extra: Any) -> redis.Redis:
-    return redis.Redis(
-        host, port, **OPTIONS, **extra,
-        # [readonly, dns] Closes the connection to a demoted primary.
-        retry_on_error=[redis.ReadOnlyError],
-    )
+    return redis.Redis(host=host, port=port, **(OPTIONS | extra))
+
+
+def connect_url(url: str, **extra: Any) -> redis.Redis:
+    # [readonly, dns] With a URL or a pool, retry_on_error alone would turn on resends.
+    extra.setdefault("retry", Retry(default_backoff(), 0))
+
+    return redis.Redis.from_url(url, **(OPTIONS | extra))
 
 
 # --- sentinel
 def connect_sentinel(sentinels: list[tuple[str, int]], service: str, **extra: Any) -> Any:
-    sentinel = redis.Sentinel(
-        sentinels,
-        # [sentinel] Moves on from a silent Sentinel. Add the Sentinels' password here.
-        sentinel_kwargs={
-            "socket_timeout": 1, "socket_connect_timeout": 1,
-            "retry": Retry(NoBackoff(), 0),
-        },
-    )
-    return sentinel.master_for(service, **OPTIONS, **extra)
+    # [sentinel] Moves on from a silent Sentinel. Your own sentinel_kwargs are kept.
+    limits = {"socket_timeout": 2, "socket_connect_timeout": 2, "retry": None}
+    extra["sentinel_kwargs"] = limits | (extra.get("sentinel_kwargs") or {})
+
+    return redis.Sentinel(sentinels, **(OPTIONS | extra)).master_for(service)
 
 
 # --- cluster
 def connect_cluster(seeds: list[tuple[str, int]], **extra: Any) -> redis.RedisCluster:
-    return redis.RedisCluster(
-        **OPTIONS, **extra,
-        # [topology] Name several nodes, so that one can always supply the slot map.
-        startup_nodes=[redis.cluster.ClusterNode(host, port) for host, port in seeds],
-    )
-
-
-# --- subscriber
-# [subscriber] Replaces PubSub.listen(). health_check_interval never waits for its PONG.
-def listen(client: Any, channel: str) -> Iterator[Any]:
-    while True:
-        try:
-            if isinstance(client, redis.RedisCluster):
-                client.nodes_manager.initialize()
-            with client.pubsub() as pubsub:
-                pubsub.subscribe(channel)
-                while message := pubsub.get_message(timeout=LONGEST_COMMAND_SECONDS + 1):
-                    while message:
-                        if message["type"] == "message":
-                            yield message["data"]
-                        message = pubsub.get_message(timeout=1)
-                    pubsub.ping()
-        except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
-            print(f"Subscribing again after {error!r}", file=sys.stderr)
-            time.sleep(0.2)
-
-
-# --- worker
-# [job] Keeps a job in `taken`, this worker's list in the queue's slot, until it is done.
-def work_once(client: Any, queue: str, taken: str, handle: Any) -> None:
-    job = client.lindex(taken, 0)
-    if job is None:
-        job = client.blmove(queue, taken, LONGEST_COMMAND_SECONDS)
-    if job is not None:
-        handle(job)
-        client.lrem(taken, 1, job)
+    nodes = [redis.cluster.ClusterNode(host, port) for host, port in seeds]
+    return redis.RedisCluster(startup_nodes=nodes, **(OPTIONS | extra))

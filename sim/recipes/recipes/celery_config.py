@@ -1,0 +1,56 @@
+# Recipe: Celery 5.7.0
+# Modes: dns, standalone, sentinel
+# Blocks: 1 s
+# Recovery: 30 s
+# Price: A worker sends a PING on each subscription every 5 s instead of 25 s.
+# Limit (standalone, redirect): redis-py does not follow REDIRECT, so Celery needs a name
+#   that moves.
+# Limit (job): A worker pops a task before it records it, so a broken connection can lose
+#   the task, even with task_acks_late. Keep a record of important tasks, and send them again.
+#   Fails: lost-reply, closed-connection
+# Limit (resend): delay() sends a task again if its reply is lost, so make tasks idempotent.
+#   Keep task_publish_retry on: it also moves a producer off a demoted primary.
+
+# --- dead-connection
+import socket
+import sys
+
+# --- timeout
+# This must be 5 s more than the longest time for which a call blocks or runs.
+READ_TIMEOUT_SECONDS = 6
+
+# --- all
+# Put this below the lines that create and configure `app` (with Django, in celery.py).
+# Transport options that you already set take precedence.
+transport = app.conf.broker_transport_options
+# [timeout] Closes the broker's and the result backend's connections to a silent server.
+# If a call blocks without a limit, omit this.
+transport.setdefault("socket_timeout", READ_TIMEOUT_SECONDS)
+app.conf.redis_socket_timeout = READ_TIMEOUT_SECONDS
+# [timeout, subscriber] Since Celery 5.7, a worker drops a connection that misses its checks.
+transport.setdefault("health_check_interval", 5)
+# [connect] Gives up on an address that does not answer.
+transport.setdefault("socket_connect_timeout", 5)
+app.conf.redis_socket_connect_timeout = app.conf.redis_socket_connect_timeout or 5
+# [dead-connection, subscriber] Notices a lost host after 8 s. A worker waits for tasks
+# without a timeout.
+if sys.platform == "linux":
+    transport.setdefault("socket_keepalive", True)
+    transport.setdefault("socket_keepalive_options", {
+        socket.TCP_KEEPIDLE: 4, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 8000,
+    })
+# [readonly, reconnect, dns] A worker reconnects instead of exiting when its primary is
+# demoted. This needs Celery 5.3.
+app.conf.broker_channel_error_retry = True
+# --- dns, standalone
+# [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
+# call once. If the environment sets CELERY_RESULT_BACKEND, add the parameter there.
+url = str(app.conf.result_backend)
+if url.startswith(("redis://", "rediss://")) and "retry_on_error" not in url:
+    separator = "&" if "?" in url else "?"
+    app.conf.result_backend = f"{url}{separator}retry_on_error=ReadOnlyError"
+# --- sentinel
+# [sentinel] Moves on from a silent Sentinel.
+limits = {"socket_timeout": 2, "socket_connect_timeout": 2, "retry": None}
+for options in (transport, app.conf.result_backend_transport_options):
+    options["sentinel_kwargs"] = limits | (options.get("sentinel_kwargs") or {})

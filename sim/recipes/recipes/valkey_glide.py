@@ -1,0 +1,39 @@
+# Recipe: valkey-glide 2.6.2
+# Modes: dns, standalone, cluster
+# Recovery: 10 s
+# Recovery (cluster): 35 s
+# Price: During an outage, a call fails after 5 s instead of 250 ms.
+# Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
+#   that moves.
+# Limit (dns, standalone, readonly): No option makes the client leave a demoted primary.
+#   After a RequestError that says ReadOnly, close the client and create a new one.
+#   Fails: planned, failback, slow-hand-over
+
+# --- all
+from typing import Any
+
+import glide
+
+OPTIONS: dict[str, Any] = {
+    # [reconnect] Lets a call wait 5 s for a new connection, instead of 250 ms.
+    "request_timeout": 5000,
+    # --- cluster
+    # [topology, subscriber] Checks the slot map every 5 s instead of 60 s, since a timeout
+    # does not refresh it. Each check asks a few nodes over the existing connections.
+    "periodic_checks": glide.PeriodicChecksManualInterval(5),
+    # --- all
+}
+
+
+# --- dns, standalone
+async def connect(host: str, port: int, **extra: Any) -> glide.GlideClient:
+    nodes = [glide.NodeAddress(host, port)]
+    config = glide.GlideClientConfiguration(nodes, **(OPTIONS | extra))
+    return await glide.GlideClient.create(config)
+
+
+# --- cluster
+async def connect_cluster(seeds: list[tuple[str, int]], **extra: Any) -> Any:
+    nodes = [glide.NodeAddress(host, port) for host, port in seeds]
+    config = glide.GlideClusterClientConfiguration(nodes, **(OPTIONS | extra))
+    return await glide.GlideClusterClient.create(config)
