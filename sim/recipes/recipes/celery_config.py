@@ -1,7 +1,7 @@
 # Recipe: Celery 5.7.0
 # Modes: dns, standalone, sentinel
 # Blocks: 1 s
-# Recovery: 30 s
+# Recovery: 20 s
 # Price: A worker sends a PING on each subscription every 5 s instead of 25 s.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so Celery needs a name
 #   that moves.
@@ -15,20 +15,14 @@
 import socket
 import sys
 
-# --- timeout
-# This must be 5 s more than the longest time for which a call blocks or runs.
-READ_TIMEOUT_SECONDS = 6
-
 # --- all
 # Put this below the lines that create and configure `app` (with Django, in celery.py).
 # Transport options that you already set take precedence.
 transport = app.conf.broker_transport_options
-# [timeout] Closes the broker's and the result backend's connections to a silent server.
-# If a call blocks without a limit, omit this.
-transport.setdefault("socket_timeout", READ_TIMEOUT_SECONDS)
-app.conf.redis_socket_timeout = READ_TIMEOUT_SECONDS
-# [timeout, subscriber] Since Celery 5.7, a worker drops a connection that misses its checks.
-transport.setdefault("health_check_interval", 5)
+# [timeout, subscriber] Closes the broker's connections to a server that has gone silent.
+transport.setdefault("socket_timeout", 5 + (transport.get("polling_interval") or 0))
+# [timeout] Does the same for the result backend, whose default is 120 s.
+app.conf.redis_socket_timeout = min(app.conf.redis_socket_timeout or 5, 5)
 # [connect] Gives up on an address that does not answer.
 transport.setdefault("socket_connect_timeout", 5)
 app.conf.redis_socket_connect_timeout = app.conf.redis_socket_connect_timeout or 5
@@ -43,6 +37,11 @@ if sys.platform == "linux":
 # demoted. This needs Celery 5.3.
 app.conf.broker_channel_error_retry = True
 # --- dns, standalone
+# [timeout, subscriber] Since Celery 5.7, this ends a worker's wait at a frozen server.
+transport.setdefault("health_check_interval", 5)
+# [timeout, dead-connection, subscriber, job] Keeps a popped task if the connection that
+# records it is stale. This turns off the batching of kombu's Producer.batch().
+transport.setdefault("retry_on_timeout", True)
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
 # call once. If the environment sets CELERY_RESULT_BACKEND, add the parameter there.
 url = str(app.conf.result_backend)
@@ -50,7 +49,8 @@ if url.startswith(("redis://", "rediss://")) and "retry_on_error" not in url:
     separator = "&" if "?" in url else "?"
     app.conf.result_backend = f"{url}{separator}retry_on_error=ReadOnlyError"
 # --- sentinel
-# [sentinel] Moves on from a silent Sentinel.
-limits = {"socket_timeout": 2, "socket_connect_timeout": 2, "retry": None}
+# [sentinel] Moves on from a silent Sentinel. The timeouts are short because a worker waits
+# for it about ten times when it reconnects.
+limits = {"socket_timeout": 0.5, "socket_connect_timeout": 0.5, "retry": None}
 for options in (transport, app.conf.result_backend_transport_options):
     options["sentinel_kwargs"] = limits | (options.get("sentinel_kwargs") or {})

@@ -1,5 +1,6 @@
 # Recipe: valkey-py 6.2.0
 # Recovery: 10 s
+# Recovery (cluster): 15 s
 # Price: Without retries, a cluster's calls raise errors during a failover, and a write that
 #   failed may have run. An idle connection sends a keepalive probe every 4 s.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
