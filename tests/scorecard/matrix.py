@@ -1,18 +1,21 @@
-"""The libraries, modes and failovers of the scorecard."""
+"""The libraries, modes and cases of the scorecard."""
 
-import hashlib
 import json
-import re
-from collections.abc import Iterator, Sequence
+import sys
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-CLIENTS = Path(__file__).resolve().parents[1]
-ROOT = CLIENTS.parents[1]
-RECIPES = ROOT / "sim/batch/recipes"
+from header import Header
 
-HEALTHY = "healthy"
+SCORECARD = Path(__file__).resolve().parent
+ROOT = SCORECARD.parents[1]
+RECIPES = ROOT / "sim/recipes/recipes"
+TARGET = SCORECARD / "target"
+
 SETTINGS = ("defaults", "recipe")
+WORKLOADS = ("sequential", "overlapping", "batch", "worker", "subscriber")
+
 COMMON_FAILOVERS = (
     "planned", "crash", "silent-host", "frozen-primary", "partition", "lost-reply",
     "closed-connection", "restart", "lagging-replica", "long-outage", "client-partition",
@@ -22,87 +25,119 @@ FAILOVERS = {
     "dns": (*COMMON_FAILOVERS, "slow-hand-over"),
     "sentinel": (*COMMON_FAILOVERS, "silent-host-and-sentinel"),
     "cluster": (*COMMON_FAILOVERS, "slot-migration", "retired-node"),
+    # Only a running primary can send REDIRECT.
+    "standalone": ("planned", "slow-hand-over"),
+}
+
+# The modes of each case without a failover. A client of several servers would bypass the relay
+# of `backlog`.
+HEALTHY = {
+    "idle": tuple(FAILOVERS),
+    "server-stall": tuple(FAILOVERS),
+    "client-stall": tuple(FAILOVERS),
+    "tls": tuple(FAILOVERS),
+    "endless": ("dns", "sentinel", "cluster"),
+    "backlog": ("dns",),
+    "herd": ("dns", "cluster"),
 }
 
 
 @dataclass(frozen=True)
 class Library:
-    """An entry of a language's libraries.json. Commands and sources are relative to CLIENTS."""
+    """An entry of a language's libraries.json. README.md describes the fields."""
 
+    language: str
     name: str
-    recipes: list[str]
-    install: str
+    recipe: str
     command: str
-    # Globs for the driver and the files that pin the library's version.
-    sources: list[str]
-    modes: Sequence[str] = tuple(FAILOVERS)
-    # Further options of `rebound test`.
+    sources: Sequence[str]
+    modes: Sequence[str] = ("dns", "sentinel", "cluster")
+    workloads: Sequence[str] = WORKLOADS
+    cases: Sequence[str] = tuple(HEALTHY)
+    failovers: Sequence[str] | None = None
+    title: str = ""
     options: Sequence[str] = ()
-
-    def header(self, field: str) -> list[tuple[str, str]]:
-        """Returns the modes, if any, and the text of each such field of the recipe."""
-        text = re.sub(r"\n(?:#|//) {3}", " ", (RECIPES / self.recipes[0]).read_text())
-        return re.findall(rf"^(?:#|//) {field}(?: \((.*?)\))?: (.*)", text, re.MULTILINE)
+    write: str = "INCR"
 
     @property
-    def title(self) -> str:
-        """The name and the version."""
-        return self.header("Recipe")[0][1]
+    def header(self) -> Header:
+        return Header((RECIPES / self.recipe).read_text())
+
+    @property
+    def label(self) -> str:
+        return self.title or self.header.find("Recipe")[0].text
+
+    @property
+    def keeps_jobs(self) -> bool:
+        """A framework with a worker of its own promises that. A plain BLPOP does not."""
+        return bool(self.header.find("Blocks"))
+
+    def bound(self, mode: str) -> int:
+        """Returns the seconds that a client may take after the servers' recovery."""
+        seconds = self.header.seconds("Recovery", mode)
+        if seconds is None:
+            sys.exit(f"{self.recipe}: add a line such as `Recovery: 10 s` for {mode} mode")
+        return seconds
+
+    def longest_block(self, mode: str) -> int:
+        """Returns the seconds for which the driver's worker blocks."""
+        if "worker" not in self.workloads:
+            return 0
+        return self.header.seconds("Blocks", mode) or 2
+
+    def healthy_cases(self, mode: str) -> list[str]:
+        return [case for case in self.cases if mode in HEALTHY[case]]
+
+    def failovers_in(self, mode: str) -> list[str]:
+        if self.failovers is None:
+            return list(FAILOVERS[mode])
+        return [name for name in FAILOVERS[mode] if name in self.failovers]
 
 
 @dataclass(frozen=True)
 class Cell:
-    """One simulated run."""
+    """One simulated run. Its case is a failover or a key of HEALTHY."""
 
     library: Library
     mode: str
-    failover: str
+    case: str
     settings: str
     seed: int = 1
 
     def __str__(self) -> str:
-        return f"{self.library.name}/{self.mode}/{self.failover}/{self.settings}"
+        return f"{self.library.name}/{self.mode}/{self.case}/{self.settings}"
 
-    def digest(self) -> str:
-        """Returns a hash of the client's code. Comments and other modes do not change it."""
-        files = [file for glob in self.library.sources for file in sorted(CLIENTS.glob(glob))]
-        if self.settings == "recipe":
-            files += [RECIPES / name for name in self.library.recipes]
+    @property
+    def driver_case(self) -> str:
+        return self.case if self.case in ("idle", "backlog", "endless", "herd") else "steady"
 
-        lines = [self.library.title, self.library.command, *self.library.options, str(self.seed)]
-        for file in files:
-            lines += code_lines(file.read_text(), self.mode)
-        return hashlib.sha256("\n".join(lines).encode()).hexdigest()[:12]
-
-    def is_known_limit(self) -> bool:
-        """Returns whether a `Limit` of the recipe names this failover, in backticks."""
-        return any(
-            f"`{self.failover}`" in text and (not modes or self.mode in modes.split(", "))
-            for modes, text in self.library.header("Limit")
-        )
-
-
-def code_lines(text: str, mode: str) -> Iterator[str]:
-    """Yields the lines that are neither comments nor in a section for other modes."""
-    applies = True
-    for line in text.splitlines():
-        if section := re.match(r"\s*(?:#|//) --- (.*)", line):
-            modes = set(section[1].split(", ")) & {*FAILOVERS, "standalone"}
-            applies = not modes or mode in modes
-        elif applies and not re.match(r"\s*($|# |//|/\*\*|\* |\*/)", line):
-            yield line
+    @property
+    def workloads(self) -> Sequence[str]:
+        special = {"backlog": ["backlog"], "herd": ["herd"], "endless": ["worker"]}
+        return special.get(self.case, self.library.workloads)
 
 
 def read_libraries() -> list[Library]:
-    files = sorted(CLIENTS.glob("*/libraries.json"), reverse=True)
-    return [Library(**entry) for file in files for entry in json.loads(file.read_text())]
+    return [
+        Library(file.parent.name, **entry)
+        for file in sorted(SCORECARD.glob("*/libraries.json"), reverse=True)
+        for entry in json.loads(file.read_text())
+    ]
 
 
 def list_cells(libraries: list[Library], seed: int) -> list[Cell]:
-    return [
-        Cell(library, mode, failover, settings, seed)
-        for library in libraries
-        for mode in library.modes
-        for failover in (HEALTHY, *FAILOVERS[mode])
+    """Returns the healthy cases, then the recipes' failovers, and then those of the defaults."""
+    deployments = [(library, mode) for library in libraries for mode in library.modes]
+    healthy = [
+        Cell(library, mode, case, settings, seed)
+        for library, mode in deployments
+        for case in library.healthy_cases(mode)
         for settings in SETTINGS
     ]
+    failovers = [
+        Cell(library, mode, failover, settings, seed)
+        for settings in reversed(SETTINGS)
+        for library, mode in deployments
+        for failover in library.failovers_in(mode)
+    ]
+    return healthy + failovers

@@ -1,133 +1,91 @@
-"""The verdict on a run, computed from the events that its driver printed."""
+"""The verdict on a failover, computed from the events that the driver printed."""
 
-from __future__ import annotations
-
-import re
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 
-from matrix import HEALTHY
+from events import COUNTERS, INTERRUPTION_MS, Log
 
-# The event which shows that a workload is being served.
-PROGRESS = {"sequential": "ok", "overlapping": "ok", "worker": "received", "subscriber": "received"}
-# The time that a client may take after the servers, as in the check `stuck-client`.
-RECOVERY_MS = 10_000
-# A longer gap is an interruption. The workloads pause for at most 1 s.
-INTERRUPTION_MS = 2_000
-# These faults end by themselves. A real one need not, so a client must recover before that.
-FAULT_MS = {"frozen-primary": 12_000, "partition": 12_000}
+# A run that does not become steady continues for this long after the bound.
+OVERTIME_SECONDS = 4
 
 
 class InvalidRunError(Exception):
     """The run shows nothing about the library."""
 
 
-@dataclass(frozen=True)
-class Event:
-    time: int
-    kind: str
-    number: int
-    detail: str
-
-
 @dataclass
 class Outcome:
-    # The longest gap in each workload's progress, in seconds.
-    outages: dict[str, float] = field(default_factory=dict)
     # The workloads that have each kind of failure.
     failures: dict[str, list[str]] = field(default_factory=dict)
-    errors: int = 0
+    failed_calls: int = 0
+    # In a failover, the longest gap in each workload's progress, in seconds.
+    outages: dict[str, float] = field(default_factory=dict)
+    # In a healthy case, the connection attempts.
+    connections: int = 0
+    # In `herd`, the most attempts that reach the returning server together.
+    burst: int = 0
+
+    def add(self, failure: str, workload: str) -> None:
+        self.failures.setdefault(failure, []).append(workload)
 
     def describe(self) -> str:
-        if not self.failures:
-            return f"{max(self.outages.values()):.1f} s"
-        return "; ".join(
-            f"{failure}: {'all' if len(workloads) == len(PROGRESS) else ', '.join(workloads)}"
-            for failure, workloads in self.failures.items()
-        )
+        parts = []
+        for failure, workloads in self.failures.items():
+            is_all = len(workloads) > 1 and len(workloads) == len(self.outages)
+            parts.append(f"{failure}: {'all' if is_all else ', '.join(workloads)}")
+
+        if not self.outages:
+            burst = f" ({self.burst} at once)" if self.burst else ""
+            parts.append(f"{self.failed_calls} failed, {self.connections} dials{burst}")
+        return "; ".join(parts) or f"{max(self.outages.values()):.1f} s"
 
 
-def parse(output: list[str]) -> tuple[dict[str, int], dict[str, list[Event]]]:
-    """Returns the times of the marks, and each workload's events."""
-    marks = {}
-    events: dict[str, list[Event]] = {workload: [] for workload in PROGRESS}
-    for line in output:
-        if mark := re.search(r"MARK (\d+) (\w+)", line):
-            marks[mark[2]] = int(mark[1])
-        elif event := re.search(r"EVENT (\d+) (\w+) (\w+) (-?\d+) ?(.*)", line):
-            time, workload, kind, number, detail = event.groups()
-            events.setdefault(workload, []).append(Event(int(time), kind, int(number), detail))
-
-    if "end" not in marks:
-        raise InvalidRunError(f"the run ended early: {output[-3:]}")
-    return marks, events
+def is_long_enough(log: Log, bound: int) -> bool:
+    """Returns whether the run can be judged against a bound in seconds."""
+    if "steady" in log.marks or "recovered" not in log.marks:
+        return True
+    return log.marks["end"] - log.marks["recovered"] >= (bound + OVERTIME_SECONDS) * 1000
 
 
-def judge(failover: str, output: list[str], lost_by_servers: int = 0) -> Outcome:
-    marks, events_by_workload = parse(output)
-    deadline = marks["recovered"] + RECOVERY_MS
-    if failover in FAULT_MS:
-        deadline = min(deadline, marks["fault"] + FAULT_MS[failover])
+def judge_failover(
+    failover: str, log: Log, workloads: Sequence[str], bound: int, keeps_jobs: bool = False
+) -> Outcome:
+    end = log.marks["end"]
+    deadline = log.marks["recovered"] + bound * 1000
 
     outcome = Outcome()
-    for workload, progress in PROGRESS.items():
-        events = events_by_workload[workload]
-        served = sorted(event.time for event in events if event.kind == progress)
-        if not served or served[0] > marks["fault"]:
-            raise InvalidRunError(f"`{workload}` did not work before the fault: {output[:8]}")
+    for workload in workloads:
+        served = log.served(workload)
+        if not served or served[0] > log.marks["fault"]:
+            raise InvalidRunError(f"`{workload}` did not work before the fault")
 
-        gaps = list(pairwise([*served, marks["end"]]))
-        outcome.outages[workload] = max(end - start for start, end in gaps) / 1000
-        outcome.errors += sum(event.kind == "error" for event in events)
+        gaps = [later - earlier for earlier, later in pairwise([*served, end])]
+        outcome.outages[workload] = max(gaps) / 1000
+        outcome.failed_calls += len(log.select(workload, "error"))
 
-        failure: str | None
-        if failover == HEALTHY:
-            failure = find_harm(workload, events, marks["recovered"], marks["end"])
-        elif any(end - start > INTERRUPTION_MS and end >= deadline for start, end in gaps):
-            failure = "stuck"
-        else:
-            failure = find_mistake(workload, events, deadline, lost_by_servers)
+        if log.is_interrupted(workload, deadline, end):
+            outcome.add("stuck", workload)
+        elif workload in COUNTERS and log.has_hung_call(workload, deadline):
+            outcome.add("hung call", workload)
+        elif workload == "worker" and keeps_jobs and has_lost_job(failover, log):
+            outcome.add("lost job", workload)
+        elif log.select(workload, "error", deadline):
+            outcome.add("late errors", workload)
 
-        if failure:
-            outcome.failures.setdefault(failure, []).append(workload)
+        if has_repeated_write(log, workload):
+            outcome.add("duplicate", workload)
     return outcome
 
 
-def find_mistake(workload: str, events: list[Event], deadline: int, excused: int) -> str | None:
-    """Returns the failure of a workload that has recovered in time."""
-    if PROGRESS[workload] == "ok":
-        # Each INCR has a key of its own.
-        if any(event.kind == "ok" and event.detail != "1" for event in events):
-            return "duplicate"
-
-        # Calls are numbered in order, so a hole is a call that never returned.
-        early = [event.number for event in events if event.time < deadline]
-        if set(range(min(early), max(early))) - {event.number for event in events}:
-            return "hung call"
-
-    if workload == "worker" and count_undelivered(events, deadline) > excused:
-        return "lost job"
-    if any(event.kind == "error" and event.time >= deadline for event in events):
-        return "late errors"
-    return None
+def has_repeated_write(log: Log, workload: str) -> bool:
+    """Each increment has a key of its own, so it must return 1."""
+    return workload in COUNTERS and any(call.detail != "1" for call in log.select(workload, "ok"))
 
 
-def find_harm(workload: str, events: list[Event], idle: int, end: int) -> str | None:
-    """Returns the failure of a workload in the healthy run, which rests at the time `idle`."""
-    if any(event.kind == "error" for event in events):
-        return "errors"
-    if not any(event.kind == PROGRESS[workload] and event.time > idle for event in events):
-        return "stuck"
-
-    settled = end - INTERRUPTION_MS
-    received = [event.number for event in events if event.kind == "received"]
-    if len(set(received)) < len(received):
-        return "duplicate"
-    if workload == "subscriber" and count_undelivered(events, settled):
-        return "lost message"
-    return find_mistake(workload, events, settled, excused=0)
-
-
-def count_undelivered(events: list[Event], before: int) -> int:
-    sent = {event.number for event in events if event.kind == "ok" and event.time < before}
-    return len(sent - {event.number for event in events if event.kind == "received"})
+def has_lost_job(failover: str, log: Log) -> bool:
+    lost = log.undelivered("worker", log.marks["end"] - INTERRUPTION_MS)
+    if failover == "lagging-replica":
+        # The servers lose the writes of the second in which replication stalls.
+        return any(not 0 <= job.time - log.marks["fault"] <= 1000 for job in lost)
+    return bool(lost)

@@ -1,10 +1,13 @@
 """The generated parts of reports/clients.md."""
 
 import re
+import statistics
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
-from matrix import FAILOVERS, HEALTHY, SETTINGS, Cell, Library
+from harm import find_harm
+from matrix import HEALTHY, SETTINGS, WORKLOADS, Cell, Library, list_cells
 from outcome import Outcome
 
 Lookup = Callable[[Cell], Outcome | None]
@@ -27,61 +30,106 @@ def write_page(page: Path, libraries: list[Library], lookup: Lookup) -> None:
 def summary(libraries: list[Library], lookup: Lookup) -> str:
     rows = []
     for library in libraries:
-        scores = [score(library, settings, lookup) for settings in SETTINGS]
-        links = [f"[`{name}`](../sim/batch/recipes/{name})" for name in library.recipes]
-        rows.append([library.title, *scores, ", ".join(links)])
-    return table(["Library", "Survives by default", "With the recipe", "Recipe"], rows)
+        cells = [cell for cell in list_cells([library], 1) if cell.settings == "recipe"]
+        healthy = [cell for cell in cells if cell.case in HEALTHY]
+        failovers = [cell for cell in cells if cell.case not in HEALTHY]
+        defaults = [replace(cell, settings="defaults") for cell in failovers]
 
+        with_recipe = score([survives(cell, lookup) for cell in failovers])
+        if regressions := sum(is_regression(cell, lookup) for cell in failovers):
+            with_recipe += f"; **fails {regressions} that the defaults survive**"
 
-def score(library: Library, settings: str, lookup: Lookup) -> str:
-    outcomes = [
-        lookup(Cell(library, mode, failover, settings))
-        for mode in library.modes
-        for failover in FAILOVERS[mode]
+        rows.append([
+            f"[{library.label}](../sim/recipes/recipes/{library.recipe})",
+            score([is_harmless(cell, lookup) for cell in healthy]),
+            describe_bounds(library),
+            score([survives(cell, lookup) for cell in defaults]),
+            with_recipe,
+        ])
+
+    headings = [
+        "Recipe", "No worse without a failover", "Bound", "Failovers survived by default",
+        "With the recipe",
     ]
-    measured = [outcome for outcome in outcomes if outcome]
-    if not measured:
+    return table(headings, rows)
+
+
+def survives(cell: Cell, lookup: Lookup) -> bool | None:
+    outcome = lookup(cell)
+    return None if outcome is None else not outcome.failures
+
+
+def is_regression(cell: Cell, lookup: Lookup) -> bool:
+    """Returns whether the defaults survive the cell's failover, and the recipe does not."""
+    by_default = survives(replace(cell, settings="defaults"), lookup)
+    return by_default is True and survives(replace(cell, settings="recipe"), lookup) is False
+
+
+def is_harmless(cell: Cell, lookup: Lookup) -> bool | None:
+    defaults = lookup(replace(cell, settings="defaults"))
+    recipe = lookup(replace(cell, settings="recipe"))
+    if defaults is None or recipe is None:
+        return None
+    return not find_harm(cell.case, defaults, recipe)
+
+
+def score(results: list[bool | None]) -> str:
+    missing = results.count(None)
+    if missing == len(results):
         return "not measured"
 
-    text = f"{sum(not outcome.failures for outcome in measured)} of {len(measured)}"
-    missing = len(outcomes) - len(measured)
+    text = f"{results.count(True)} of {len(results) - missing}"
     return f"{text} ({missing} not measured)" if missing else text
 
 
-def section(library: Library, lookup: Lookup) -> str:
-    paragraphs = [f"## {library.title}"]
-    for field in ("Price", "Limit"):
-        for modes, text in library.header(field):
-            label = f"{field} ({modes})" if modes else field
-            paragraphs.append(f"**{label}:** {text}")
+def describe_bounds(library: Library) -> str:
+    bounds = {mode: library.bound(mode) for mode in library.modes}
+    usual = statistics.mode(bounds.values())
+    others = [f"`{mode}` {bound} s" for mode, bound in bounds.items() if bound != usual]
+    return ", ".join([f"{usual} s", *others])
 
+
+def section(library: Library, lookup: Lookup) -> str:
+    paragraphs = [f"## {library.label}"]
+    for field in library.header.find("Price") + library.header.find("Limit"):
+        label = f"{field.name} ({', '.join(field.scope)})" if field.scope else field.name
+        paragraphs.append(f"**{label}:** {field.text}")
+    if set(library.workloads) != set(WORKLOADS):
+        paragraphs.append(f"Workloads: {', '.join(library.workloads)}.")
+
+    planned = list_cells([library], 1)
     columns = [(mode, settings) for mode in library.modes for settings in SETTINGS]
-    failovers = dict.fromkeys(name for mode in library.modes for name in FAILOVERS[mode])
     rows = []
     unmeasured = []
-    for failover in (HEALTHY, *failovers):
-        cells = [Cell(library, mode, failover, settings) for mode, settings in columns]
-        if any(lookup(cell) for cell in cells):
-            rows.append([failover, *(describe(cell, lookup) for cell in cells)])
+    for case in dict.fromkeys(cell.case for cell in planned):
+        cells = [Cell(library, mode, case, settings) for mode, settings in columns]
+        if any(lookup(cell) for cell in cells if cell in planned):
+            texts = [describe(cell, lookup) if cell in planned else "" for cell in cells]
+            rows.append([case, *texts])
         else:
-            unmeasured.append(f"`{failover}`")
+            unmeasured.append(f"`{case}`")
 
-    headings = [f"`{mode}`, {settings}" for mode, settings in columns]
-    paragraphs.append(table(["Failover", *headings], rows))
+    if rows:
+        headings = [f"`{mode}`, {settings}" for mode, settings in columns]
+        paragraphs.append(table(["Case", *headings], rows))
     if unmeasured:
         paragraphs.append(f"Not measured: {', '.join(unmeasured)}.")
     return "\n\n".join(paragraphs)
 
 
 def describe(cell: Cell, lookup: Lookup) -> str:
-    if cell.failover not in (HEALTHY, *FAILOVERS[cell.mode]):
-        return ""
     outcome = lookup(cell)
     if outcome is None:
         return "not measured"
-    if outcome.failures:
-        return f"**{outcome.describe()}**"
-    return "ok" if cell.failover == HEALTHY else outcome.describe()
+
+    if cell.case in HEALTHY:
+        is_worse = is_harmless(cell, lookup) is False
+    else:
+        is_worse = is_regression(cell, lookup)
+
+    if is_worse and cell.settings == "recipe":
+        return f"**{outcome.describe()} (worse)**"
+    return f"**{outcome.describe()}**" if outcome.failures else outcome.describe()
 
 
 def table(headings: list[str], rows: list[list[str]]) -> str:

@@ -1,151 +1,87 @@
 // Recipe: go-redis 9.24.1
-// Price: Calls return errors during a failover, and the caller must handle them. A write
-//   that failed may have run. A subscriber misses messages until it is back, and a job can
-//   be handled twice.
-// Limit (standalone): The library does not follow REDIRECT, so it needs a name that moves.
-// Limit (cluster): The hook covers single commands. A pipeline can still be sent twice.
+// Requires: 9.0
+// Recovery: 15 s
+// Price: Without retries, calls return errors during a failover, and a write that failed
+//   may have run. A cluster client that is in use asks one node for the slot map every 5 s.
+// Limit (standalone, redirect, readonly): The library does not follow REDIRECT, so it needs
+//   a name that moves.
+// Limit (timeout): Keep the default ReadTimeout. A blocking call ignores it, and waits for
+//   a frozen server 10 s longer than it blocks. To shorten that, set ContextTimeoutEnabled
+//   and give the call's context a deadline.
+// Limit (subscriber): No option makes Channel() leave a frozen server, because its health
+//   check awaits no PONG. Use Ping and ReceiveTimeout, and subscribe again after a timeout.
+//   Fails: frozen-primary
+// Limit (cluster, resend): A cluster client resends up to MaxRedirects times, and needs
+//   that option to follow MOVED. Make your writes safe to repeat.
+//   Fails: lost-reply, closed-connection
 
 // --- all
 package main
 
 import (
+	// --- dead-connection
 	"context"
 	"crypto/tls"
 	"net"
+	// --- dead-connection, topology
 	"time"
 
+	// --- all
 	"github.com/redis/go-redis/v9"
 )
 
-// --- cluster
-import "errors"
-
-// --- subscriber
-import "log"
-
-// --- all
-// The longest time for which a command blocks or runs.
-const longestCommandSeconds = 2
-
-const replyTimeout = (longestCommandSeconds + 1) * time.Second
-
-// configure adds the recipe to your addresses, password and TLSConfig.
-func configure(options *redis.UniversalOptions) {
-	// [timeout] Closes the connection to a silent server. A blocking pop ignores
-	// ReadTimeout and waits 10 s extra, unless its context has a deadline.
-	options.ReadTimeout = (longestCommandSeconds + 1) * time.Second
-	options.ContextTimeoutEnabled = true
-	// [resend] A retry can repeat a write. Omit this if your callers handle no errors.
+// --- dns, standalone
+func connect(options *redis.Options) *redis.Client {
+	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	options.Dialer = keepAlive(options.TLSConfig)
+	// [connect, dead-connection, subscriber, since 9.17] Dials once for each try of a call.
+	options.DialerRetries = 1
+	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
 
-	// [connect, dead-connection] Gives up on an address after 1 s, and a lost host after 5.
-	options.DialerRetries = 1
-	dialer := &net.Dialer{Timeout: time.Second, KeepAliveConfig: net.KeepAliveConfig{
-		Enable: true, Idle: 2 * time.Second, Interval: time.Second, Count: 3,
-	}}
-	options.Dialer = func(ctx context.Context, network, address string) (net.Conn, error) {
-		if options.TLSConfig == nil {
-			return dialer.DialContext(ctx, network, address)
-		}
-		secure := tls.Dialer{NetDialer: dialer, Config: options.TLSConfig}
-		return secure.DialContext(ctx, network, address)
-	}
-}
-
-// --- dns, standalone
-func connect(options *redis.UniversalOptions) *redis.Client {
-	configure(options)
-	return redis.NewClient(options.Simple())
+	return redis.NewClient(options)
 }
 
 // --- sentinel
-func connectSentinel(options *redis.UniversalOptions) *redis.Client {
-	configure(options)
-	// [sentinel] A dial includes the query to a Sentinel. If the dial times out first, the
-	// library keeps a silent Sentinel.
-	options.DialTimeout = 4 * (longestCommandSeconds + 1) * time.Second
+func connectSentinel(options *redis.FailoverOptions) *redis.Client {
+	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	options.Dialer = keepAlive(options.TLSConfig)
+	// [connect, dead-connection, subscriber, since 9.17.3] Dials once for each try of a call.
+	options.DialerRetries = 1
+	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
+	options.MaxRetries = -1
 
-	return redis.NewFailoverClient(options.Failover())
+	return redis.NewFailoverClient(options)
 }
 
 // --- cluster
-func connectCluster(options *redis.UniversalOptions) *redis.ClusterClient {
-	configure(options)
-	clusterOptions := options.Cluster()
-	// [topology] A timeout does not reload the slot map, and the default interval is 60 s.
-	clusterOptions.ClusterStateReloadInterval = time.Second
+func connectCluster(options *redis.ClusterOptions) *redis.ClusterClient {
+	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	options.Dialer = keepAlive(options.TLSConfig)
+	// [connect, dead-connection, subscriber, since 9.17.3] Dials once for each try of a call.
+	options.DialerRetries = 1
+	// [topology, subscriber, since 9.18] A timeout reloads no slot map, so
+	// this limits the outage. A client that is in use asks one node this often.
+	options.ClusterStateReloadInterval = 5 * time.Second
 
-	client := redis.NewClusterClient(clusterOptions)
-	// [resend] A cluster client resends despite MaxRetries, unless a hook hides the cause.
-	client.OnNewNode(func(node *redis.Client) {
-		node.AddHook(noResend{})
-	})
-
-	return client
+	return redis.NewClusterClient(options)
 }
 
-// noResend removes the type from a network error.
-type noResend struct{}
-
-func (noResend) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
-	return func(ctx context.Context, command redis.Cmder) error {
-		err := next(ctx, command)
-		var reply redis.Error
-		isOwn := command.Name() == "cluster" || command.Name() == "hello"
-		if err == nil || isOwn || ctx.Err() != nil || errors.As(err, &reply) {
-			return err
-		}
-		return errors.New(err.Error())
-	}
+// --- all
+// [subscriber] Turns off the PING, which suspends TCP keepalive while it is unanswered.
+// Omit this behind a proxy that closes idle connections.
+func messages(pubsub *redis.PubSub) <-chan *redis.Message {
+	return pubsub.Channel(redis.WithChannelHealthCheckInterval(0))
 }
 
-func (noResend) DialHook(next redis.DialHook) redis.DialHook { return next }
-
-func (noResend) ProcessPipelineHook(h redis.ProcessPipelineHook) redis.ProcessPipelineHook {
-	return h
-}
-
-// --- subscriber
-// [subscriber] Replaces PubSub.Channel(), whose health check never waits for its PONG.
-func listen(ctx context.Context, db redis.UniversalClient, name string, use func(string)) {
-	for ctx.Err() == nil {
-		pubsub := db.Subscribe(ctx, name)
-		reply, err := pubsub.ReceiveTimeout(ctx, replyTimeout)
-		for err == nil && ctx.Err() == nil {
-			if message, ok := reply.(*redis.Message); ok {
-				use(message.Payload)
-			}
-			reply, err = pubsub.ReceiveTimeout(ctx, time.Second)
-			if err != nil && pubsub.Ping(ctx) == nil {
-				reply, err = pubsub.ReceiveTimeout(ctx, replyTimeout)
-			}
-		}
-		log.Print("the subscription ended: ", err)
-		pubsub.Close()
-		if cluster, ok := db.(*redis.ClusterClient); ok {
-			cluster.ReloadState(ctx)
-		}
-		time.Sleep(200 * time.Millisecond)
+// --- dead-connection
+// keepAlive is the library's dialer with shorter timers. It needs Go 1.23.
+func keepAlive(config *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+	dialer := &net.Dialer{Timeout: 5 * time.Second, KeepAliveConfig: net.KeepAliveConfig{
+		Enable: true, Idle: 4 * time.Second, Interval: 2 * time.Second, Count: 3,
+	}}
+	if config == nil {
+		return dialer.DialContext
 	}
-}
-
-// --- worker
-// [job] Keeps a job in `taken`, this worker's list in the queue's slot, until it is done.
-func workOnce(
-	ctx context.Context, db redis.Cmdable, queue, taken string, handle func(string),
-) error {
-	job, err := db.LIndex(ctx, taken, 0).Result()
-	if err == redis.Nil {
-		limited, cancel := context.WithTimeout(ctx, replyTimeout)
-		defer cancel()
-		wait := longestCommandSeconds * time.Second
-		job, err = db.BLMove(limited, queue, taken, "LEFT", "RIGHT", wait).Result()
-	}
-	if err == redis.Nil {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	handle(job)
-	return db.LRem(ctx, taken, 1, job).Err()
+	return (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext
 }
