@@ -1,164 +1,138 @@
 // Recipe: Spring Boot 4.2.1
-// Price: A call whose connection breaks throws an exception, and may have run. Other calls
-//   wait for the new primary, up to the command timeout (60 s by default). A reply that
-//   takes too long fails all calls on its connection. A job may be delivered twice.
-// Limit (standalone): Lettuce does not follow REDIRECT, so it stays with a demoted primary.
-// Limit (dns): Without netty-resolver-dns, as in Spring Boot 3, the JVM caches the old
-//   address for 30 s. Start Java with -Dsun.net.inetaddr.ttl=1.
+// Requires: 6.3
+// Recovery: 10 s
+// Price: The TCP options need Netty's native transport. A connection closes if the network
+//   is down for 7 s, or if a stalled server leaves its receive buffer full for that long.
+//   A cluster client connects to every node once a minute, and up to every 5 s while a node
+//   is unreachable. A factory that starts late or restarts gets only the reconnect delay.
+// Limit (standalone, redirect, readonly): Lettuce does not follow REDIRECT, so it needs
+//   Sentinel or a name that moves to the new primary.
+// Limit (dns, sentinel, readonly): No setting makes Lettuce leave a demoted primary. Call
+//   the factory's resetConnection() after a READONLY error, or end each failover with
+//   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
+//   Fails: planned, slow-hand-over, failback
+// Limit (timeout, subscriber): No setting makes Lettuce leave a frozen server promptly:
+//   even spring.data.redis.timeout keeps the connection. Call the factory's
+//   resetConnection() after a QueryTimeoutException, or kill the frozen process.
+//   Fails: frozen-primary
 
-// --- all
-import io.lettuce.core.RedisConnectionException;
-import io.lettuce.core.SocketOptions;
-import io.lettuce.core.protocol.CommandHandler;
-import io.lettuce.core.resource.Delay;
-import io.lettuce.core.resource.NettyCustomizer;
-import io.netty.channel.Channel;
-import io.netty.channel.ChannelHandlerContext;
-import io.netty.handler.timeout.IdleStateEvent;
-import io.netty.handler.timeout.IdleStateHandler;
-import java.time.Duration;
-import java.util.concurrent.TimeUnit;
-// In Spring Boot 3.5, these two are in org.springframework.boot.autoconfigure.data.redis.
-import org.springframework.boot.data.redis.autoconfigure.ClientResourcesBuilderCustomizer;
-import org.springframework.boot.data.redis.autoconfigure.LettuceClientOptionsBuilderCustomizer;
-import org.springframework.context.annotation.Bean;
-import org.springframework.context.annotation.Configuration;
-// --- cluster
+// --- dns, standalone, sentinel, dead-connection, resend
+import io.lettuce.core.RedisClient;
+// --- cluster, dead-connection, resend, topology
 import io.lettuce.core.cluster.ClusterClientOptions;
+import io.lettuce.core.cluster.RedisClusterClient;
+// --- cluster, topology
+import io.lettuce.core.cluster.ClusterTopologyRefreshOptions;
 import io.lettuce.core.cluster.models.partitions.RedisClusterNode.NodeFlag;
-// --- subscriber
-import io.lettuce.core.codec.StringCodec;
-import io.lettuce.core.output.StatusOutput;
-import io.lettuce.core.protocol.Command;
-import io.lettuce.core.protocol.CommandType;
-import io.lettuce.core.pubsub.PubSubCommandHandler;
-// --- worker
-import java.util.function.Consumer;
-import org.springframework.data.redis.connection.RedisListCommands.Direction;
-import org.springframework.data.redis.core.ListOperations;
+// --- resend
+import io.lettuce.core.ClientOptions.DisconnectedBehavior;
+// --- dead-connection
+import io.lettuce.core.SocketOptions;
+import io.lettuce.core.resource.EpollProvider;
+// --- reconnect
+import io.lettuce.core.resource.ClientResources;
+import io.lettuce.core.resource.Delay;
+import java.util.concurrent.TimeUnit;
+// --- dead-connection, reconnect, topology
+import java.time.Duration;
+// --- dead-connection, resend, topology
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 // --- all
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.stereotype.Component;
 
-/** The settings that have no property. Put this class in your application's package. */
-@Configuration(proxyBeanMethods = false)
-class SpringBootRecipe {
-    // The longest time for which a command blocks or runs.
-    private static final int LONGEST_COMMAND_SECONDS = 2;
-
-    @Bean
-    ClientResourcesBuilderCustomizer failoverResources() {
-        return resources -> resources
-            // [reconnect] Tries at least once a second. The default delay grows to 30 s.
-            .reconnectDelay(Delay.exponential(
-                Duration.ZERO, Duration.ofSeconds(1), 2, TimeUnit.MILLISECONDS))
-            // Gives each connection a Watchdog.
-            .nettyCustomizer(new NettyCustomizer() {
-                @Override
-                public void afterChannelInitialized(Channel channel) {
-                    channel.pipeline().addFirst(new Watchdog(channel));
-                }
-            });
-    }
-
-    @Bean
-    LettuceClientOptionsBuilderCustomizer failoverSocketOptions() {
-        return options -> options.socketOptions(options.build().getSocketOptions().mutate()
-            // [dead-connection] Notices a dead host even while a command blocks.
-            .keepAlive(SocketOptions.KeepAliveOptions.builder().enable().count(3)
-                .idle(Duration.ofSeconds(3)).interval(Duration.ofSeconds(1)).build())
-
-            .build());
-    }
-
-    // --- cluster
-    // [topology] Reroutes the calls that wait for a dead node.
-    @Bean
-    LettuceClientOptionsBuilderCustomizer failoverNodeFilter() {
-        return options -> {
-            if (options instanceof ClusterClientOptions.Builder cluster) {
-                cluster.nodeFilter(node ->
-                    !node.hasNoSlots() || (node.isConnected() && !node.is(NodeFlag.FAIL)));
-            }
-        };
-    }
-
-    // --- worker
-    // [job] Keeps each job in the list `taken` until it is done. Each worker has its own
-    // list, with the queue's hash tag in a cluster. It blocks only if the queue is empty,
-    // because Spring opens a connection for each blocking call unless it has a pool.
-    static void work(ListOperations<String, String> lists, String queue, String taken,
-            Consumer<String> handler) {
-        String job = lists.index(taken, 0);
-        if (job == null) {
-            job = lists.move(queue, Direction.LEFT, taken, Direction.RIGHT);
-        }
-        if (job == null) {
-            Duration wait = Duration.ofSeconds(LONGEST_COMMAND_SECONDS);
-            job = lists.move(queue, Direction.LEFT, taken, Direction.RIGHT, wait);
-        }
-        if (job != null) {
-            handler.accept(job);
-            lists.remove(taken, 1, job);
-        }
+/** Adds to Boot's connection factory or your own. Put it in your application's package. */
+@Component
+class SpringBootRecipe implements BeanPostProcessor {
+    // --- dns
+    // [dns] Boot 3 uses the JVM's cache of 30 s. If anything looks up a name before this
+    // class loads, start Java with -Dsun.net.inetaddr.ttl=5 instead.
+    static {
+        java.security.Security.setProperty("networkaddress.cache.ttl", "5");
     }
 
     // --- all
-    /** Closes a useless connection, which Lettuce would keep even after a timeout. */
-    private static final class Watchdog extends IdleStateHandler {
-        private final CommandHandler handler;
-        private int silentSeconds;
-
-        Watchdog(Channel channel) {
-            super(1, 0, 0);
-            handler = channel.pipeline().get(CommandHandler.class);
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        // [reconnect] Backs off to 4 s with jitter, not to 30 s. If you build the factory,
+        // pass the ClientResources bean to its configuration's clientResources().
+        if (bean instanceof ClientResources resources) {
+            var delay = Delay.fullJitter(
+                Duration.ZERO, Duration.ofSeconds(4), 100, TimeUnit.MILLISECONDS);
+            return resources.mutate().reconnectDelay(delay)
+                .eventLoopGroupProvider(resources.eventLoopGroupProvider()).build();
         }
 
-        @Override
-        protected void channelIdle(ChannelHandlerContext context, IdleStateEvent event) {
-            if (!handler.getStack().isEmpty() && context.channel().config().isAutoRead()) {
-                silentSeconds++;
+        // --- dead-connection, resend, topology
+        if (bean instanceof LettuceConnectionFactory factory && factory.isRunning()) {
+            // --- dns, standalone, sentinel, dead-connection, resend
+            if (factory.getNativeClient() instanceof RedisClient client) {
+                configure(client);
             }
-
-            // [timeout, sentinel] The Watchdog leaves a server that does not reply.
-            if (silentSeconds > LONGEST_COMMAND_SECONDS + 1) {
-                context.close();
+            // --- cluster, dead-connection, resend, topology
+            if (factory.getNativeClient() instanceof RedisClusterClient client) {
+                configure(client);
             }
-            // --- subscriber
-
-            // [subscriber] The Watchdog pings, so that a subscriber notices a dead server.
-            if (handler instanceof PubSubCommandHandler) {
-                if (handler.getStack().isEmpty()) {
-                    var pong = new StatusOutput<>(StringCodec.UTF8);
-                    context.channel().writeAndFlush(new Command<>(CommandType.PING, pong));
-                } else if (silentSeconds > LONGEST_COMMAND_SECONDS) {
-                    context.close();
-                }
-            }
-            // --- all
+            // --- dead-connection, resend, topology
+            factory.resetConnection(); // An eager factory has already connected.
         }
-
-        @Override
-        public void channelRead(ChannelHandlerContext context, Object bytes)
-                throws Exception {
-            silentSeconds = 0;
-            var command = handler.getStack().peek();
-            super.channelRead(context, bytes);
-
-            // [readonly] The Watchdog leaves a demoted primary.
-            var reply = command == null ? null : command.getOutput();
-            if (reply != null && String.valueOf(reply.getError()).startsWith("READONLY")) {
-                context.close();
-            }
-        }
-
-        @Override
-        public void channelInactive(ChannelHandlerContext context) throws Exception {
-            // [resend] The Watchdog fails unanswered commands, which Lettuce would repeat.
-            for (var command : handler.drainQueue()) {
-                command.completeExceptionally(
-                    new RedisConnectionException("Disconnected; the command may have run"));
-            }
-
-            super.channelInactive(context);
-        }
+        // --- all
+        return bean;
     }
+    // --- dns, standalone, sentinel, dead-connection, resend
+
+    private static void configure(RedisClient client) {
+        var own = client.getOptions();
+        var options = own.mutate();
+        // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
+        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64.
+        options.socketOptions(withTimeouts(own.getSocketOptions()));
+        // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
+        options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
+
+        client.setOptions(options.build());
+    }
+    // --- cluster, dead-connection, resend, topology
+
+    @SuppressWarnings("deprecation") // Only Boot 3 needs refresh triggers enabled.
+    private static void configure(RedisClusterClient client) {
+        var own = (ClusterClientOptions) client.getOptions();
+        var options = own.mutate();
+        // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
+        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64.
+        options.socketOptions(withTimeouts(own.getSocketOptions()));
+        // [topology] Asks for the slot map after a failure, and by default once a minute.
+        var refresh = own.getTopologyRefreshOptions();
+        options.topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
+            .enableAllAdaptiveRefreshTriggers().refreshTriggersReconnectAttempts(2)
+            .adaptiveRefreshTriggersTimeout(Duration.ofSeconds(5))
+            .enablePeriodicRefresh(refresh.getRefreshPeriod())
+            .dynamicRefreshSources(refresh.useDynamicRefreshSources()).build());
+        // [topology] Reroutes the calls that wait for a replaced primary.
+        options.validateClusterNodeMembership(false).nodeFilter(own.getNodeFilter().and(
+            node -> !node.getSlots().isEmpty()
+                || (node.isConnected() && !node.is(NodeFlag.FAIL))));
+        // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
+        options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
+
+        client.setOptions(options.build());
+    }
+    // --- dead-connection
+
+    private static SocketOptions withTimeouts(SocketOptions own) {
+        if (own.isEnableTcpUserTimeout() || !EpollProvider.isAvailable()) {
+            return own;
+        }
+
+        var socket = own.mutate()
+            .keepAlive(SocketOptions.KeepAliveOptions.builder().enable().count(3)
+                .idle(Duration.ofSeconds(4)).interval(Duration.ofSeconds(1)).build())
+            .tcpUserTimeout(SocketOptions.TcpUserTimeoutOptions.builder().enable()
+                .tcpUserTimeout(Duration.ofSeconds(7)).build());
+        if (own.getConnectTimeout().toSeconds() == SocketOptions.DEFAULT_CONNECT_TIMEOUT) {
+            socket.connectTimeout(Duration.ofSeconds(2)); // This does not include TLS.
+        }
+        return socket.build();
+    }
+    // --- all
 }

@@ -3,6 +3,10 @@ import java.util.Objects;
 
 /** The servers, as Rebound's environment variables describe them. */
 final class Deployment {
+    static final String PASSWORD = System.getenv("REBOUND_PASSWORD");
+    static final String SENTINEL_PASSWORD = System.getenv("REBOUND_SENTINEL_PASSWORD");
+    static final boolean USES_TLS = PASSWORD != null;
+
     private Deployment() {}
 
     /** Returns the value of the variable REBOUND_name. */
@@ -11,13 +15,16 @@ final class Deployment {
         return Objects.requireNonNull(System.getenv(variable), variable + " is not set");
     }
 
-    /** Returns the mode of `rebound test`. REBOUND_MODE is standalone behind a name too. */
     static String mode() {
-        String mode = setting("MODE");
-        if (mode.equals("standalone") && !addresses("NODES").contains(address())) {
-            return "dns";
-        }
-        return mode;
+        return setting("MODE");
+    }
+
+    static boolean isCluster() {
+        return mode().equals("cluster");
+    }
+
+    static String url(String address) {
+        return (USES_TLS ? "rediss://" : "redis://") + address;
     }
 
     static String address() {
