@@ -5,10 +5,10 @@
 // Marker: *:marker
 // Price: A stall of the server for over 5 s can add a job twice, unless it has a jobId.
 //   Each idle connection sends a keepalive probe every second. A Sentinel client stays
-//   connected to every Sentinel, and a cluster client opens a short connection every 5 s.
+//   connected to two Sentinels, and a cluster client opens a short connection every 30 s.
 // Limit (standalone, redirect): ioredis does not follow REDIRECT, so it needs a name that
 //   moves.
-// Limit (dns, standalone, timeout): A Worker can still need 30 s to leave a silent server,
+// Limit (timeout): A Worker can still need 30 s to leave a silent server,
 //   and no setting shortens that safely. It blocks for up to 10 s, and its two connections
 //   time out one after the other. Jobs wait in the queue meanwhile.
 // Limit (resend): No setting stops a resend without rejecting BullMQ's own calls. Give each
@@ -46,8 +46,9 @@ export const options = {
   // [sentinel] Asks the next Sentinel if one is silent.
   sentinelCommandTimeout: 2000,
   // [sentinel, since 6.2] Follows the announcement of a failover. Each of BullMQ's
-  // connections then keeps another to each Sentinel.
+  // connections then listens to two Sentinels, so that one of them may fail.
   failoverDetector: true,
+  sentinelMaxConnections: 2,
   // --- all
 };
 
@@ -70,7 +71,7 @@ export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
     redisOptions: { ...options, ...extra },
     // [topology] Leaves a failed node even if no call fails. Each refresh opens a short
-    // connection to one node, so raise this if you have many clients.
-    slotsRefreshInterval: 5000,
+    // connection to one node.
+    slotsRefreshInterval: 30000,
   });
 }

@@ -1,15 +1,18 @@
 // Recipe: ioredis 6.2.0
 // Requires: 5.2.5
 // Recovery: 15 s
+// Recovery (cluster): 35 s
 // Price: A call in flight is rejected when its connection closes, and its write may have
 //   run. Each idle connection sends a keepalive probe every second. A Sentinel client stays
-//   connected to every Sentinel, and a cluster client opens a short connection every 5 s.
+//   connected to two Sentinels, and a cluster client opens a short connection every 30 s.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, subscriber): No option makes a subscriber leave a frozen server,
 //   because socketTimeout runs only while a reply is due. Set it, and call
 //   subscriber.ping().catch(console.error) every few seconds.
 //   Fails: frozen-primary
+// Limit (cluster, subscriber): A subscriber leaves a frozen node only when the slot map is
+//   refreshed, which can take 30 s. Lower slotsRefreshInterval for that client alone.
 
 // --- dns, standalone, sentinel
 import { Redis } from "ioredis";
@@ -45,8 +48,9 @@ const options = {
   // [sentinel] Asks the next Sentinel if one is silent.
   sentinelCommandTimeout: 2000,
   // [sentinel, subscriber, since 6.2] Follows the announcement of a failover. This keeps
-  // a connection to each Sentinel.
+  // connections to two Sentinels, so that one of them may fail.
   failoverDetector: true,
+  sentinelMaxConnections: 2,
   // --- all
 };
 
@@ -68,8 +72,8 @@ export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
     redisOptions: { ...options, ...extra },
     // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
-    // opens a short connection to one node, so raise this if you have many clients.
-    slotsRefreshInterval: 5000,
+    // opens a short connection to one node.
+    slotsRefreshInterval: 30000,
     // [resend] Rejects a call instead of repeating it. That ends the process if nothing
     // catches it, so omit this for a client of socket.io's adapter or the like.
     retryDelayOnFailover: 0,

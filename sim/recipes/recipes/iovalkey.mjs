@@ -1,14 +1,17 @@
 // Recipe: iovalkey 0.4.0
 // Recovery: 15 s
+// Recovery (cluster): 35 s
 // Price: Calls are rejected during a failover, and a rejected write may have run. Each idle
 //   connection sends a keepalive probe every second. A cluster client opens a short
-//   connection every 5 s.
+//   connection every 30 s.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, sentinel, subscriber): No option makes a subscriber leave a
 //   frozen server, because socketTimeout runs only while a reply is due. Set it, and call
 //   subscriber.ping().catch(console.error) every few seconds.
 //   Fails: frozen-primary
+// Limit (cluster, subscriber): A subscriber leaves a silent node only when the slot map is
+//   refreshed, which can take 30 s. Lower slotsRefreshInterval for that client alone.
 
 // --- dns, standalone, sentinel
 import { Redis } from "iovalkey";
@@ -64,8 +67,8 @@ export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
     redisOptions: { ...options, ...extra },
     // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
-    // opens a short connection to one node, so raise this if you have many clients.
-    slotsRefreshInterval: 5000,
+    // opens a short connection to one node.
+    slotsRefreshInterval: 30000,
     // [resend] Rejects a call instead of repeating it. That ends the process if nothing
     // catches it, so omit this for a client of socket.io's adapter or the like.
     retryDelayOnFailover: 0,

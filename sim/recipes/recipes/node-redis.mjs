@@ -41,6 +41,10 @@ const options = {
     // [timeout, subscriber, reconnect] Backs off with jitter, and never gives up.
     // The default gives up after a socketTimeout.
     reconnectStrategy: (retries) => Math.min(50 * 2 ** retries, 2000) + Math.random() * 200,
+    // --- cluster
+    // [connect] Is below the default of 5 s, as the slot map is reloaded only after this.
+    connectTimeout: 3500,
+    // --- all
   },
   // [timeout, subscriber, since 5.1] Stops socketTimeout from closing an idle connection.
   // If a call blocks without a limit, omit this.

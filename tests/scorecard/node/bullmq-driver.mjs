@@ -3,6 +3,7 @@
 //
 //     node bullmq-driver.mjs bullmq defaults|recipe CASE
 import assert from "node:assert";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { Queue, QueueEvents, Worker } from "bullmq";
 import { Cluster } from "ioredis";
@@ -26,9 +27,9 @@ function buildConnection(recipeOptions = {}) {
   return { ...address, ...options };
 }
 
-function openQueue() {
+function openQueue(name = QUEUE) {
   const connection = buildConnection(recipe?.producerOptions);
-  return new Queue(QUEUE, { connection }).on("error", () => {});
+  return new Queue(name, { connection }).on("error", () => {});
 }
 
 /** @param {Error} error */
@@ -36,12 +37,27 @@ function reportWorkerError(error) {
   report("worker", "error", 0, error);
 }
 
-async function steady() {
+/** Returns 2 if the job was added twice, which gives it consecutive IDs, and otherwise 1.
+ * @param {Queue} queue @param {number} number */
+async function addAndCount(queue, number) {
+  const job = await queue.add("job", number);
+  const previous = await queue.getJob(String(Number(job.id) - 1));
+  return previous?.data === number ? 2 : 1;
+}
+
+async function sequential() {
+  const queue = openQueue(`${QUEUE}-sequential`);
+  for await (const number of pace(500)) {
+    await settle("sequential", number, addAndCount(queue, number));
+  }
+}
+
+async function worker() {
   const connection = buildConnection(recipe?.options);
-  const worker = new Worker(QUEUE, async (job) => report("worker", "received", job.data), {
+  const consumer = new Worker(QUEUE, async (job) => report("worker", "received", job.data), {
     connection,
   });
-  worker.on("error", reportWorkerError);
+  consumer.on("error", reportWorkerError);
 
   // A delayed job makes the Worker block for its longest time, 10 s.
   const queue = openQueue();
@@ -50,6 +66,10 @@ async function steady() {
   for await (const number of pace(500)) {
     await settle("worker", number, queue.add("job", number).then((job) => job.id));
   }
+}
+
+async function steady() {
+  await Promise.all([sequential(), worker()]);
 }
 
 async function idle() {
@@ -68,6 +88,8 @@ async function backlog() {
 
 /** @param {number} index */
 async function herdMember(index) {
+  // The clients start apart, so that only the library can synchronise them.
+  await sleep(50 * index);
   const queue = openQueue();
   for await (const number of pace(1000)) {
     await settle("herd", index, queue.add("job", number).then(() => ""));

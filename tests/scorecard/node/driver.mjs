@@ -101,6 +101,8 @@ async function backlog() {
 
 /** @param {number} index */
 async function herdMember(index) {
+  // The clients start apart, so that only the library can synchronise them.
+  await sleep(50 * index);
   const client = await connect();
   for await (const number of pace(1000)) {
     await settle("herd", index, client.incr(`{bar}:herd:${index}:${number}`));
