@@ -25,7 +25,8 @@ jobs:
             "instructions expectations reports profiles browser shards",
             "servers hosted conformance_report",
             "server_expectations known_bugs audits findings drills drill_matrix haproxy",
-            "clients recipes client_bugs programs ground_truth"
+            "clients client_bugs programs ground_truth",
+            "recipes"
           ]') }}
     runs-on: ubuntu-latest
     # The scripts install Debian packages only as root, and three of the real servers need Debian's apt.

@@ -2,20 +2,19 @@
 
 from __future__ import annotations
 
-import json
 import re
 import statistics
-import subprocess
-import tempfile
 from collections import defaultdict
 from collections.abc import Iterable
 from pathlib import Path
-from typing import Any
 
-from matrix import CLIENTS
+from conductor import Plan
+from deployments import Json, build_scenario
+from outcome import OVERTIME_SECONDS
+from runner import USUAL_BOUND_SECONDS, replay
 
-Json = dict[str, Any]
-
+# Libraries and presets are compared until this long after the servers' recovery.
+HORIZON_SECONDS = USUAL_BOUND_SECONDS + OVERTIME_SECONDS
 # The outage of a client that was still not served when the run ended.
 ENDLESS = float("inf")
 # The pause of the drivers' workload `sequential`.
@@ -45,27 +44,15 @@ def with_presets(scenario: Json, presets: list[str]) -> Json:
     return scenario | {"clients": groups}
 
 
-def simulate(rebound: Path, scenario: Json, failover: str, presets: list[str]) -> dict[str, float]:
+def simulate(rebound: Path, mode: str, failover: str, presets: list[str]) -> dict[str, float]:
     """Returns the median outage of each preset's clients, in seconds, on modelled servers."""
-    program = f"{scenario['clients'][0]['name']}=bash scorecard/with-failover {failover} sleep 3600"
+    scenario = with_presets(build_scenario(mode, failover), presets)
+    plan = Plan(failover, HORIZON_SECONDS)
+    story = replay(rebound, scenario, plan, ["sleep", "3600"], ["--seed=1", "--kind=command,log"])
 
-    with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
-        print(json.dumps(with_presets(scenario, presets)), file=file, flush=True)
-        command = [
-            str(rebound),
-            "replay",
-            file.name,
-            f"--program={program}",
-            "--seed=1",
-            "--all",
-            "--kind=command,log",
-            "--json",
-        ]
-        with subprocess.Popen(command, cwd=CLIENTS, stdout=subprocess.PIPE, text=True) as replay:
-            outages = longest_outages(json.loads(line) for line in replay.stdout or ())
-
+    outages = longest_outages(story)
     if outages is None:
-        raise RuntimeError(f"the servers did not complete {scenario['name']}/{failover}")
+        raise RuntimeError(f"the servers did not complete {mode}/{failover}")
     return {
         name: statistics.median_low(
             outages[f"{name}/{index}"] for index in range(CLIENTS_PER_PRESET)

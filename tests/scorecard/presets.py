@@ -17,10 +17,17 @@ from dataclasses import dataclass
 from itertools import pairwise
 from pathlib import Path
 
+from deployments import Json
+from events import Log
 from matrix import HEALTHY, ROOT, list_cells, read_libraries
-from outcome import parse
 from page import table
-from preset_runs import ENDLESS, INTERRUPTION_SECONDS, PAUSE_MS, Json, simulate
+from preset_runs import (
+    ENDLESS,
+    HORIZON_SECONDS,
+    INTERRUPTION_SECONDS,
+    PAUSE_MS,
+    simulate,
+)
 from runner import Runner
 
 PAGE = ROOT / "reports/presets.md"
@@ -72,33 +79,32 @@ def preset_name(library: str, mode: str, settings: str, policies: dict[str, Json
     return f"{name}-plain" if f"{name}-plain" in policies else name
 
 
-def measure(failover: str, output: list[str]) -> float | None:
+def measure(failover: str, log: Log) -> float | None:
     """Returns the figure of a driver's workload `sequential`, or None for an endless outage."""
-    marks, events = parse(output)
     if failover in LOST_REPLIES:
         # The fault strikes whichever workload sends the next INCR.
-        calls = events["sequential"] + events["overlapping"]
+        calls = log.events["sequential"] + log.events["overlapping"]
         return max(int(call.detail) for call in calls if call.kind == "ok")
 
-    served = [event.time for event in events["sequential"] if event.kind == "ok"]
-    if marks["end"] - served[-1] > INTERRUPTION_SECONDS * 1000:
+    horizon = min(log.marks["end"], log.marks["recovered"] + HORIZON_SECONDS * 1000)
+    served = [time for time in log.served("sequential") if time <= horizon]
+    if horizon - served[-1] > INTERRUPTION_SECONDS * 1000:
         return None
     longest = max(end - start for start, end in pairwise(served))
     return round(float(longest - PAUSE_MS) / 1000, 1)
 
 
 def collect(runner: Runner, policies: dict[str, Json]) -> Json:
-    """Returns each mode's scenario and measurements, from the scorecard's cache."""
+    """Returns each mode's measurements, from the scorecard's cache."""
     modes: Json = {}
     for cell in list_cells(read_libraries(), 1):
         preset = preset_name(cell.library.name, cell.mode, cell.settings, policies)
-        if cell.failover == HEALTHY or preset not in policies or not runner.file(cell).exists():
+        if cell.case in HEALTHY or preset not in policies or not runner.file(cell).exists():
             continue
 
-        report = json.loads(runner.file(cell).read_text())
-        mode = modes.setdefault(cell.mode, {"scenario": report["scenario"], "failovers": {}})
-        figures = mode["failovers"].setdefault(cell.failover, {})
-        figures[preset] = measure(cell.failover, report["output"])
+        log = Log(runner.file(cell).read_text().splitlines())
+        figures = modes.setdefault(cell.mode, {}).setdefault(cell.case, {})
+        figures[preset] = measure(cell.case, log)
 
     if not modes:
         sys.exit(f"--cache: {runner.cache} has no current results; run the scorecard first")
@@ -114,12 +120,12 @@ def executions(policy: Json) -> float:
 
 def compare(rebound: Path, modes: Json, policies: dict[str, Json]) -> dict[str, list[Comparison]]:
     by_preset = defaultdict(list)
-    for mode in modes.values():
-        for failover, figures in mode["failovers"].items():
+    for mode, failovers in modes.items():
+        for failover, figures in failovers.items():
             if failover in LOST_REPLIES:
                 predictions = {name: executions(policies[name]) for name in figures}
             else:
-                predictions = simulate(rebound, mode["scenario"], failover, list(figures))
+                predictions = simulate(rebound, mode, failover, list(figures))
 
             for name, figure in figures.items():
                 measured = ENDLESS if figure is None else figure

@@ -12,12 +12,18 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from conductor import Plan
+from deployments import PASSWORDS, PROGRAM, Json, build_scenario, primary_of
 from drivers import Driver, driver_of, hash_text, lock
 from events import Log
 from harm import judge_backlog, judge_healthy, judge_herd
 from matrix import FAILOVERS, SCORECARD, TARGET, Cell
-from outcome import OVERTIME_SECONDS, InvalidRunError, Outcome, is_long_enough, judge_failover
-from scenarios import PASSWORDS, PROGRAM, Json, build_scenario, primary_of
+from outcome import (
+    OVERTIME_SECONDS,
+    InvalidRunError,
+    Outcome,
+    is_long_enough,
+    judge_failover,
+)
 
 CACHE = TARGET / "results"
 # Increase this when a change of the conductor or the relay outdates the cached runs.

@@ -6,7 +6,6 @@ The driver's events are judged as in the scorecard. Exits with 1 if the client d
 
 import argparse
 import os
-import shlex
 import signal
 import subprocess
 import sys
@@ -17,10 +16,12 @@ from pathlib import Path
 
 from plain_servers import HOST, PlainProcess, start_cluster, start_with_sentinels
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "examples/clients/scorecard"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/scorecard"))
 
-from matrix import CLIENTS, SETTINGS, read_libraries
-from outcome import PROGRESS, judge
+from drivers import driver_of
+from events import Log
+from matrix import SCORECARD, SETTINGS, Cell, read_libraries
+from outcome import OVERTIME_SECONDS, judge_failover
 
 
 def mark(name: str) -> str:
@@ -31,18 +32,17 @@ def addresses(processes: list[PlainProcess]) -> str:
     return ",".join(f"{HOST}:{process.port}" for process in processes)
 
 
-def await_workloads(log: Path) -> None:
+def await_workloads(log: Path, cell: Cell) -> None:
     """Returns 2 s after each workload has been served."""
-    events = [f" {workload} {kind} " for workload, kind in PROGRESS.items()]
     deadline = time.monotonic() + 120
-    while not all(event in log.read_text() for event in events):
+    while not all(Log(log.read_text().splitlines()).served(name) for name in cell.workloads):
         if time.monotonic() > deadline:
             sys.exit(f"the driver did not start all workloads:\n{log.read_text()[-2000:]}")
         time.sleep(0.5)
     time.sleep(2)
 
 
-def freeze(primary: PlainProcess, replica: PlainProcess) -> list[str]:
+def freeze(primary: PlainProcess, replica: PlainProcess, bound: int) -> list[str]:
     """Stops the primary for good, and returns the marks of the run."""
     marks = [mark("fault")]
     assert primary.process
@@ -55,18 +55,19 @@ def freeze(primary: PlainProcess, replica: PlainProcess) -> list[str]:
         time.sleep(0.1)
 
     marks.append(mark("recovered"))
-    time.sleep(14)
+    time.sleep(bound + OVERTIME_SECONDS)
     return [*marks, mark("end")]
 
 
-def run(server: Path, mode: str, command: list[str], cleanup: ExitStack) -> list[str]:
+def run(server: Path, cell: Cell, cleanup: ExitStack) -> list[str]:
     """Returns the marks and the driver's output."""
+    command = [*driver_of(cell).build(), cell.driver_case]
     folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
 
     def create(kind: str, count: int) -> list[PlainProcess]:
         return [PlainProcess(server, folder / f"{kind}-{index}", cleanup) for index in range(count)]
 
-    if mode == "cluster":
+    if cell.mode == "cluster":
         nodes = create("node", 6)
         sentinels = []
         replica = nodes[3]
@@ -78,19 +79,18 @@ def run(server: Path, mode: str, command: list[str], cleanup: ExitStack) -> list
         start_with_sentinels({"sentinel": ["sentinel failover-timeout shop 4000"]}, nodes + sentinels)
 
     environment = os.environ | {
-        "REBOUND_MODE": mode,
+        "REBOUND_MODE": cell.mode,
         "REBOUND_NODES": addresses(nodes),
         "REBOUND_SENTINELS": addresses(sentinels),
         "REBOUND_SERVICE": "shop",
-        "REBOUND_SECONDS": "300",
     }
     log = folder / "driver.log"
     with log.open("w") as output:
-        driver = subprocess.Popen(command, cwd=CLIENTS, env=environment, stdout=output, stderr=output)
+        driver = subprocess.Popen(command, cwd=SCORECARD, env=environment, stdout=output, stderr=output)
     cleanup.callback(driver.kill)
 
-    await_workloads(log)
-    marks = freeze(nodes[0], replica)
+    await_workloads(log, cell)
+    marks = freeze(nodes[0], replica, cell.library.bound(cell.mode))
     return marks + log.read_text().splitlines()
 
 
@@ -104,14 +104,16 @@ def main() -> int:
     options = parser.parse_args()
 
     library = libraries[options.library]
-    subprocess.run(shlex.split(library.install), cwd=CLIENTS, check=True)
-    with ExitStack() as cleanup:
-        command = [*shlex.split(library.command), options.settings]
-        output = run(options.server.resolve(), options.mode, command, cleanup)
+    if options.mode not in library.modes:
+        parser.error(f"{library.name} has only the modes {', '.join(library.modes)}")
 
-    # Unlike `frozen-primary`, this fault has no end that could shorten the deadline.
-    outcome = judge("sigstop", output)
-    print(f"{library.title}, {options.mode}, {options.settings}: {outcome.describe()}")
+    cell = Cell(library, options.mode, "frozen-primary", options.settings)
+    with ExitStack() as cleanup:
+        log = Log(run(options.server.resolve(), cell, cleanup))
+
+    bound = library.bound(cell.mode)
+    outcome = judge_failover(cell.case, log, cell.workloads, bound, library.keeps_jobs)
+    print(f"{library.label}, {options.mode}, {options.settings}: {outcome.describe()}")
     return 1 if outcome.failures else 0
 
 

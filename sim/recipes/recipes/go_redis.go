@@ -1,6 +1,7 @@
 // Recipe: go-redis 9.24.1
 // Requires: 9.0
 // Recovery: 15 s
+// Recovery (cluster): 20 s
 // Price: Without retries, calls return errors during a failover, and a write that failed
 //   may have run. A cluster client that is in use asks one node for the slot map every 5 s.
 // Limit (standalone, redirect, readonly): The library does not follow REDIRECT, so it needs
@@ -23,7 +24,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	// --- dead-connection, topology
+	// --- dead-connection, topology, resend
 	"time"
 
 	// --- all
@@ -38,6 +39,8 @@ func connect(options *redis.Options) *redis.Client {
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
+	// [resend] Waits for a busy pool as long as the default's four tries did.
+	options.PoolTimeout = 24 * time.Second
 
 	return redis.NewClient(options)
 }
@@ -50,6 +53,8 @@ func connectSentinel(options *redis.FailoverOptions) *redis.Client {
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
+	// [resend] Waits for a busy pool as long as the default's four tries did.
+	options.PoolTimeout = 24 * time.Second
 
 	return redis.NewFailoverClient(options)
 }

@@ -1,5 +1,6 @@
 // Recipe: valkey-go 1.0.80
 // Recovery: 15 s
+// Recovery (sentinel): 25 s
 // Price: A Sentinel client sends its Sentinel a PING every second, and asks for the primary
 //   every 5 s, as the library recommends.
 // Limit (dns, readonly): No option safely leaves a demoted primary: ConnLifetime can repeat
@@ -11,6 +12,7 @@
 //   Fails: frozen-primary
 // Limit (cluster, subscriber): PUBLISH and SUBSCRIBE go to a random node, even a dead one.
 //   Route them with SetSlot(channel), or use SPUBLISH and SSUBSCRIBE.
+//   Fails: silent-host, partition
 
 // --- all
 package main
