@@ -31,7 +31,7 @@ def list_excerpts(library: Library, mode: str) -> Iterator[tuple[str, str]]:
     seen = set()
     for suffix, block in blocks.items():
         for tag in list_tags((RECIPES / library.recipe).read_text()):
-            text = render_excerpt(library.recipe, mode, tag, block)
+            text = render_excerpt(library.recipe, mode, tag, block, library.version)
             code = strip_comments(text)
             # A report prints no excerpt that lacks options.
             if list_tags(text) and code not in seen:

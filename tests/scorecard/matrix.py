@@ -58,6 +58,7 @@ class Library:
     title: str = ""
     options: Sequence[str] = ()
     write: str = "INCR"
+    version: str = ""
 
     @property
     def header(self) -> Header:
