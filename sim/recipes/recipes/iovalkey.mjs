@@ -12,6 +12,9 @@
 //   Fails: frozen-primary
 // Limit (cluster, subscriber): A subscriber leaves a silent node only when the slot map is
 //   refreshed, which can take 30 s. Lower slotsRefreshInterval for that client alone.
+// Limit (cluster, resend): No safe option stops a resend: with retryDelayOnFailover: 0, the
+//   client stays on a lost node until the next periodic refresh. Make writes idempotent.
+//   Fails: lost-reply, closed-connection
 
 // --- dns, standalone, sentinel
 import { Redis } from "iovalkey";
@@ -69,8 +72,5 @@ export function connectCluster(seeds, extra = {}) {
     // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
     // opens a short connection to one node.
     slotsRefreshInterval: 30000,
-    // [resend] Rejects a call instead of repeating it. That ends the process if nothing
-    // catches it, so omit this for a client of socket.io's adapter or the like.
-    retryDelayOnFailover: 0,
   });
 }

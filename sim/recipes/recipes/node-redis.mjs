@@ -9,13 +9,11 @@
 //   CLIENT KILL TYPE normal on the old primary, after the name has moved.
 //   Fails: planned, failback, slow-hand-over
 // Limit (dns, standalone, cluster, timeout): No option makes a client that keeps sending
-//   leave a silent server, because each write restarts socketTimeout. Limit the number of
-//   calls in flight, so that the writes stop, or use ioredis.
+//   leave a silent server, because each write restarts socketTimeout. A publisher can thus
+//   stay while its subscribers move. Limit the number of calls in flight, or use ioredis.
 //   Fails: silent-host, frozen-primary, partition, client-partition
-// Limit (sentinel, timeout): Unless the primary changes, a client that keeps sending stays
-//   on a silent connection, because each write restarts socketTimeout. Limit the number of
-//   calls in flight, so that the writes stop.
-//   Fails: client-partition
+// Limit (cluster, topology): No option reloads the slot map periodically. A client leaves a
+//   frozen node after twice socketTimeout, because it first connects to that node again.
 // Limit (sentinel, resend): No safe option stops a resend: maxCommandRediscovers: 0 also
 //   ends the search for a primary at its first error. Make your writes idempotent.
 //   Fails: lost-reply, closed-connection
