@@ -11,10 +11,13 @@
 //   getPool().clear() after a READONLY error, also in a pipeline or a transaction, or end
 //   each failover with CLIENT KILL TYPE normal on the old primary.
 //   Fails: planned, slow-hand-over, failback
-// Limit (subscriber, dead-connection): Jedis has no heartbeat or keepalive timers, so a
-//   subscriber or a call that blocks without a limit stays with a silent server. Lower the
-//   sysctls net.ipv4.tcp_keepalive_* to detect a lost host. Subscribe again after an error.
+// Limit (dead-connection): Jedis has no keepalive timers, so a call that blocks without a
+//   limit stays with a lost host. Limit it, or lower the sysctls net.ipv4.tcp_keepalive_*.
+// Limit (subscriber): No option makes a subscriber leave a silent server. Lower the sysctls
+//   net.ipv4.tcp_keepalive_* to detect a lost host, and subscribe again after an exception.
 //   Fails: silent-host, silent-host-and-sentinel, frozen-primary, partition
+// Limit (cluster, topology): A client that sends only pipelines keeps failing until its
+//   next periodic refresh. After such a failure, send a single command for the same key.
 // Limit (cluster, resend): Jedis repeats a command whose reply is lost. maxAttempts = 1
 //   stops that, but also fails every redirected call, so make writes idempotent instead.
 //   Fails: lost-reply, closed-connection

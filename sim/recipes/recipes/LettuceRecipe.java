@@ -1,13 +1,15 @@
 // Recipe: Lettuce 7.9.0
 // Requires: 6.1
 // Recovery: 10 s
+// Recovery (cluster): 15 s
 // Price: The TCP options need Netty's native transport. A connection closes if the network
 //   is down for 7 s, or if a stalled server leaves its receive buffer full for that long.
+//   Outside a cluster, calls fail instead of waiting while the client is disconnected.
 //   A cluster client connects to every node once a minute, and up to every 5 s while a node
 //   is unreachable.
 // Limit (standalone, redirect, readonly): Lettuce does not follow REDIRECT, so it needs
 //   Sentinel or a name that moves to the new primary.
-// Limit (dns, sentinel, readonly): No option makes Lettuce leave a demoted primary. Open a
+// Limit (dns, readonly): No option makes Lettuce leave a demoted primary. Open a
 //   new connection after a RedisReadOnlyException, or end each failover with
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
@@ -15,6 +17,10 @@
 //   because its host still answers, and a command timeout keeps the connection. Open a new
 //   connection after a RedisCommandTimeoutException, or kill the frozen process.
 //   Fails: frozen-primary
+// Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
+//   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
+//   each healthy node.
+//   Fails: lost-reply, closed-connection
 
 // --- all
 import io.lettuce.core.RedisURI;
@@ -87,14 +93,12 @@ final class LettuceRecipe {
             Iterable<RedisURI> seeds, ClusterClientOptions.Builder options) {
         // [topology] Asks every node for the slot map, after a failure and once a minute.
         options.topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
-            .enableAllAdaptiveRefreshTriggers().refreshTriggersReconnectAttempts(2)
+            .enableAllAdaptiveRefreshTriggers().refreshTriggersReconnectAttempts(1)
             .adaptiveRefreshTriggersTimeout(Duration.ofSeconds(5))
             .enablePeriodicRefresh().build());
         // [topology, since 6.1.6] Reroutes the calls that wait for a replaced primary.
         options.validateClusterNodeMembership(false).nodeFilter(node ->
             !node.getSlots().isEmpty() || (node.isConnected() && !node.is(NodeFlag.FAIL)));
-        // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
-        options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
 
         var client = RedisClusterClient.create(RESOURCES, seeds);
         client.setOptions(options.socketOptions(socketOptions()).build());

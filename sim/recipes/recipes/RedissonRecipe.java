@@ -1,10 +1,11 @@
 // Recipe: Redisson 4.8.0
 // Recovery: 10 s
-// Price: A client tries to reconnect more often during a long outage.
+// Price: Each connection sends a PING every 10 s instead of every 30 s, and a client tries
+//   to reconnect more often during a long outage.
 // Limit (standalone, redirect, readonly): useSingleServer() stays with a demoted primary.
 //   List all nodes in useReplicatedServers(), and set its ReadMode to MASTER.
-// Limit (resend): Redisson repeats a script whose reply is lost. setRetryAttempts(0) stops
-//   that, but also fails calls that wait for a connection, so make scripts idempotent.
+// Limit (resend): Redisson repeats a script or a batch whose reply is lost or late, so make
+//   them idempotent. setRetryAttempts(0) would also fail calls that wait for a connection.
 
 // --- all
 import org.redisson.config.BaseConfig;
@@ -18,6 +19,9 @@ final class RedissonRecipe {
     static void configure(BaseConfig<?> servers) {
         // [connect] Gives up on a host that does not answer. The default is 10 s.
         servers.setConnectTimeout(5000);
+        // [timeout, dead-connection, subscriber] Replaces a silent connection sooner. This
+        // must exceed the time for which a call or a batch runs, not counting blocking.
+        servers.setPingConnectionInterval(10_000);
         // [reconnect, since 3.48] Backs off to 4 s instead of 10 s, with the same jitter.
         servers.setReconnectionDelay(
             new EqualJitterDelay(Duration.ofMillis(100), Duration.ofSeconds(4)));

@@ -1,13 +1,15 @@
 // Recipe: Spring Boot 4.2.1
 // Requires: 6.3
 // Recovery: 10 s
+// Recovery (cluster): 15 s
 // Price: The TCP options need Netty's native transport. A connection closes if the network
 //   is down for 7 s, or if a stalled server leaves its receive buffer full for that long.
+//   Outside a cluster, calls fail instead of waiting while the client is disconnected.
 //   A cluster client connects to every node once a minute, and up to every 5 s while a node
 //   is unreachable. A factory that starts late or restarts gets only the reconnect delay.
 // Limit (standalone, redirect, readonly): Lettuce does not follow REDIRECT, so it needs
 //   Sentinel or a name that moves to the new primary.
-// Limit (dns, sentinel, readonly): No setting makes Lettuce leave a demoted primary. Call
+// Limit (dns, readonly): No setting makes Lettuce leave a demoted primary. Call
 //   the factory's resetConnection() after a READONLY error, or end each failover with
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
@@ -15,10 +17,14 @@
 //   even spring.data.redis.timeout keeps the connection. Call the factory's
 //   resetConnection() after a QueryTimeoutException, or kill the frozen process.
 //   Fails: frozen-primary
+// Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
+//   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
+//   each healthy node.
+//   Fails: lost-reply, closed-connection
 
 // --- dns, standalone, sentinel, dead-connection, resend
 import io.lettuce.core.RedisClient;
-// --- cluster, dead-connection, resend, topology
+// --- cluster, dead-connection, topology
 import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 // --- cluster, topology
@@ -69,7 +75,7 @@ class SpringBootRecipe implements BeanPostProcessor {
             if (factory.getNativeClient() instanceof RedisClient client) {
                 configure(client);
             }
-            // --- cluster, dead-connection, resend, topology
+            // --- cluster, dead-connection, topology
             if (factory.getNativeClient() instanceof RedisClusterClient client) {
                 configure(client);
             }
@@ -92,7 +98,7 @@ class SpringBootRecipe implements BeanPostProcessor {
 
         client.setOptions(options.build());
     }
-    // --- cluster, dead-connection, resend, topology
+    // --- cluster, dead-connection, topology
 
     @SuppressWarnings("deprecation") // Only Boot 3 needs refresh triggers enabled.
     private static void configure(RedisClusterClient client) {
@@ -104,7 +110,7 @@ class SpringBootRecipe implements BeanPostProcessor {
         // [topology] Asks for the slot map after a failure, and by default once a minute.
         var refresh = own.getTopologyRefreshOptions();
         options.topologyRefreshOptions(ClusterTopologyRefreshOptions.builder()
-            .enableAllAdaptiveRefreshTriggers().refreshTriggersReconnectAttempts(2)
+            .enableAllAdaptiveRefreshTriggers().refreshTriggersReconnectAttempts(1)
             .adaptiveRefreshTriggersTimeout(Duration.ofSeconds(5))
             .enablePeriodicRefresh(refresh.getRefreshPeriod())
             .dynamicRefreshSources(refresh.useDynamicRefreshSources()).build());
@@ -112,8 +118,6 @@ class SpringBootRecipe implements BeanPostProcessor {
         options.validateClusterNodeMembership(false).nodeFilter(own.getNodeFilter().and(
             node -> !node.getSlots().isEmpty()
                 || (node.isConnected() && !node.is(NodeFlag.FAIL))));
-        // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
-        options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
 
         client.setOptions(options.build());
     }

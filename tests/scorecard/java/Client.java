@@ -9,6 +9,11 @@ interface Client {
         Client connect(boolean usesRecipe, boolean subscribes);
     }
 
+    /** Returns whether an application has one such client, which manages all its connections. */
+    default boolean isShared() {
+        return false;
+    }
+
     long increment(String key);
 
     /** Sends GET and INCRBY together, and returns the latter's reply. */

@@ -4,8 +4,10 @@ import java.util.Set;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import redis.clients.jedis.DefaultJedisClientConfig;
 import redis.clients.jedis.HostAndPort;
+import redis.clients.jedis.JedisClientConfig;
 import redis.clients.jedis.JedisPubSub;
 import redis.clients.jedis.RedisClient;
 import redis.clients.jedis.RedisClusterClient;
@@ -22,12 +24,7 @@ final class JedisAdapter implements Client {
         var config = usesRecipe ? JedisRecipe.config(own, subscribes) : own.build();
 
         db = switch (Deployment.mode()) {
-            case "cluster" -> {
-                var seeds = addresses("NODES");
-                yield usesRecipe
-                    ? JedisRecipe.cluster(seeds, config)
-                    : RedisClusterClient.builder().nodes(seeds).clientConfig(config).build();
-            }
+            case "cluster" -> cluster(usesRecipe, config);
             case "sentinel" -> RedisSentinelClient.builder()
                 .masterName(Deployment.setting("SERVICE"))
                 .sentinels(addresses("SENTINELS"))
@@ -40,6 +37,16 @@ final class JedisAdapter implements Client {
                 .clientConfig(config)
                 .build();
         };
+    }
+
+    private static UnifiedJedis cluster(boolean usesRecipe, JedisClientConfig config) {
+        // Only an excerpt for a stale slot map builds the client.
+        boolean buildsClient = usesRecipe && Stream.of(JedisRecipe.class.getDeclaredMethods())
+            .anyMatch(method -> method.getName().equals("cluster"));
+        if (buildsClient) {
+            return JedisRecipe.cluster(addresses("NODES"), config);
+        }
+        return RedisClusterClient.builder().nodes(addresses("NODES")).clientConfig(config).build();
     }
 
     private static DefaultJedisClientConfig.Builder credentials(String password) {

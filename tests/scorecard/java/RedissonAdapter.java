@@ -41,6 +41,11 @@ final class RedissonAdapter implements Client {
     }
 
     @Override
+    public boolean isShared() {
+        return true;
+    }
+
+    @Override
     public long increment(String key) {
         return db.getAtomicLong(key).incrementAndGet();
     }

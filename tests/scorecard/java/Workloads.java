@@ -16,6 +16,7 @@ final class Workloads {
     private final Client.Factory factory;
     private final boolean usesRecipe;
     private final boolean idles;
+    private Client latest;
 
     private interface Task {
         void run() throws InterruptedException;
@@ -47,16 +48,23 @@ final class Workloads {
     }
 
     private Client connect() {
-        return factory.connect(usesRecipe, false);
+        return connect(false);
+    }
+
+    private Client connect(boolean subscribes) {
+        if (latest == null || !latest.isShared()) {
+            latest = factory.connect(usesRecipe, subscribes);
+        }
+        return latest;
     }
 
     private void steady() {
         Client sequential = connect();
         pace(250, number -> increment(sequential, "sequential", number));
 
-        Client shared = connect();
+        Client concurrent = connect();
         var threads = Executors.newFixedThreadPool(32);
-        pace(250, number -> threads.execute(() -> increment(shared, "overlapping", number)));
+        pace(250, number -> threads.execute(() -> increment(concurrent, "overlapping", number)));
 
         Client batches = connect();
         pace(500, number -> call("batch", number, () -> sendBatch(batches, number)));
@@ -65,7 +73,7 @@ final class Workloads {
         consumeJobs(BLOCK_SECONDS);
         pace(500, number -> pushJob(producer, number));
 
-        subscriber(connect(), factory.connect(usesRecipe, true));
+        subscriber(connect(), connect(true));
     }
 
     private void backlog() {
@@ -90,7 +98,9 @@ final class Workloads {
     }
 
     private void herd() throws InterruptedException {
-        var clients = Stream.generate(this::connect).limit(HERD_CLIENTS).toList();
+        var clients = Stream.generate(() -> factory.connect(usesRecipe, false))
+            .limit(HERD_CLIENTS)
+            .toList();
         for (Client client : clients) {
             int index = clients.indexOf(client);
             String prefix = "{bar}:herd:" + index + ":";
@@ -103,7 +113,7 @@ final class Workloads {
         call(workload, number, () -> client.increment("{bar}:" + workload + ":" + number));
     }
 
-    /** Only Redisson has transactions in a cluster, so the workload leaves them out there. */
+    /** Lettuce and Jedis have no transactions in a cluster, so it gets only pipelines. */
     private static long sendBatch(Client client, int number) {
         String key = "{bar}:batch:" + number;
         boolean isTransaction = number % 2 == 0 && !Deployment.isCluster();

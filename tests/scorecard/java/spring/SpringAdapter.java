@@ -69,6 +69,11 @@ final class SpringAdapter implements Client {
     }
 
     @Override
+    public boolean isShared() {
+        return true;
+    }
+
+    @Override
     public long increment(String key) {
         return db.opsForValue().increment(key);
     }
