@@ -1,71 +1,12 @@
 //! The library and version that a client reports, and the preset that covers them.
 
 use std::fmt;
-use std::ops::Range;
 
+use rebound_recipes::{KnownLibrary, LibraryVersion};
 use rebound_sim::client::{ClientLibraryPreset, preset};
 
 use crate::directive::is_name;
 use crate::options::DeploymentMode;
-use crate::source::is_listed;
-
-/// The patterns of a `lib-name`, a range of `lib-ver`, and the name of their presets without a mode. A
-/// library's rows are in ascending order. A range ends where the defaults change, or else at the next
-/// major version, which may change them.
-const COVERAGE: &[(&str, Range<[u32; 3]>, &str)] = &[
-    ("redis-py", [5, 0, 0]..[6, 0, 0], "redis-py-5"),
-    ("redis-py", [6, 0, 0]..[8, 0, 0], "redis-py-7"),
-    ("redis-py", [8, 0, 0]..[9, 0, 0], "redis-py"),
-    ("valkey-py", [6, 1, 0]..[7, 0, 0], "valkey-py"),
-    ("ioredis", [5, 0, 0]..[6, 0, 0], "ioredis-5"),
-    ("ioredis", [6, 0, 0]..[7, 0, 0], "ioredis"),
-    ("iovalkey", [0, 4, 0]..[0, 5, 0], "iovalkey"),
-    ("node-redis", [6, 0, 0]..[7, 0, 0], "node-redis"),
-    ("lettuce", [6, 0, 0]..[7, 0, 0], "lettuce-6"),
-    ("lettuce", [7, 0, 0]..[7, 5, 0], "lettuce-7.0"),
-    ("lettuce", [7, 5, 0]..[8, 0, 0], "lettuce"),
-    ("jedis", [5, 0, 0]..[9, 0, 0], "jedis"),
-    ("redisson", [4, 0, 0]..[5, 0, 0], "redisson"),
-    ("valkey-java", [5, 0, 0]..[6, 0, 0], "valkey-java"),
-    ("go-redis", [9, 16, 0]..[9, 22, 0], "go-redis-9.17"),
-    ("go-redis", [9, 22, 0]..[10, 0, 0], "go-redis"),
-    (
-        "valkey valkey-go rueidis",
-        [1, 0, 0]..[2, 0, 0],
-        "valkey-go",
-    ),
-    ("se.redis*", [2, 7, 10]..[3, 0, 25], "stackexchange-redis"),
-    ("se.redis*", [3, 0, 25]..[4, 0, 0], "stackexchange-redis-3"),
-    ("glide*", [2, 0, 0]..[3, 0, 0], "glide"),
-    ("redis-rs", [1, 0, 0]..[2, 0, 0], "redis-rs"),
-    ("valkey-swift", [1, 0, 0]..[2, 0, 0], "valkey-swift"),
-];
-
-/// The major, minor and patch numbers of a library's release.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct LibraryVersion([u32; 3]);
-
-impl LibraryVersion {
-    /// Reads the leading numbers of a text such as `6.6.0.RELEASE/643bd47`. Two are required.
-    fn parse(text: &str) -> Option<LibraryVersion> {
-        let parts = text
-            .trim_start_matches('v')
-            .split(|c: char| !c.is_ascii_digit());
-        let mut numbers = parts.map(|part| part.parse().ok());
-
-        let major = numbers.next()??;
-        let minor = numbers.next()??;
-        let patch = numbers.next().flatten().unwrap_or(0);
-        Some(LibraryVersion([major, minor, patch]))
-    }
-}
-
-impl fmt::Display for LibraryVersion {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [major, minor, patch] = self.0;
-        write!(f, "{major}.{minor}.{patch}")
-    }
-}
 
 /// A client's `lib-name` and `lib-ver`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -103,24 +44,24 @@ impl ReportedLibrary {
         &self,
         mode: DeploymentMode,
     ) -> Option<(&'static ClientLibraryPreset, VersionCoverage)> {
-        let mut rows = COVERAGE
-            .iter()
-            .filter(|(patterns, _, _)| is_listed(&self.name, patterns));
-        let latest = rows.clone().next_back()?;
+        let ranges = KnownLibrary::declaring(&self.name)?.presets;
+        let latest = ranges.last()?;
 
-        let Some(LibraryVersion(version)) = self.version else {
-            let (_, _, library) = latest;
-            return Some((with_defaults(library, mode)?, VersionCoverage::Unreported));
+        let Some(version) = self.version else {
+            return Some((
+                with_defaults(latest.preset, mode)?,
+                VersionCoverage::Unreported,
+            ));
         };
 
-        let nearest = rows.find(|(_, versions, _)| version < versions.end);
-        let (_, versions, library) = nearest.unwrap_or(latest);
-        let coverage = if versions.contains(&version) {
+        let nearest = ranges.iter().find(|range| version < range.versions.end);
+        let nearest = nearest.unwrap_or(latest);
+        let coverage = if nearest.versions.contains(&version) {
             VersionCoverage::Covered
         } else {
             VersionCoverage::Uncovered
         };
-        Some((with_defaults(library, mode)?, coverage))
+        Some((with_defaults(nearest.preset, mode)?, coverage))
     }
 }
 
@@ -171,8 +112,9 @@ mod tests {
 
     #[test]
     fn every_row_has_its_presets() {
-        for (_, _, library) in COVERAGE {
-            let has_sentinel = !["glide", "valkey-java", "valkey-swift"].contains(library);
+        for range in KnownLibrary::all().flat_map(|library| library.presets) {
+            let library = range.preset;
+            let has_sentinel = !["glide", "valkey-java", "valkey-swift"].contains(&library);
             assert!(with_defaults(library, Standalone).is_some(), "{library}");
             assert!(with_defaults(library, Cluster).is_some(), "{library}");
             assert_eq!(

@@ -192,14 +192,9 @@ impl TrialRun {
     }
 
     /// Returns the time that a client may take to follow the servers, if that is checked.
-    pub(crate) fn patience(&self) -> Option<Duration> {
+    pub fn patience(&self) -> Option<Duration> {
         let check = &self.plan.checks.stuck_client;
         check.enabled.then_some(check.within)
-    }
-
-    /// Returns whether a resend has had an effect, or the run does not show that none has.
-    pub fn may_repeat_writes(&self) -> bool {
-        self.tally().figures().duplicates != Some(0)
     }
 
     /// Returns the earliest finding of a check.

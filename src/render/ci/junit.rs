@@ -1,7 +1,7 @@
 //! JUnit XML, with a test suite for each scenario and a test case for each [`CiCase`].
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use rebound_batch::advice::recipe::RecipeExcerpt;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::scenario::escape;
 
 use super::report::{CiCase, CiCaseStatus, CiReport};

@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::baseline::FindingBaselineStatus;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use strum::{IntoStaticStr, VariantArray};

@@ -1,7 +1,7 @@
 //! The rows of failovers as test cases and as Markdown.
 
 use itertools::Itertools;
-use rebound_batch::advice::recipe::RecipeExcerpt;
+use rebound_recipes::RecipeExcerpt;
 
 use super::markdown::{code_block, escape, paragraph};
 use super::report::{CiCase, CiCaseStatus, CiReport};

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::verify::RunSpec;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 

@@ -1,6 +1,6 @@
 //! The words around a client recipe, which all formats share.
 
-use rebound_batch::advice::recipe::RecipeExcerpt;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::scenario::escape;
 
 use super::format::wrap;
@@ -8,7 +8,7 @@ use crate::output::{Output, Style};
 
 pub fn heading(recipe: &RecipeExcerpt) -> String {
     escape(&format!(
-        "The tested recipe for {} ({})",
+        "Options for {}, from sim/recipes/recipes/{}",
         recipe.library, recipe.file
     ))
 }

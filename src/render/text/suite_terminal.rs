@@ -67,43 +67,24 @@ fn results(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
     text
 }
 
-/// Returns a few lines for each distinct cause, and the notes.
+/// Returns a few lines for each distinct cause, the options that address them, and the notes.
 fn causes(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
     let mut text = String::new();
     for table in tables {
         text += &SharedExplanation::brief_text_of(&table.rows, out);
     }
 
+    text += &recipe::text(out, report.recipes());
+
     let mut notes = suite::notes(report, ExplanationDetail::Brief);
-    notes.extend(pointer_to_details(report));
-    text + "\n" + &wrap(&notes.join(" "), "")
-}
-
-/// Says where the details are. The warnings about a recipe stay, because a remedy quotes its options.
-fn pointer_to_details(report: &TestReport) -> Vec<String> {
-    let recipes = report.recipes();
-    if recipes.is_empty() {
-        let is_ok = report
-            .results()
-            .all(|(_, row)| row.result() == TrialResult::Ok);
+    if report
+        .results()
+        .any(|(_, row)| row.result() != TrialResult::Ok)
+    {
         let pointer = "--verbose and --html add the evidence, and the commands of each row.";
-        return if is_ok {
-            Vec::new()
-        } else {
-            vec![pointer.to_owned()]
-        };
+        notes.push(pointer.to_owned());
     }
-
-    let libraries = recipes
-        .iter()
-        .map(|recipe| &recipe.library)
-        .unique()
-        .join(" and ");
-    let mut sentences = vec![escape(&format!(
-        "--verbose and --html add the evidence, and the recipe for {libraries} with its price."
-    ))];
-    sentences.extend(recipes.into_iter().flat_map(recipe::notes).unique());
-    sentences
+    text + "\n" + &wrap(&notes.join(" "), "")
 }
 
 /// Returns the account of each run, the programs' output and the recipes.

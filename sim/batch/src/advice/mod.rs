@@ -1,7 +1,7 @@
 //! All advice that Rebound gives.
 //!
-//! - [`client`] chooses the remedy for each cause of a program's failure.
-//! - [`recipe`] has the tested source files that apply those remedies in each library.
+//! - [`client`] chooses the remedy for each cause of a program's failure, and the options of
+//!   `rebound_recipes` that apply it.
 //! - [`server`] has the changes to a deployment, with the steps that apply them.
 //! - `finding` chooses the changes for one finding.
 //! - `bounce` has the remedies for each cause of a bounce, from the changes of clients in `redirects`
@@ -12,7 +12,6 @@ pub(crate) mod bounce;
 pub(crate) mod change;
 pub mod client;
 pub(crate) mod finding;
-pub mod recipe;
 pub(crate) mod redirects;
 pub(crate) mod release;
 pub mod report;

@@ -1,10 +1,10 @@
 //! The stored forms of a change to a scenario, and of the fix for a finding.
 
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::CheckId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::recipe::RecipeExcerpt;
 use super::server::{NodeFieldEdit, Runbook, TimelineStepEdit};
 
 /// The result of the search for a change that ends the main finding of a run or a sweep.

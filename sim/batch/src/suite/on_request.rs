@@ -1,10 +1,11 @@
 //! `rebound test --on-request`: one run, in which the program asks for its failovers.
 
-use std::cell::Cell;
+use std::cell::RefCell;
 use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::client::ClientEvent;
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{MODEL, Verdict};
@@ -27,8 +28,7 @@ use super::{
     BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
 };
 use crate::Error;
-use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy};
-use crate::advice::recipe::RecipeExcerpt;
+use crate::advice::client::{ClientAdviser, ClientProfile};
 use crate::verify::RunSpec;
 
 /// With one second to settle, this is the longest run that a scenario can have.
@@ -71,7 +71,7 @@ pub struct OnRequestReport {
     /// The harm in failovers that have passed, for the summary of a test runner.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<RequestWarning>,
-    /// The recipes of the program's libraries, if it failed or a remedy refers to them.
+    /// The options of the program's libraries to which the remedies refer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
     /// True if the command asked for no failover, and its exit code tells the whole result.
@@ -139,8 +139,7 @@ fn judge_failovers(
     let mut profile = ClientProfile::new(mode.name());
     profile.add_run(controlled.run);
 
-    let is_recipe_quoted = Cell::new(false);
-    let lacks_retry = Cell::new(false);
+    let causes = RefCell::new(Vec::new());
     let rows = controlled.results(policy, &|remark, outages| {
         let adviser = ClientAdviser {
             run: controlled.run,
@@ -149,11 +148,8 @@ fn judge_failovers(
             placed_at: None,
         };
         let remedies = adviser.remedies(remark);
-        if remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
-            is_recipe_quoted.set(true);
-        }
-        if matches!(remedies[..], [ProgramRemedy::RetryInTest(_)]) {
-            lacks_retry.set(true);
+        for remedy in &remedies {
+            causes.borrow_mut().extend(remedy.causes(&profile));
         }
         remedies
             .iter()
@@ -161,13 +157,8 @@ fn judge_failovers(
             .collect()
     });
 
-    let has_failed = rows.iter().any(|row| row.result == TrialResult::Failed);
-    // A test that ends at its first error fails with the recipe too.
-    if (has_failed && !lacks_retry.get()) || is_recipe_quoted.get() {
-        (rows, profile.excerpts())
-    } else {
-        (rows, Vec::new())
-    }
+    profile.add_causes(causes.into_inner());
+    (rows, profile.excerpts())
 }
 
 /// Returns a warning for each row that passes with harm. `strict` has the same rows under

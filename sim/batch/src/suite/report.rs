@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use rebound_diagnosis::report::ExplainedOutage;
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::results::{ClientTraffic, UnjudgedRepeat, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
@@ -20,7 +21,6 @@ use serde_json::Value;
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
 use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
-use crate::advice::recipe::RecipeExcerpt;
 use crate::baseline::FindingBaselineStatus;
 use crate::verify::RunSpec;
 
@@ -82,7 +82,7 @@ pub struct TestedProgram {
     /// The effects that its traffic cannot show. Releases up to `cbbd54e` wrote only `pops`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) blind_spots: Option<Vec<BlindSpot>>,
-    /// The recipes of its libraries, if it failed or a remedy refers to them.
+    /// The options of its libraries to which the remedies refer.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
     /// The parts of the replay command of a row without findings.

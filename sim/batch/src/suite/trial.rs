@@ -65,7 +65,7 @@ pub struct CombinationResult {
     pub execution: Option<ProgramExecution>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<OpenedFiles>,
-    /// The program's libraries and workloads, if a finding calls for their recipes.
+    /// The program's libraries, workloads and causes of harm, if a finding has a remedy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<ClientProfile>,
 }
@@ -523,9 +523,12 @@ impl Combination<'_> {
             remedies.push(ProgramRemedy::NoneNeeded);
         }
 
-        let has_failed = remark.result == TrialResult::Failed;
-        if has_failed || remedies.iter().any(|remedy| remedy.needs_recipe(&profile)) {
-            result.profile = Some(profile.clone());
+        for remedy in &remedies {
+            profile.add_causes(remedy.causes(&profile));
+        }
+        if !remedies.is_empty() {
+            let combined = result.profile.get_or_insert_with(|| profile.clone());
+            combined.include(&profile);
         }
 
         list.push(TestFinding {

@@ -31,7 +31,9 @@ use rebound_sim::scenario::external_clients::{
 };
 use rebound_sim::scenario::intervention::Intervention;
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestNames};
-use rebound_sim::scenario::programs::sockets::{DeliveryQuery, PeerArrival, SynResponse};
+use rebound_sim::scenario::programs::sockets::{
+    DeliveryQuery, EndpointAction, PeerArrival, SynResponse,
+};
 use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput, RunChoices};
 use rebound_sim::scenario::wire_evidence::{CommandCatalog, PossibleWrite};
 use rebound_sim::sentinel::SentinelInfo;
@@ -390,6 +392,11 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
             BridgeStep::Event(program, event) => {
                 if matches!(event, ProgramEvent::Exited) {
                     self.observer.program_exits.push((program, now));
+                }
+                if let ProgramEvent::Socket(endpoint, EndpointAction::SetKeepalive(timers)) = &event
+                    && let Some(ConnSlot(conn)) = endpoint.slot()
+                {
+                    self.observer.on_keepalive(conn, *timers);
                 }
                 self.program_event = Some((program, event));
             }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use rebound_engine::{Duration, Time};
-use rebound_net::ConnectFailure;
+use rebound_net::{ConnectFailure, TcpKeepalive};
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::programs::ConnectionWaits;
 use rebound_sim::valkey::{Addr, AddressBook, CommandKind, NodeId};
@@ -36,6 +36,7 @@ pub(crate) struct ObservedConnection {
     /// If requests were open at its close: the time until which a healthy server may hold them.
     pub held_until: Time,
     pub waits: ConnectionWaits,
+    pub keepalive: Option<TcpKeepalive>,
     pub requests: u32,
     pub redirects: u32,
 }
@@ -141,6 +142,7 @@ impl TrafficObserver {
             closed: None,
             held_until: Time::NEVER,
             waits: ConnectionWaits::default(),
+            keepalive: None,
             requests: 0,
             redirects: 0,
         });

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use rebound_engine::{Duration, Time};
+use rebound_net::TcpKeepalive;
 use rebound_sim::scenario::programs::{ConnectionStall, ConnectionWaits, StallKind};
 
 use super::TrafficObserver;
@@ -20,6 +21,26 @@ impl TrafficObserver {
     /// Returns the waits of a connection, including one that is still open.
     pub(crate) fn waits_of(&self, number: u32) -> ConnectionWaits {
         self.waits_until_now(number, false)
+    }
+
+    pub(crate) fn on_keepalive(&mut self, number: u32, timers: Option<TcpKeepalive>) {
+        self.connections[number as usize].keepalive = timers;
+    }
+
+    /// Returns the longest time that keepalive needs to end one of a program's connections to a
+    /// node, or `None` if one of them lacks keepalive.
+    pub(crate) fn slowest_keepalive(&self, program: usize) -> Option<Duration> {
+        let mut slowest = None;
+        for connection in &self.connections {
+            // A library may set its options only after it has connected.
+            let is_in_use = connection.program == Some(program) && connection.requests > 0;
+            if is_in_use && connection.server_kind != ServerKind::Sentinel {
+                let timers = connection.keepalive?;
+                let probing = timers.interval().times(timers.count().into());
+                slowest = slowest.max(Some(timers.idle() + probing));
+            }
+        }
+        slowest
     }
 
     fn waits_until_now(&self, number: u32, is_abandoned: bool) -> ConnectionWaits {

@@ -2,9 +2,9 @@
 
 use itertools::Itertools;
 use rebound_batch::advice::client::{RecipeChange, general_sentence, preset_name};
-use rebound_batch::advice::recipe::ClientRecipe;
 use rebound_batch::advice::rule::{HarmKind, OUTAGE_NOISE};
 use rebound_batch::explain::ExplainedOutage;
+use rebound_recipes::KnownLibrary;
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::Plan;
 use rebound_trial::observation::is_probe;
@@ -38,7 +38,7 @@ pub(super) fn general_remedy(target: AdviceTarget<'_>, plan: &Plan) -> Option<St
         .groups
         .iter()
         .position(|group| group.name == outage.group)?;
-    if ClientRecipe::of_preset(preset_name(plan, index)?).is_some() {
+    if KnownLibrary::with_recipe_for(preset_name(plan, index)?).is_some() {
         return None;
     }
 

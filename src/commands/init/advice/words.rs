@@ -2,8 +2,8 @@
 
 use itertools::Itertools;
 use rebound_batch::advice::client::RecipeAdvice;
-use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::advice::server::{Runbook, RunbookAction};
+use rebound_recipes::RecipeExcerpt;
 
 use super::change::ChangeCondition;
 use super::runs::ScreeningCase;

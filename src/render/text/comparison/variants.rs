@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
-use rebound_batch::advice::recipe::RecipeExcerpt;
 use rebound_batch::compare::{
     CompareReport, HarmTable, Metric, SuggestedScenarioChange, VariantComparison,
     VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
+use rebound_recipes::RecipeExcerpt;
 use rebound_sim::scenario::{scenario_arguments, shell_word};
 
 use super::harms::{changes_of, describe_changes};

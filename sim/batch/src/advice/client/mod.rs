@@ -1,5 +1,6 @@
 //! Chooses one remedy for each cause of a program's failure, from the evidence of its run.
 
+mod description;
 mod modelled;
 mod profile;
 mod remedy;
@@ -9,6 +10,7 @@ use std::cmp::Reverse;
 
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
+use rebound_recipes::RecipeTag;
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::programs::ConnectionStall;
 use rebound_sim::scenario::programs::requests::RequestRisk;
@@ -205,7 +207,7 @@ impl ClientAdviser<'_> {
 
     /// Returns the first candidate that the traffic does not show to be in place.
     fn first_needed(&self, candidates: &[ClientRemedy]) -> Option<ProgramRemedy> {
-        let missing = MissingTimeouts::find(&self.stalls(), &self.profile.usage);
+        let missing = self.missing_timeouts();
 
         for &candidate in candidates {
             let needs_timeout = |missing: &MissingTimeouts| {
@@ -223,7 +225,25 @@ impl ClientAdviser<'_> {
                 return Some(ProgramRemedy::Diagnosed(self.fit_to_mode(candidate)));
             }
         }
-        None
+
+        // The diagnosis asks only for timeouts, and no stall has lacked one.
+        let has_timed_out = self.stalls().iter().any(|stall| stall.is_abandoned);
+        let is_in_place = candidates.contains(&ClientRemedy::SetTimeout) && has_timed_out;
+        is_in_place.then_some(ProgramRemedy::TimeoutsInPlace)
+    }
+
+    fn missing_timeouts(&self) -> Option<MissingTimeouts> {
+        let usage = &self.profile.usage;
+        let mut missing = MissingTimeouts::find(&self.stalls(), usage)?;
+
+        // Without such a limit, the connection that kept waiting belongs to another client.
+        missing.is_read_exhausted = missing.read
+            && usage.in_place.contains(&RecipeTag::Timeout)
+            && self.profile.has_limit_for(RecipeTag::Timeout);
+
+        let patience = self.run.patience();
+        missing.outlasts_patience = patience.is_some_and(|limit| usage.read_timeout() >= limit);
+        Some(missing)
     }
 
     /// Returns the stalls that overlap an outage.
@@ -267,6 +287,8 @@ impl ClientAdviser<'_> {
 
         if (has_exited || is_unserved) && was_last_refused_with(&run.plan, "NOAUTH") {
             Some(ProgramRemedy::Authenticate)
+        } else if has_exited && run.exits_during_outage() && has_uncaught_error_in_node(run) {
+            Some(ProgramRemedy::HandleRejections)
         } else if has_exited && run.exits_during_outage() {
             Some(ProgramRemedy::CatchAndRetry)
         } else if has_exited && may_lack_job {
@@ -315,6 +337,13 @@ fn lacks_spare_replica(plan: &Plan) -> bool {
 
 fn is_exit(reason: &TrialReason) -> bool {
     reason.fact().is_some_and(|fact| fact.exit.is_some())
+}
+
+/// Node.js ends the report of an uncaught error or an unhandled rejection with its own version.
+fn has_uncaught_error_in_node(run: &TrialRun) -> bool {
+    run.executions()
+        .flat_map(|execution| execution.dependencies.printed.iter())
+        .any(|line| line.text.starts_with("Node.js v"))
 }
 
 fn has_got_readonly(run: &TrialRun) -> bool {

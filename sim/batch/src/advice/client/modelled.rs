@@ -5,12 +5,13 @@
 
 use rebound_diagnosis::report::{ClientRemedy, OutagePhase};
 use rebound_engine::Duration;
+use rebound_recipes::{
+    CONNECT_TIMEOUT, FittedRecipe, KnownLibrary, RecipeExcerpt, RecipeTag, RecipeUse,
+};
 use rebound_sim::client::{ErrorAction, RefreshPolicy, TimeoutAction, preset};
 use rebound_sim::scenario::{ClientGroup, Plan};
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use crate::advice::recipe::{ClientRecipe, RecipeExcerpt, RecipeUse};
 
 const SECOND: Duration = Duration::secs(1);
 
@@ -26,7 +27,7 @@ pub struct RecipeChange {
 #[derive(Clone, PartialEq, Serialize, JsonSchema)]
 pub struct RecipeAdvice {
     /// The library, and the version with which the recipe was tested.
-    pub library: &'static str,
+    pub library: String,
     /// The lines that apply to this deployment.
     pub excerpts: Vec<RecipeExcerpt>,
 }
@@ -35,15 +36,23 @@ impl RecipeChange {
     /// Returns `None` if the group's library has no recipe, or already follows it.
     pub fn of_group(plan: &Plan, index: usize) -> Option<RecipeChange> {
         let current = preset_name(plan, index)?;
-        let recipe = ClientRecipe::of_preset(current)?;
+        let library = KnownLibrary::with_recipe_for(current)?;
         let improved = preset(&format!("{current}-recipe"))?;
 
         let group = &plan.groups[index];
-        let usage = RecipeUse {
-            // The presets of older releases are only aliases of a recipe.
-            has_current_release: improved.name.strip_suffix("-recipe") == Some(current),
-            ..usage_of(group)
-        };
+        let usage = usage_of(group);
+        let recipe = FittedRecipe::new(library, usage.clone())?;
+
+        // The presets of older releases are only aliases of a recipe.
+        let mut excerpt = recipe.excerpt_with_price();
+        let mut older_releases = library.presets.iter().rev().skip(1);
+        if older_releases.any(|range| current.starts_with(range.preset)) {
+            let upgrade = format!(
+                "The figures are those of {}, so upgrade first.",
+                recipe.title()
+            );
+            excerpt.notes.insert(0, upgrade);
+        }
 
         // The excerpt adapts its timeouts to a blocking call, so the simulation must do that too.
         let mut overrides = vec![format!("{}:preset={}", group.name, improved.name)];
@@ -64,8 +73,8 @@ impl RecipeChange {
         Some(RecipeChange {
             overrides,
             advice: RecipeAdvice {
-                library: recipe.title(),
-                excerpts: recipe.excerpts(&usage, None),
+                library: recipe.title().to_owned(),
+                excerpts: vec![excerpt],
             },
         })
     }
@@ -227,8 +236,8 @@ fn missing_timeouts(group: &ClientGroup) -> Vec<String> {
     let usage = usage_of(group);
     let mut settings = Vec::new();
 
-    if policy.dial_timeout > SECOND {
-        settings.push(format!("dial_timeout={SECOND}"));
+    if policy.dial_timeout > CONNECT_TIMEOUT {
+        settings.push(format!("dial_timeout={CONNECT_TIMEOUT}"));
     }
 
     if !usage.blocks_endlessly {
@@ -258,11 +267,14 @@ fn usage_of(group: &ClientGroup) -> RecipeUse {
     let workload = &group.workload;
     let mut usage = RecipeUse {
         mode: mode.to_owned(),
-        subscribes: workload.mix.subscribe > 0 || workload.mix.ssubscribe > 0,
-        pops: workload.mix.blpop > 0,
+        // The simulation applies the whole recipe.
+        causes: RecipeTag::all(),
         ..RecipeUse::default()
     };
-    if usage.pops {
+    if workload.mix.subscribe == 0 && workload.mix.ssubscribe == 0 {
+        usage.causes.remove(&RecipeTag::Subscriber);
+    }
+    if workload.mix.blpop > 0 {
         usage.longest_command = workload.blpop_timeout;
         usage.blocks_endlessly = workload.blpop_timeout == Duration::ZERO;
     }
@@ -283,7 +295,7 @@ pub(crate) fn imitates_library_with_recipe(plan: &Plan, index: usize) -> bool {
     };
     let is_unchanged =
         preset(name).is_some_and(|preset| preset.policy() == plan.groups[index].policy);
-    is_unchanged && ClientRecipe::of_preset(name).is_some()
+    is_unchanged && KnownLibrary::with_recipe_for(name).is_some()
 }
 
 #[cfg(test)]
@@ -307,15 +319,15 @@ mod tests {
         let worker = "{mix: {blpop: 1}, blpop_timeout: 10s}";
         assert_eq!(
             ModelledRemedy::SetTimeouts.overrides(&plan(UNLIMITED, worker)),
-            ["app:command_timeout=11s"]
+            ["app:command_timeout=15s"]
         );
 
         let recipe = RecipeChange::of_group(&plan("redis-py", worker), 0).unwrap();
         assert_eq!(
             recipe.overrides,
-            ["app:preset=redis-py-recipe", "app:command_timeout=11s"]
+            ["app:preset=redis-py-recipe", "app:command_timeout=15s"]
         );
-        assert!(recipe.advice.excerpts[0].notes.concat().contains("10 s"));
+        assert!(recipe.advice.excerpts[0].text.contains("SECONDS = 15"));
     }
 
     fn apply(overrides: Vec<String>, plan: &Plan) -> Plan {

@@ -1,26 +1,25 @@
 //! The facts about a program that all of its advice must respect.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use rebound_engine::Time;
+use rebound_recipes::{
+    DetectedLibraries, FittedRecipe, LibraryEvidence, RecipeExcerpt, RecipeTag, RecipeUse,
+};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_sim::scenario::programs::{ProgramDependencies, StallKind};
 use rebound_trial::observation::TrialRun;
 use serde::{Deserialize, Serialize};
 
-use crate::advice::recipe::{ClientRecipe, RecipeExcerpt, RecipeUse};
+use super::timeouts::settings_in_place;
 
-/// A program's libraries and workloads, as one or more runs show them.
+/// A program's libraries and workloads, as one or more runs show them, and the causes of its harm.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ClientProfile {
-    /// The names of its recipes, each with the program's version of that library.
-    libraries: BTreeMap<String, Option<String>>,
+    libraries: DetectedLibraries,
     pub(super) usage: RecipeUse,
     pub(super) is_jvm: bool,
-    /// True if a resend has repeated a write, or may have.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    repeats_writes: bool,
 }
 
 impl ClientProfile {
@@ -39,25 +38,28 @@ impl ClientProfile {
 
     /// Adds what a run with a failover shows.
     pub fn add_run(&mut self, run: &TrialRun) {
-        self.repeats_writes |= run.may_repeat_writes();
         for execution in run.executions() {
             self.observe(&run.plan, &execution.dependencies, run.began_at());
+            self.usage.in_place = settings_in_place(&execution.dependencies, &self.usage);
         }
     }
 
     fn observe(&mut self, plan: &Plan, used: &ProgramDependencies, healthy_until: Time) {
-        self.libraries.extend(ClientRecipe::detect(used));
-        self.is_jvm |= used.files.iter().any(|file| file.ends_with("libjvm.so"));
-
-        let usage = &mut self.usage;
-        for request in plan
+        let queues = plan
             .visit
             .iter()
             .flat_map(|clients| clients.program_requests())
-        {
-            usage.subscribes |= request.risk == RequestRisk::Subscribes;
-            usage.pops |= request.risk == RequestRisk::Consumes;
-        }
+            .filter(|request| request.risk == RequestRisk::Consumes)
+            .map(|request| request.key);
+        self.libraries.observe(&LibraryEvidence {
+            declared: &used.libraries,
+            opened_files: &used.files,
+            queues: queues.collect(),
+        });
+        self.is_jvm |= used.files.iter().any(|file| file.ends_with("libjvm.so"));
+
+        let usage = &mut self.usage;
+        usage.longest_command = usage.longest_command.max(self.libraries.longest_block());
 
         for waits in &used.waits {
             usage.blocks_endlessly |= waits.blocks_endlessly;
@@ -75,42 +77,39 @@ impl ClientProfile {
 
     /// Adds what another run of the same program shows.
     pub fn include(&mut self, other: &ClientProfile) {
-        self.libraries.extend(other.libraries.clone());
+        self.libraries.include(&other.libraries);
         self.is_jvm |= other.is_jvm;
-        self.repeats_writes |= other.repeats_writes;
 
         let usage = &mut self.usage;
-        usage.subscribes |= other.usage.subscribes;
-        usage.pops |= other.usage.pops;
+        usage.causes.extend(&other.usage.causes);
+        usage.in_place.extend(&other.usage.in_place);
         usage.blocks_endlessly |= other.usage.blocks_endlessly;
         usage.longest_command = usage.longest_command.max(other.usage.longest_command);
     }
 
-    pub(super) fn recipes(&self) -> impl Iterator<Item = &'static ClientRecipe> {
-        self.libraries
-            .keys()
-            .filter_map(|name| ClientRecipe::named(name))
+    /// Makes the excerpts address these causes too.
+    pub fn add_causes(&mut self, causes: impl IntoIterator<Item = RecipeTag>) {
+        self.usage.causes.extend(causes);
     }
 
-    /// Returns the program's use of one library.
-    pub(super) fn usage_of(&self, recipe: &ClientRecipe) -> RecipeUse {
-        let version = self.libraries[recipe.name].as_deref();
-        RecipeUse {
-            has_current_release: version.is_some_and(|version| recipe.is_current(version)),
-            keeps_resends: !self.repeats_writes,
+    pub(super) fn recipes_for(&self, causes: BTreeSet<RecipeTag>) -> Vec<FittedRecipe> {
+        self.libraries.recipes(&RecipeUse {
+            causes,
             ..self.usage.clone()
-        }
+        })
     }
 
-    /// Returns the recipes of its libraries, fitted to its mode and workloads.
+    /// Returns whether one of its recipes states that its options do not always cure `cause`.
+    pub(super) fn has_limit_for(&self, cause: RecipeTag) -> bool {
+        let recipes = self.libraries.recipes(&self.usage);
+        recipes
+            .iter()
+            .any(|recipe| recipe.limits_for(cause).next().is_some())
+    }
+
+    /// Returns the options of its recipes that address its causes.
     pub fn excerpts(&self) -> Vec<RecipeExcerpt> {
-        self.recipes()
-            .flat_map(|recipe| {
-                recipe.excerpts(
-                    &self.usage_of(recipe),
-                    self.libraries[recipe.name].as_deref(),
-                )
-            })
-            .collect()
+        let recipes = self.libraries.recipes(&self.usage);
+        recipes.iter().filter_map(FittedRecipe::excerpt).collect()
     }
 }

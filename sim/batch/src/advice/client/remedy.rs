@@ -1,10 +1,9 @@
-//! The sentence of each remedy, and the options of a recipe that apply it.
+//! The sentence of each remedy, and the causes whose options apply it.
 
 use rebound_diagnosis::report::ClientRemedy;
+use rebound_recipes::{RecipeTag, RecipeUse};
 
-use super::profile::ClientProfile;
 use super::timeouts::MissingTimeouts;
-use crate::advice::recipe::{RecipeTag, RecipeUse};
 use crate::advice::report::SuggestedScenarioChange;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
@@ -19,10 +18,14 @@ pub enum ProgramRemedy {
     /// The diagnosis of an outage or a finding names it.
     Diagnosed(ClientRemedy),
     SetTimeouts(MissingTimeouts),
+    /// The delay consists of waits that the program's timeouts have ended.
+    TimeoutsInPlace,
     Authenticate,
     /// The warning about a TLS handshake that kept failing.
     FixTls(String),
     CatchAndRetry,
+    /// Node.js has ended the program for an error that nothing handled.
+    HandleRejections,
     /// A test ended at its first error. The retry may need a further change.
     RetryInTest(Option<ClientRemedy>),
     PauseBetweenRedirects,
@@ -40,73 +43,27 @@ pub enum ProgramRemedy {
     NoneNeeded,
 }
 
-/// A sentence for any library, and the tags of the options that do what it says.
+/// A sentence for any library, and the tags of the options that do what it says. The first tag is
+/// the cause itself, and the others are needed with it. An empty sentence only selects options.
 type GeneralRemedy = (&'static str, &'static [RecipeTag]);
 
 impl ProgramRemedy {
-    /// Returns the remedy as sentences, with the options of each recipe that applies it.
-    pub fn describe(&self, profile: &ClientProfile) -> String {
-        if let Self::Untested(change) = self {
-            return describe_untested(change);
-        }
-        if let Self::FixTls(warning) = self {
-            return format!("Correct the program's TLS settings: {warning}.");
-        }
-
-        let parts = self.parts(&profile.usage);
-        let timeout = profile.usage.read_timeout_seconds().to_string();
-        let mut sentences: Vec<String> = parts
-            .iter()
-            .map(|(sentence, _)| sentence.replace("{timeout}", &timeout))
-            .collect();
-
-        if *self == Self::Diagnosed(ClientRemedy::ResolveAgain) && profile.is_jvm {
-            sentences.push(
-                "The JVM's DNS cache keeps an address for 30 s by default: set the security \
-                 property networkaddress.cache.ttl=1, or pass -Dsun.net.inetaddr.ttl=1."
-                    .to_owned(),
-            );
-        }
-
-        let needs_redirects = matches!(
+    /// Returns whether it says that the program's timeouts did not suffice.
+    pub(super) fn has_exhausted_timeouts(&self) -> bool {
+        matches!(
             self,
-            Self::Diagnosed(ClientRemedy::FindPrimary)
-                | Self::RetryInTest(Some(ClientRemedy::FindPrimary))
-        );
-        if needs_redirects && profile.recipes().any(|recipe| recipe.name == "valkey-go") {
-            sentences.push("In valkey-go, set `Standalone.EnableRedirect`.".to_owned());
-        }
-
-        sentences.extend(self.quotes(profile));
-        sentences.join(" ")
+            Self::TimeoutsInPlace
+                | Self::SetTimeouts(MissingTimeouts {
+                    is_read_exhausted: true,
+                    ..
+                })
+        )
     }
 
-    /// Returns whether its description refers to a recipe, which the report must then print.
-    pub fn needs_recipe(&self, profile: &ClientProfile) -> bool {
-        !self.quotes(profile).is_empty()
-    }
-
-    fn quotes(&self, profile: &ClientProfile) -> Vec<String> {
-        let parts = self.parts(&profile.usage);
-        let tags: Vec<RecipeTag> = parts.iter().flat_map(|(_, tags)| *tags).copied().collect();
-
-        let mut sentences = Vec::new();
-        for recipe in profile.recipes() {
-            let options = recipe.quote(&tags, &profile.usage_of(recipe));
-            if !options.is_empty() {
-                sentences.push(format!(
-                    "Apply the tested recipe for {}, in particular {}.",
-                    recipe.title(),
-                    options.join(", ")
-                ));
-            }
-        }
-        sentences
-    }
-
-    fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
+    pub(super) fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
+            Self::TimeoutsInPlace => return timeouts_in_place(usage),
             Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::RetryInTest(needed) => return retry_in_test(needed),
             Self::PauseBetweenRedirects => (
@@ -120,6 +77,13 @@ impl ProgramRemedy {
             Self::CatchAndRetry => (
                 "The program exited before it was served again. Catch the error, and retry on a \
                  new connection. Repeat a write only if it may run twice.",
+                &[],
+            ),
+            Self::HandleRejections => (
+                "Node.js ended the program for an uncaught error or an unhandled rejection. Catch \
+                 the errors of your own calls, and listen for each client's `error` event. If the \
+                 call is inside a framework or an adapter, you cannot catch it: log it with \
+                 `process.on(\"unhandledRejection\", console.error)` instead.",
                 &[],
             ),
             Self::KeepJobs => (
@@ -159,18 +123,7 @@ impl ProgramRemedy {
     }
 }
 
-fn describe_untested(change: &SuggestedScenarioChange) -> String {
-    let how = match &change.behaviour {
-        Some(release) => {
-            format!("with `--behaviour {release}`, or with that release as `--server`")
-        }
-        None => "after the change".to_owned(),
-    };
-    let sentences = format!("{} {}", change.description, change.cost);
-    format!("{} Not run: repeat the test {how}.", sentences.trim_end())
-}
-
-/// Quotes no recipe, because one error does not show whether the client has it already.
+/// Selects no option, because one error does not show whether the client has it already.
 fn retry_in_test(needed: Option<ClientRemedy>) -> Vec<GeneralRemedy> {
     let mut parts: Vec<GeneralRemedy> = vec![(
         "Catch the error, and retry until the client is served again: even a well-configured \
@@ -190,55 +143,110 @@ fn retry_in_test(needed: Option<ClientRemedy>) -> Vec<GeneralRemedy> {
 }
 
 fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
-    use RecipeTag::{Connect, DeadConnection, Sentinel, Timeout, Topology};
     let mut parts: Vec<GeneralRemedy> = Vec::new();
+
+    if missing.read {
+        parts.extend(read_timeout(missing, usage));
+    }
+    if missing.connect {
+        parts.push((
+            "Give up a connection attempt within {connect} s.",
+            &[RecipeTag::Connect],
+        ));
+    } else if missing.may_lack_connect && !missing.is_read_exhausted {
+        parts.push((
+            "The run does not show whether the client also has a connect timeout.",
+            &[RecipeTag::Connect],
+        ));
+    }
+
+    if missing.sentinel {
+        parts.push((
+            "Limit the wait for a Sentinel to 2 s, and then ask the next one.",
+            &[RecipeTag::Sentinel],
+        ));
+    } else {
+        parts.extend(rediscovery(usage));
+    }
+
+    parts
+}
+
+fn read_timeout(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
+    use RecipeTag::{DeadConnection, Timeout};
+    let mut parts: Vec<GeneralRemedy> = vec![("", &[DeadConnection])];
+
+    if usage.blocks_endlessly {
+        parts.push((
+            "The program has a blocking call without a limit, which any read timeout would break. \
+             Give that call a limit, and test again. Otherwise no timeout frees it from a frozen \
+             server, and only the other connections can have one, of {timeout} s.",
+            &[],
+        ));
+        if !usage.in_place.contains(&DeadConnection) {
+            parts.push((
+                "TCP keepalive, with 4 s of idle time and 4 probes 1 s apart, notices a dead host.",
+                &[DeadConnection],
+            ));
+        }
+        return parts;
+    }
+
+    if missing.is_read_exhausted {
+        parts.push((
+            "The client already has a read timeout, and that did not suffice: a blocking call or a \
+             busy connection went on waiting.",
+            &[],
+        ));
+        return parts;
+    }
 
     if missing.keeps_connection {
         parts.push((
             "The client keeps sending on its connection to a silent server, so a timeout that \
              only fails the call does not help.",
-            &[Topology],
-        ));
-        if usage.mode == "sentinel" {
-            parts.push((
-                "If a Sentinel announces +switch-master, leave that server at once.",
-                &[Sentinel],
-            ));
-        }
-    }
-
-    if missing.read && usage.blocks_endlessly {
-        parts.push((
-            "The program has a blocking call without a limit, which any read timeout would break. \
-             Give that call a limit, and test again. Otherwise set a read timeout of {timeout} s \
-             only on the other connections, and enable TCP keepalive with 3 s of idle time and 3 \
-             probes 1 s apart. Keepalive notices a dead host, but not a frozen server.",
-            &[DeadConnection],
-        ));
-    } else if missing.read {
-        parts.push((
-            "Close a connection whose reply takes over {timeout} s. Allow more if a call can take \
-             longer in production.",
             &[Timeout],
         ));
     }
-
-    if missing.connect {
-        parts.push(("Give up a connection attempt after 1 s.", &[Connect]));
-    } else if missing.may_lack_connect {
+    parts.push((
+        "Close a connection whose reply takes over {timeout} s. Allow more if a call can take \
+         longer in production.",
+        &[Timeout],
+    ));
+    if missing.outlasts_patience {
         parts.push((
-            "The run does not show whether the client has the connect timeout of 1 s that it then needs.",
-            &[],
+            "A client that has to wait for this timeout can still count as stuck, but a shorter \
+             one would break its longest call.",
+            &[Timeout],
         ));
     }
-    if missing.sentinel {
-        parts.push((
-            "Limit the wait for a Sentinel to 1 s, and then ask the next one.",
-            &[Sentinel],
-        ));
-    }
-
     parts
+}
+
+fn timeouts_in_place(usage: &RecipeUse) -> Vec<GeneralRemedy> {
+    let mut parts: Vec<GeneralRemedy> = vec![(
+        "The client already has its timeouts, and they did not suffice: what remains is the wait \
+         for one or more of them to expire. No shorter timeout is advised, because it would fail \
+         calls in a brief stall.",
+        &[],
+    )];
+    parts.extend(rediscovery(usage));
+    parts
+}
+
+/// Returns the options with which a client that has left a silent node finds the new primary.
+fn rediscovery(usage: &RecipeUse) -> Option<GeneralRemedy> {
+    match usage.mode.as_str() {
+        "sentinel" => Some((
+            "Unless the client does so already, leave a node as soon as Sentinel names another.",
+            &[RecipeTag::Sentinel],
+        )),
+        "cluster" => Some((
+            "Unless the client does so already, fetch the slot map again when a node is silent.",
+            &[RecipeTag::Topology],
+        )),
+        _ => None,
+    }
 }
 
 /// Returns the sentence for a client whose library and traffic are unknown.
@@ -299,9 +307,9 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
             &[Tag::Resend],
         ),
         Remedy::ReliableQueue => (
-            "Keep each job on the server until it is done, with LMOVE or a stream's consumer \
-             group. If a framework pops for you, turn on its acknowledgements; without those, it \
-             can lose a job.",
+            "Keep each job on the server until it is done: use a stream's consumer group, BLMOVE, \
+             or BRPOPLPUSH before Redis 6.2, and set aside a job that keeps failing. If a framework \
+             pops for you, only the framework can do that.",
             &[Tag::Job],
         ),
         Remedy::FollowRedirects => (
@@ -317,10 +325,10 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
             "Find the new primary after a READONLY error. If nothing else names it, send CLIENT \
              CAPA redirect and follow each REDIRECT, which needs Valkey 8.0, or connect through a \
              name that moves with the primary.",
-            &[],
+            &[Tag::Redirect],
         ),
         Remedy::RetrySooner => (
-            "Shorten the longest delay between retries.",
+            "Shorten the longest delay between retries, and keep its jitter.",
             &[Tag::Reconnect],
         ),
         Remedy::ReloadScripts => (
@@ -328,8 +336,8 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
             &[],
         ),
         Remedy::PingSubscription => (
-            "Give the subscriber a health check: send PING on its connection every second, and \
-             reconnect and subscribe again if no reply comes.",
+            "Give the subscriber a health check: send PING on its connection every few seconds, and \
+             reconnect and subscribe again if nothing arrives for 5 s after it.",
             &[Tag::Subscriber],
         ),
         Remedy::SubscribeAtPrimary => (

@@ -1,13 +1,17 @@
 //! Decides from a program's stalls which of its timeouts are missing or too long.
 
-use rebound_engine::Duration;
-use rebound_sim::scenario::programs::{ConnectionStall, StallKind};
+use std::collections::BTreeSet;
 
-use crate::advice::recipe::RecipeUse;
+use rebound_engine::Duration;
+use rebound_recipes::{CONNECT_TIMEOUT, RecipeTag, RecipeUse};
+use rebound_sim::scenario::programs::{ConnectionStall, ProgramDependencies, StallKind};
 
 /// The time by which a stall may exceed the advised timeout. Libraries check theirs on a coarse
 /// timer, and a smaller gain is not worth a change.
 const TOLERANCE: Duration = Duration::millis(1500);
+
+/// Keepalive that notices a lost host within this time is about as good as that of the recipes.
+const PROMPT_KEEPALIVE: Duration = Duration::secs(15);
 
 /// The timeouts to advise.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
@@ -20,6 +24,10 @@ pub struct MissingTimeouts {
     /// True if the program went on sending on a stalled connection. Any timeout that it has fails
     /// only the call.
     pub keeps_connection: bool,
+    /// True if the read timeout is set, and the library is known not to apply it to every wait.
+    pub is_read_exhausted: bool,
+    /// True if the advised read timeout outlasts the patience of `stuck-client`.
+    pub outlasts_patience: bool,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -65,7 +73,7 @@ impl MissingTimeouts {
             StallKind::EndlessBlock,
         ];
 
-        let connect = evidence(stalls, &[StallKind::Dial], Duration::secs(1));
+        let connect = evidence(stalls, &[StallKind::Dial], CONNECT_TIMEOUT);
         let read = evidence(stalls, &replies, read_timeout);
         let sentinel = evidence(stalls, &[StallKind::Sentinel], read_timeout);
         if ![connect, read, sentinel].contains(&TimeoutEvidence::Missing) {
@@ -84,13 +92,46 @@ impl MissingTimeouts {
             sentinel: sentinel == TimeoutEvidence::Missing,
             keeps_connection: read == TimeoutEvidence::Missing
                 && queued == TimeoutEvidence::Missing,
+            ..MissingTimeouts::default()
         })
     }
+}
+
+/// Returns the settings that a run shows the program to have.
+///
+/// Only ordinary calls count, because a library may not apply its timeout to a blocking call or to a
+/// connection that keeps sending.
+pub(super) fn settings_in_place(
+    used: &ProgramDependencies,
+    usage: &RecipeUse,
+) -> BTreeSet<RecipeTag> {
+    let stalls: Vec<&ConnectionStall> = used
+        .waits
+        .iter()
+        .filter(|waits| waits.longest_block == Duration::ZERO && !waits.blocks_endlessly)
+        .filter_map(|waits| waits.longest_stall.as_ref())
+        .collect();
+
+    let mut settings = BTreeSet::new();
+    if evidence(&stalls, &[StallKind::Reply], usage.read_timeout()) == TimeoutEvidence::InPlace {
+        settings.insert(RecipeTag::Timeout);
+    }
+    if evidence(&stalls, &[StallKind::Dial], CONNECT_TIMEOUT) == TimeoutEvidence::InPlace {
+        settings.insert(RecipeTag::Connect);
+    }
+    if used
+        .slowest_keepalive
+        .is_some_and(|time| time <= PROMPT_KEEPALIVE)
+    {
+        settings.insert(RecipeTag::DeadConnection);
+    }
+    settings
 }
 
 #[cfg(test)]
 mod tests {
     use rebound_engine::Time;
+    use rebound_sim::scenario::programs::ConnectionWaits;
 
     use super::StallKind::{Dial, QueuedReplies, Reply, Sentinel};
     use super::*;
@@ -143,6 +184,35 @@ mod tests {
             ..abandoned(Reply, 2)
         };
         assert!(find(&[&stall]).unwrap().read);
+    }
+
+    #[test]
+    fn only_ordinary_calls_and_prompt_keepalive_show_a_setting() {
+        let waits = |block, stall| ConnectionWaits {
+            longest_block: Duration::secs(block),
+            longest_stall: Some(stall),
+            ..ConnectionWaits::default()
+        };
+        let mut used = ProgramDependencies {
+            waits: vec![
+                waits(0, abandoned(Reply, 5)),
+                waits(1, abandoned(Reply, 50)),
+            ],
+            slowest_keepalive: Some(Duration::secs(45)),
+            ..ProgramDependencies::default()
+        };
+        let usage = RecipeUse::default();
+        assert_eq!(
+            settings_in_place(&used, &usage),
+            [RecipeTag::Timeout].into()
+        );
+
+        used.waits.push(waits(0, abandoned(Reply, 50)));
+        used.slowest_keepalive = Some(Duration::secs(11));
+        assert_eq!(
+            settings_in_place(&used, &usage),
+            [RecipeTag::DeadConnection].into()
+        );
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -45,6 +45,9 @@ pub struct ProgramDependencies {
     /// True if it dialled a port on `localhost` that always leads to the same server.
     pub dials_fixed_port: bool,
     pub dials_sentinel: bool,
+    /// The longest time that TCP keepalive needs to notice a lost node, if each of its connections
+    /// to a node has keepalive.
+    pub slowest_keepalive: Option<Duration>,
     /// The warning about a TLS handshake that failed, if that server never served it afterwards.
     pub tls_obstacle: Option<String>,
     /// The same for a login.

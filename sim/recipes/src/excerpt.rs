@@ -1,0 +1,217 @@
+//! A recipe as it applies to one program: its code, and what a report must say beside that.
+
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::libraries::KnownLibrary;
+use crate::source::{ClientRecipe, RecipeOption};
+use crate::usage::{RecipeTag, RecipeUse};
+use crate::version::LibraryVersion;
+
+/// The lines of a recipe that apply to one program.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RecipeExcerpt {
+    /// The library or framework, and the version with which the recipe was tested.
+    pub library: String,
+    /// The name of the full recipe's file.
+    pub file: String,
+    /// Sentences to read before applying it. A needed upgrade comes first.
+    pub notes: Vec<String>,
+    /// Source code with the options that address the causes found.
+    pub text: String,
+}
+
+/// A recipe, and one program's use of its library.
+#[derive(Debug)]
+pub struct FittedRecipe {
+    pub(crate) library: &'static KnownLibrary,
+    file: &'static str,
+    recipe: ClientRecipe<'static>,
+    usage: RecipeUse,
+}
+
+impl FittedRecipe {
+    /// Returns `None` if the library has no recipe for the program's mode.
+    pub fn new(library: &'static KnownLibrary, usage: RecipeUse) -> Option<FittedRecipe> {
+        let file = library.recipe?;
+        let recipe = file.parse();
+        if !recipe.header.modes.has_mode(&usage.mode) {
+            return None;
+        }
+
+        Some(FittedRecipe {
+            library,
+            file: file.name,
+            recipe,
+            usage,
+        })
+    }
+
+    /// Returns the name and the tested version, as in `redis-py 8.2.1`.
+    pub fn title(&self) -> &str {
+        &self.recipe.header.title
+    }
+
+    /// Returns the title without its version.
+    pub fn name(&self) -> &str {
+        let title = self.title();
+        title.rsplit_once(' ').map_or(title, |(name, _)| name)
+    }
+
+    fn client_name(&self) -> &str {
+        self.library.built_on.unwrap_or(self.name())
+    }
+
+    fn options(&self) -> Vec<&RecipeOption<'_>> {
+        self.recipe.useful_options(&self.usage)
+    }
+
+    /// Returns whether an option that the program lacks addresses `cause`, at least after an upgrade.
+    pub fn has_option_for(&self, cause: RecipeTag) -> bool {
+        self.options()
+            .iter()
+            .any(|option| option.scope.tags.contains(&cause))
+    }
+
+    /// Returns the purposes of the options that are left out because the program has them.
+    pub fn settings_in_place(&self) -> impl Iterator<Item = RecipeTag> {
+        let usage = &self.usage;
+        self.recipe
+            .options_in(&usage.mode)
+            .filter(|option| option.scope.has_any(&usage.causes) && option.is_in_place(usage))
+            .map(|option| option.purpose)
+    }
+
+    /// Returns the causes for which the excerpt has an option.
+    pub fn printed_causes(&self) -> BTreeSet<RecipeTag> {
+        self.options()
+            .into_iter()
+            .filter(|option| !self.usage.predates(option.scope.since))
+            .flat_map(|option| option.scope.tags.intersection(&self.usage.causes))
+            .copied()
+            .collect()
+    }
+
+    /// Returns the sentences about what no option does for `cause`.
+    pub fn limits_for(&self, cause: RecipeTag) -> impl Iterator<Item = &str> {
+        let limits = self.recipe.header.limits.iter();
+        limits
+            .filter(|limit| limit.scope.has_mode(&self.usage.mode))
+            .filter(move |limit| limit.scope.tags.contains(&cause))
+            .map(|limit| limit.text.as_str())
+    }
+
+    /// Returns the oldest client library that has all options for the program's causes.
+    fn needed_version(&self) -> Option<LibraryVersion> {
+        let of_options = self
+            .options()
+            .iter()
+            .map(|option| option.scope.since)
+            .max()?;
+        of_options.max(self.recipe.header.requires)
+    }
+
+    /// Returns the advice to upgrade, if the installed library lacks an option.
+    pub fn upgrade(&self) -> Option<String> {
+        let installed = self.usage.version?;
+        let needed = self.needed_version().filter(|needed| installed < *needed)?;
+        let client = self.client_name();
+
+        if self.usage.predates(self.recipe.header.requires) {
+            return Some(format!(
+                "Upgrade {client} to {needed} or later first. Its version reads {installed}, with \
+                 which the recipe does not work."
+            ));
+        }
+
+        let lacking = self
+            .options()
+            .into_iter()
+            .filter(|option| self.usage.predates(option.scope.since))
+            .map(name_option)
+            .unique()
+            .join(" and ");
+        Some(format!(
+            "Upgrade {client} to {needed} or later first, and test again. Its version reads \
+             {installed}, which lacks or mishandles {lacking}."
+        ))
+    }
+
+    fn version_note(&self) -> Option<String> {
+        if self.usage.version.is_some() {
+            return self.upgrade();
+        }
+
+        Some(format!(
+            "First check that you have {} {} or later. An older version can lack or mishandle an \
+             option.",
+            self.client_name(),
+            self.needed_version()?
+        ))
+    }
+
+    /// Says which clients the options must reach, and how to confirm that they did.
+    fn placement_note(&self) -> String {
+        let client = self.client_name();
+        let place = if self.library.built_on.is_some() {
+            format!("They do not reach any {client} client that you build yourself.")
+        } else {
+            format!(
+                "If a framework builds the client, they must reach each of its {client} \
+                 connections. If it does not pass them on, give it a client or a pool of your own."
+            )
+        };
+
+        format!(
+            "Add these options to your own. {place} To confirm that they took effect, test again: \
+             each row then passes, or says what is in place and what remains."
+        )
+    }
+
+    /// Returns the excerpt for a program, unless no option addresses its causes.
+    pub fn excerpt(&self) -> Option<RecipeExcerpt> {
+        if self.printed_causes().is_empty() {
+            return None;
+        }
+        Some(self.excerpt_with([self.placement_note()]))
+    }
+
+    /// Returns the excerpt for modelled clients. No remedy stands beside it, so it states the
+    /// recipe's price and limits itself.
+    pub fn excerpt_with_price(&self) -> RecipeExcerpt {
+        let prices = self.recipe.header.prices.iter();
+        let prices = prices
+            .filter(|price| price.scope.has_mode(&self.usage.mode))
+            .map(|price| format!("Price: {}", price.text));
+
+        let causes = self.usage.causes.iter();
+        let limits = causes
+            .flat_map(|cause| self.limits_for(*cause))
+            .unique()
+            .map(|limit| format!("Limit: {limit}"));
+
+        self.excerpt_with(prices.chain(limits))
+    }
+
+    fn excerpt_with(&self, notes: impl IntoIterator<Item = String>) -> RecipeExcerpt {
+        RecipeExcerpt {
+            library: self.title().to_owned(),
+            file: self.file.to_owned(),
+            notes: self.version_note().into_iter().chain(notes).collect(),
+            text: self.recipe.code_for(&self.usage),
+        }
+    }
+}
+
+/// Returns an option's code if that is one line, and otherwise its tags.
+fn name_option(option: &RecipeOption<'_>) -> String {
+    if let [line] = option.code[..] {
+        format!("`{}`", line.trim().trim_end_matches([',', ';']))
+    } else {
+        format!("the option for [{}]", option.scope.tags.iter().join(", "))
+    }
+}
