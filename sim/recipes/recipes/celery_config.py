@@ -5,6 +5,8 @@
 # Price: A worker sends a PING on each subscription every 5 s instead of 25 s.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so Celery needs a name
 #   that moves.
+# Limit (timeout, subscriber): socket_timeout does not limit a worker's wait for tasks. Before
+#   Celery 5.7, no setting makes a worker leave a frozen server, so upgrade or restart it.
 # Limit (job): A worker pops a task before it records it, so a broken connection can lose
 #   the task, even with task_acks_late. Keep a record of important tasks, and send them again.
 #   Fails: lost-reply, closed-connection
@@ -37,9 +39,9 @@ if sys.platform == "linux":
 # demoted. This needs Celery 5.3.
 app.conf.broker_channel_error_retry = True
 # --- dns, standalone
-# [timeout, subscriber] Since Celery 5.7, this ends a worker's wait at a frozen server.
+# [subscriber, timeout, dead-connection] Frees a worker from a frozen server (Celery 5.7).
 transport.setdefault("health_check_interval", 5)
-# [timeout, dead-connection, subscriber, job] Keeps a popped task if the connection that
+# [job, timeout, dead-connection, subscriber] Keeps a popped task if the connection that
 # records it is stale. This turns off the batching of kombu's Producer.batch().
 transport.setdefault("retry_on_timeout", True)
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed

@@ -62,6 +62,11 @@ impl FittedRecipe {
         title.rsplit_once(' ').map_or(title, |(name, _)| name)
     }
 
+    /// Returns whether it configures a framework, whose user does not write the calls.
+    pub fn is_of_framework(&self) -> bool {
+        self.library.built_on.is_some()
+    }
+
     fn client_name(&self) -> &str {
         self.library.built_on.unwrap_or(self.name())
     }
@@ -86,13 +91,12 @@ impl FittedRecipe {
             .map(|option| option.purpose)
     }
 
-    /// Returns the causes for which the excerpt has an option.
-    pub fn printed_causes(&self) -> BTreeSet<RecipeTag> {
+    /// Returns the purposes of the options in the excerpt.
+    pub fn printed_purposes(&self) -> BTreeSet<RecipeTag> {
         self.options()
             .into_iter()
             .filter(|option| !self.usage.predates(option.scope.since))
-            .flat_map(|option| option.scope.tags.intersection(&self.usage.causes))
-            .copied()
+            .map(|option| option.purpose)
             .collect()
     }
 
@@ -157,8 +161,8 @@ impl FittedRecipe {
     /// Says which clients the options must reach, and how to confirm that they did.
     fn placement_note(&self) -> String {
         let client = self.client_name();
-        let place = if self.library.built_on.is_some() {
-            format!("They do not reach any {client} client that you build yourself.")
+        let place = if self.is_of_framework() {
+            format!("Any {client} client that you build yourself needs that library's recipe.")
         } else {
             format!(
                 "If a framework builds the client, they must reach each of its {client} \
@@ -174,7 +178,7 @@ impl FittedRecipe {
 
     /// Returns the excerpt for a program, unless no option addresses its causes.
     pub fn excerpt(&self) -> Option<RecipeExcerpt> {
-        if self.printed_causes().is_empty() {
+        if self.printed_purposes().is_empty() {
             return None;
         }
         Some(self.excerpt_with([self.placement_note()]))

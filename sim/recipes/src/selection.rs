@@ -39,7 +39,9 @@ impl RecipeOption<'_> {
             let first = self.comments[0];
             let (comment_start, _) = first.split_once('[').unwrap_or_default();
             return vec![
-                format!("{comment_start}The program has a call that blocks without a limit."),
+                format!(
+                    "{comment_start}Set this only on the client whose call blocks without a limit."
+                ),
                 format!("{}{code}", indentation(first)),
             ];
         }

@@ -70,8 +70,10 @@ impl ProgramRemedy {
                 let own_limits = limits_for(cause).collect_vec();
                 limits.extend(&own_limits);
 
-                // The library cannot do what the sentence asks, and its limit says what to do instead.
-                if !own_limits.is_empty() && !has_option_for(cause) {
+                // The limit says what to do if the user cannot do what the sentence asks.
+                let is_hidden = recipes.iter().all(FittedRecipe::is_of_framework);
+                let is_out_of_reach = is_hidden || !has_option_for(cause);
+                if is_out_of_reach && !own_limits.is_empty() {
                     continue;
                 }
             }
@@ -119,12 +121,12 @@ fn name_settings_in_place(recipes: &[FittedRecipe]) -> Option<String> {
 }
 
 fn point_to_options(recipe: &FittedRecipe) -> Option<String> {
-    let causes = recipe.printed_causes();
-    if causes.is_empty() {
+    let purposes = recipe.printed_purposes();
+    if purposes.is_empty() {
         return None;
     }
 
-    let marks = causes.iter().map(|cause| format!("[{cause}]")).join(", ");
+    let marks = purposes.iter().map(|tag| format!("[{tag}]")).join(", ");
     Some(format!(
         "In {}, set the options marked {marks}.",
         recipe.name()

@@ -56,18 +56,12 @@ impl RecipeChange {
 
         // The excerpt adapts its timeouts to a blocking call, so the simulation must do that too.
         let mut overrides = vec![format!("{}:preset={}", group.name, improved.name)];
+        let is_long = usage.read_timeout() > RecipeUse::default().read_timeout();
         if usage.blocks_endlessly {
             overrides.push(format!("{}:command_timeout=null", group.name));
-        } else if usage.read_timeout() > RecipeUse::default().read_timeout() {
+        } else if is_long && recipe.printed_purposes().contains(&RecipeTag::Timeout) {
             let timeout = usage.read_timeout();
             overrides.push(format!("{}:command_timeout={timeout}", group.name));
-
-            // Such a recipe pings once per timeout, and then waits for another timeout.
-            let keepalive = improved.policy().keepalive;
-            if keepalive.is_some_and(|keepalive| keepalive.max_silence.is_some()) {
-                let silence = timeout.times(2);
-                overrides.push(format!("{}:keepalive.max_silence={silence}", group.name));
-            }
         }
 
         Some(RecipeChange {
@@ -407,13 +401,10 @@ mod tests {
     }
 
     #[test]
-    fn the_pings_of_a_recipe_slow_down_with_its_timeout() {
-        let worker = plan("redisson", "{mix: {blpop: 1}, blpop_timeout: 10s}");
+    fn a_recipe_without_a_read_timeout_is_simulated_without_one() {
+        let worker = plan("lettuce", "{mix: {blpop: 1}, blpop_timeout: 10s}");
         let recipe = RecipeChange::of_group(&worker, 0).unwrap();
-
-        let changed = apply(recipe.overrides, &worker);
-        let keepalive = changed.groups[0].policy.keepalive.unwrap();
-        assert_eq!(keepalive.max_silence, Some(Duration::secs(22)));
+        assert_eq!(recipe.overrides, ["app:preset=lettuce-recipe"]);
     }
 
     #[test]

@@ -201,6 +201,12 @@ fn read_timeout(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemed
         return parts;
     }
 
+    if usage.in_place.contains(&Timeout) {
+        parts.push((
+            "Some connections already have a read timeout, but another one went on waiting.",
+            &[],
+        ));
+    }
     if missing.keeps_connection {
         parts.push((
             "The client keeps sending on its connection to a silent server, so a timeout that \
