@@ -2,12 +2,20 @@
 # Modes: dns, standalone, sentinel
 # Blocks: 1 s
 # Recovery: 20 s
-# Price: A worker sends a PING on each subscription every 5 s instead of 25 s.
+# Price: A call that waits for over 5 s is sent again or raises an error, so a task can run
+#   twice. An idle connection to the broker sends a keepalive probe every 4 s.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so Celery needs a name
 #   that moves.
-# Limit (job): A worker pops a task before it records it, so a broken connection can lose
-#   the task, even with task_acks_late. Keep a record of important tasks, and send them again.
+# Limit (timeout, subscriber): No setting helps a worker at a frozen server. Celery 5.7
+#   leaves it after up to a minute, and can then lose a task; older versions have no such
+#   check. A shorter health_check_interval also loses the task. Kill a frozen server.
+#   Fails: frozen-primary
+# Limit (job): No setting helps, not even task_acks_late. A worker pops a task before it
+#   records it, so a broken connection can lose the task. Keep your own record of important
+#   tasks, and send them again.
 #   Fails: lost-reply, closed-connection
+# Limit (reconnect): No setting shortens a worker's pauses between attempts to connect,
+#   which grow by 2 s to about 30 s. Tasks wait in the queue meanwhile.
 # Limit (resend): delay() sends a task again if its reply is lost, so make tasks idempotent.
 #   Keep task_publish_retry on: it also moves a producer off a demoted primary.
 
@@ -19,7 +27,8 @@ import sys
 # Put this below the lines that create and configure `app` (with Django, in celery.py).
 # Transport options that you already set take precedence.
 transport = app.conf.broker_transport_options
-# [timeout, subscriber] Closes the broker's connections to a server that has gone silent.
+# [timeout] Closes the broker's connections to a server that has gone silent. Leave
+# retry_on_timeout off: with it, a worker can hang after its connections are reset.
 transport.setdefault("socket_timeout", 5 + (transport.get("polling_interval") or 0))
 # [timeout] Does the same for the result backend, whose default is 120 s.
 app.conf.redis_socket_timeout = min(app.conf.redis_socket_timeout or 5, 5)
@@ -37,11 +46,6 @@ if sys.platform == "linux":
 # demoted. This needs Celery 5.3.
 app.conf.broker_channel_error_retry = True
 # --- dns, standalone
-# [timeout, subscriber] Since Celery 5.7, this ends a worker's wait at a frozen server.
-transport.setdefault("health_check_interval", 5)
-# [timeout, dead-connection, subscriber, job] Keeps a popped task if the connection that
-# records it is stale. This turns off the batching of kombu's Producer.batch().
-transport.setdefault("retry_on_timeout", True)
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
 # call once. If the environment sets CELERY_RESULT_BACKEND, add the parameter there.
 url = str(app.conf.result_backend)

@@ -42,7 +42,7 @@ OPTIONS: dict[str, Any] = {
     # [connect, topology] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary, and resolves the name again.
+    # [readonly, dns] Leaves a demoted primary. If you pass your own list, add this to it.
     "retry_on_error": [redis.ReadOnlyError],
     # --- dns, standalone, sentinel
     # [resend] Never repeats a write, if you pass no `retry` of your own. Calls and

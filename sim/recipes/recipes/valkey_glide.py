@@ -2,12 +2,22 @@
 # Modes: dns, standalone, cluster
 # Recovery: 10 s
 # Recovery (cluster): 35 s
-# Price: During an outage, a call fails after 5 s instead of 250 ms.
+# Price: During an outage, a call fails after 5 s instead of 250 ms. A cluster client makes
+#   12 times as many checks of the slot map.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 #   that moves.
 # Limit (dns, standalone, readonly): No option makes the client leave a demoted primary.
 #   After a RequestError that says ReadOnly, close the client and create a new one.
 #   Fails: planned, failback, slow-hand-over
+# Limit (timeout, dead-connection, connect): No option makes the client leave a frozen
+#   server, because a timeout keeps the connection. After several TimeoutErrors in a row,
+#   close the client and create a new one.
+#   Fails: frozen-primary
+# Limit (dns, standalone, subscriber): No option shortens the system's keepalive time, so an
+#   idle subscriber stays at a lost host. Call ping() on its client every few seconds.
+#   Fails: silent-host, partition
+# Limit (cluster, topology): A periodic check changes the slot map at most every 15 to 30 s.
+#   No option shortens that.
 
 # --- all
 from typing import Any

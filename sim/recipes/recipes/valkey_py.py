@@ -43,8 +43,8 @@ OPTIONS: dict[str, Any] = {
     # [connect, topology] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary, resolves the name again, and retries once.
-    # The retry repeats all commands of a pipeline.
+    # [readonly, dns] Leaves a demoted primary, and repeats the call or the whole pipeline
+    # once. If you pass your own list, add this to it.
     "retry_on_error": [valkey.ReadOnlyError],
     # --- cluster
     # [resend] Never repeats a write, but raises an error whenever a connection fails.
