@@ -47,7 +47,7 @@ if sys.platform == "linux":
 app.conf.broker_channel_error_retry = True
 # --- dns, standalone
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
-# call once. If the environment sets CELERY_RESULT_BACKEND, add the parameter there.
+# call once. If you set the URL as CELERY_RESULT_BACKEND, add the parameter there.
 url = str(app.conf.result_backend)
 if url.startswith(("redis://", "rediss://")) and "retry_on_error" not in url:
     separator = "&" if "?" in url else "?"

@@ -14,6 +14,8 @@
 #   Fails: crash, silent-host, partition, lagging-replica, long-outage, retired-node
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
+# Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
+#   consumer group, and acknowledge each job when it is done.
 
 # --- dead-connection
 import socket

@@ -18,6 +18,8 @@
 #   Fails: silent-host, partition
 # Limit (cluster, topology): A periodic check changes the slot map at most every 15 to 30 s.
 #   No option shortens that.
+# Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
+#   consumer group, and acknowledge each job when it is done.
 
 # --- all
 from typing import Any

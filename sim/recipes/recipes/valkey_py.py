@@ -19,6 +19,8 @@
 #   you name. Remove retry_on_timeout, and any network errors from retry_on_error.
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
+# Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
+#   consumer group, and acknowledge each job when it is done.
 
 # --- dead-connection
 import socket
