@@ -167,21 +167,15 @@ def test_a_disabled_test_needs_no_simulator(project):
     assert_outcome(cases["enabled"], "error", "OptInTest.enabled")
 
 
-@pytest.mark.parametrize(
-    ("version", "package"),
-    [("3.5.6", "autoconfigure.data.redis"), ("4.2.1", "data.redis.autoconfigure")],
-)
-def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path, version, package):
+@pytest.mark.parametrize("version", ["3.5.6", "4.2.1"])
+def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path, version):
     shop = shutil.copytree(ROOT / "docs/examples/test-runners/spring", tmp_path / "shop")
     before, after = (shop / "pom.xml").read_text().split("4.2.1")
     (shop / "pom.xml").write_text(before + version + after)
     defaults = maven(shop)
 
-    recipes = ROOT / "sim/batch/recipes"
-    source = (recipes / "SpringBootRecipe.java").read_text()
-    source = source.replace("data.redis.autoconfigure", package)
+    source = (ROOT / "sim/recipes/recipes/SpringBootRecipe.java").read_text()
     (shop / "src/main/java/shop/SpringBootRecipe.java").write_text(f"package shop;\n{source}")
-    shutil.copy(recipes / "spring-boot.properties", shop / "application.properties")
 
     assert statuses(maven(shop)) == {"anOrderNeedsAnItem": "passed", "noOrderIsLost": "passed"}
     assert_outcome(defaults["anOrderNeedsAnItem"], "passed")
