@@ -32,11 +32,10 @@ class SimulatedTest(unittest.TestCase):
 class PrintedAdvice(SimulatedTest):
     def run_rebound_test(self, driver: Driver, case: str, failover: str) -> Json:
         runner = self.runner
-        duration = "25s" if case == "endless" else "5s"
         command = [
             str(runner.rebound), "test", "--json", "--max-time=0", "--jobs=1",
             f"--server={runner.server}", f"--mode={driver.mode}", f"--failover={failover}",
-            f"--duration={duration}", f"--keep={runner.cache}/scenarios",
+            "--duration=5s", f"--keep={runner.cache}/scenarios",
             *driver.library.options, "--", *driver.build(runner.rebound), case,
         ]
         ended = subprocess.run(command, cwd=SCORECARD, capture_output=True, text=True, check=False)

@@ -38,7 +38,7 @@ HEALTHY = {
     "tls": tuple(FAILOVERS),
     "endless": ("dns", "sentinel", "cluster"),
     "backlog": ("dns",),
-    "herd": ("dns", "cluster"),
+    "herd": ("dns", "sentinel", "cluster"),
 }
 
 

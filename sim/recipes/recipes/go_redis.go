@@ -6,6 +6,10 @@
 //   may have run. A cluster client that is in use asks one node for the slot map every 5 s.
 // Limit (standalone, redirect, readonly): The library does not follow REDIRECT, so it needs
 //   a name that moves.
+// Limit (dns, readonly): A transaction, or a pipeline that begins with a read, keeps its
+//   connection after READONLY. ConnMaxLifetime limits that outage. To avoid it, end each
+//   failover with CLIENT KILL TYPE normal on the old primary.
+//   Fails: planned, slow-hand-over, failback
 // Limit (timeout): Keep the default ReadTimeout. A blocking call ignores it, and waits for
 //   a frozen server 10 s longer than it blocks. To shorten that, set ContextTimeoutEnabled
 //   and give the call's context a deadline.

@@ -1,8 +1,10 @@
 // Recipe: valkey-go 1.0.80
 // Recovery: 15 s
 // Recovery (sentinel): 25 s
-// Price: A Sentinel client sends its Sentinel a PING every second, and asks for the primary
-//   every 5 s, as the library recommends.
+// Price: A Sentinel client sends its Sentinel a PING every second.
+// Limit (sentinel, readonly): A client that misses Sentinel's announcement keeps the old
+//   primary. Create a new client after READONLY. TopologyRefreshInterval would ask again,
+//   but its retries multiply while the primary is down, and flood the Sentinels.
 // Limit (dns, readonly): No option safely leaves a demoted primary: ConnLifetime can repeat
 //   a write, and EnableRedirect abandons the name. Create a new client after READONLY, or
 //   end each failover with CLIENT KILL TYPE normal on the old primary.
@@ -40,8 +42,6 @@ func connect(option valkey.ClientOption) (valkey.Client, error) {
 	// [sentinel, connect] Skips a silent Sentinel. KeepAlive turns on a PING every second.
 	option.Sentinel.Dialer.Timeout = 5 * time.Second
 	option.Sentinel.Dialer.KeepAlive = time.Second
-	// [sentinel, connect, readonly, since 1.0.77] Asks again, in case it missed a failover.
-	option.Sentinel.TopologyRefreshInterval = 5 * time.Second
 
 	// --- all
 	return valkey.NewClient(option)
