@@ -14,6 +14,8 @@
 #   Fails: crash, silent-host, partition, lagging-replica, long-outage, retired-node
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
+# Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
+#   consumer group, and acknowledge each job when it is done.
 
 # --- dead-connection
 import socket
@@ -42,7 +44,7 @@ OPTIONS: dict[str, Any] = {
     # [connect, topology] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary, and resolves the name again.
+    # [readonly, dns] Leaves a demoted primary. If you pass your own list, add this to it.
     "retry_on_error": [redis.ReadOnlyError],
     # --- dns, standalone, sentinel
     # [resend] Never repeats a write, if you pass no `retry` of your own. Calls and

@@ -19,6 +19,8 @@
 #   you name. Remove retry_on_timeout, and any network errors from retry_on_error.
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
+# Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
+#   consumer group, and acknowledge each job when it is done.
 
 # --- dead-connection
 import socket
@@ -43,8 +45,8 @@ OPTIONS: dict[str, Any] = {
     # [connect, topology] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary, resolves the name again, and retries once.
-    # The retry repeats all commands of a pipeline.
+    # [readonly, dns] Leaves a demoted primary, and repeats the call or the whole pipeline
+    # once. If you pass your own list, add this to it.
     "retry_on_error": [valkey.ReadOnlyError],
     # --- cluster
     # [resend] Never repeats a write, but raises an error whenever a connection fails.
