@@ -14,9 +14,9 @@ use rebound_sim::scenario::escape;
 use crate::arguments::paths::CommandPaths;
 use crate::arguments::{ProgramArguments, is_input_file, spellings};
 use crate::commands::{
-    audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, explore,
-    init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve, shrink,
-    sweep, test, tui,
+    audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, drill,
+    explore, init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve,
+    shrink, sweep, test, tui,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
@@ -59,7 +59,9 @@ pub enum CliCommand {
     Test(test::Arguments),
     /// Find out whether a build of the server breaks failover
     Audit(audit::Arguments),
-    /// Rehearse failovers of your deployment, or write its scenario
+    /// Find the risks in your deployment's failovers, and their fixes
+    Drill(drill::Arguments),
+    /// Write a scenario from your deployment's files
     Init(init::Arguments),
     /// Run a scenario once and explain its findings
     Run(run::Arguments),

@@ -49,7 +49,7 @@ const TASKS: [(&str, &str); 6] = [
     ),
     (
         "Rehearse a failover of your deployment",
-        "init --cli 'valkey-cli -h HOST' --drill all",
+        "drill --cli 'valkey-cli -h HOST'",
     ),
 ];
 
@@ -62,7 +62,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "check",
             "test",
             "audit",
-            "init",
+            "drill",
             "compare",
             "scenarios",
         ],
@@ -72,7 +72,10 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["replay", "report", "tui", "shrink", "cause", "bisect"],
     ),
     ("Verify at scale", &["explore", "mutate", "merge"]),
-    ("Test in other ways", &["serve", "conform", "check-history"]),
+    (
+        "Test in other ways",
+        &["init", "serve", "conform", "check-history"],
+    ),
     (
         "Look things up",
         &["behaviours", "policies", "schema", "completions", "man"],
@@ -83,9 +86,11 @@ const GROUPS: &[(&str, &[&str])] = &[
 const EXAMPLES: &[&str] = &[
     "audit --server ./patched/valkey-server --baseline ./unstable/valkey-server --max-time 10m",
     "audit --server src/valkey-server --seeds 0..200 sentinel-classic-crash",
+    "drill valkey.conf sentinel.conf --client lettuce",
+    "drill compose.yml --cli valkey-cli --max-outage 15s",
+    "drill nodes.conf --drill host-loss,partition --verbose",
     "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
-    "init compose.yml --cli valkey-cli --drill all --max-outage 15s",
     "init --mode cluster > starter.json",
     "test --mode sentinel -- python3 worker.py",
     "test drill.json --max-outage 10s --junit rebound.xml -- pytest",
@@ -137,7 +142,7 @@ fn option_applies_to(option: &str, command: &str) -> bool {
         "quiet" => !is_a_listing && command != "tui",
         "verbose" => matches!(
             command,
-            "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit" | "test"
+            "drill" | "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit" | "test"
         ),
         "git_bisect" => matches!(
             command,

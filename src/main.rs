@@ -66,6 +66,7 @@ fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
     match command {
         CliCommand::Test(arguments) => commands::test::run(&arguments, out),
         CliCommand::Audit(arguments) => commands::audit::run(&arguments, out),
+        CliCommand::Drill(arguments) => commands::drill::run(&arguments, out),
         CliCommand::Init(arguments) => commands::init::run(&arguments, out),
         CliCommand::Run(arguments) => commands::run::run(&arguments, out),
         CliCommand::Sweep(arguments) => commands::sweep::run(&arguments, out),

@@ -9,6 +9,7 @@ pub mod check_history;
 pub mod compare;
 pub mod completions;
 pub mod conform;
+pub mod drill;
 pub mod explore;
 pub mod init;
 pub mod man;

@@ -16,7 +16,7 @@ use schemars::schema_for;
 use crate::commands::behaviours::BehaviourList;
 use crate::commands::check_history::HistoriesReport;
 use crate::commands::conform::{ConformReport, LiveSupportList};
-use crate::commands::init::InitReport;
+use crate::commands::drill::InitReport;
 use crate::commands::policies::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
@@ -83,7 +83,8 @@ enum SchemaName {
     Addresses,
     /// The file of `serve --record`
     Session,
-    /// The output of `init --format json`
+    /// The output of `drill --format json` and `init --format json`
+    #[value(alias = "drill")]
     Init,
     /// The output of `audit --format json`
     Audit,

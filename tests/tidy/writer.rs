@@ -4,7 +4,7 @@ use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Source, sources};
 
 /// `--export-scripts` writes configuration files and programs, into an empty folder or with `--force`.
-const EXEMPT: [&str; 2] = ["src/writer/mod.rs", "src/commands/init/scripts.rs"];
+const EXEMPT: [&str; 2] = ["src/writer/mod.rs", "src/commands/drill/scripts.rs"];
 
 fn direct_writes(source: &Source) -> Vec<Complaint> {
     let lines = source

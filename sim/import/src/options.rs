@@ -29,6 +29,8 @@ pub struct ImportOptions {
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.
     pub has_scripts: bool,
+    /// Whether an assumed load may be small, because the report gives no count that follows from it.
+    pub has_light_load: bool,
     /// The values of `--set`.
     pub overrides: Vec<ScenarioOverride>,
 }

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// An outage that is longer than this is harm in itself, even if the settings ask for it.
-const LONG_OUTAGE: Duration = Duration::secs(10);
+pub const LONG_OUTAGE: Duration = Duration::secs(10);
 
 /// The longest time without service.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_diagnosis::diagnosis::DiagnosedOutage;
-use rebound_diagnosis::events::{ClientOutage, Event, FaultKind, Record, Sink};
+use rebound_diagnosis::events::{ClientOutage, Event, FaultKind, LostWritesByTime, Record, Sink};
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::DeploymentState;
 use rebound_diagnosis::state::recording::OutageRecorder;
@@ -18,7 +18,7 @@ use rebound_scenario::results::{
 };
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
-use rebound_server::valkey::NodeId;
+use rebound_server::valkey::{NodeId, ServerEvent};
 
 use crate::frozen_sentinel::FrozenSentinelWatch;
 
@@ -45,6 +45,34 @@ pub(crate) struct TimedOutCommand {
     pub waited: Duration,
 }
 
+/// The extent of a failover, from which a drill explains its harm.
+#[derive(Clone, Debug, Default)]
+pub struct FailoverExtent {
+    /// The running replicas that became primaries, in order.
+    pub promotions: Vec<NodeId>,
+    /// The total length of the periods in which the lost writes were acknowledged.
+    pub lost_span: Duration,
+    /// True if the hosts of all nodes were down at once.
+    pub has_lost_all_hosts: bool,
+}
+
+/// Returns the time that lost writes cover. A short gap between two of them is only think time.
+fn covered_time(lost: &LostWritesByTime) -> Duration {
+    let width = lost.width_ns();
+    let mut total = 0;
+    let mut previous = None;
+
+    for (index, _) in (0..).zip(lost.sums()).filter(|(_, sum)| **sum > 0) {
+        let start: u64 = index * width;
+        total += match previous {
+            Some(earlier) if start - earlier <= SILENCE.0 => start - earlier,
+            Some(_) | None => width,
+        };
+        previous = Some(start);
+    }
+    Duration(total)
+}
+
 /// One run of a trial.
 pub struct TrialRun {
     /// The scenario, with the recording of any programs.
@@ -53,6 +81,7 @@ pub struct TrialRun {
     pub extensions: RunExtensions,
     /// The notable outages of each real client, and the worst of each group of modelled ones.
     pub outages: Vec<ExplainedOutage>,
+    pub extent: FailoverExtent,
     /// The time at which each step was due, by its index.
     pub(crate) step_times: BTreeMap<usize, Time>,
     /// The first promotion of a replica after the first step.
@@ -154,8 +183,9 @@ pub fn last_contact(plan: &Plan) -> Time {
 
 /// The sink that collects a [`TrialRun`].
 pub struct TrialObserver {
-    /// The nodes until the first promotion.
+    /// The roles of the nodes.
     state: DeploymentState,
+    extent: FailoverExtent,
     /// The worst outages, each with the time since which its client has been busy with failures.
     pub(crate) outages: Vec<(ClientOutage, Time)>,
     /// The end of each outage including think time, by its client, kind and start.
@@ -178,6 +208,7 @@ impl TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.behaviour),
             outages: Vec::new(),
+            extent: FailoverExtent::default(),
             served_again: BTreeMap::new(),
             step_times: BTreeMap::new(),
             promoted_at: None,
@@ -190,6 +221,23 @@ impl TrialObserver {
             dials: Vec::new(),
             timeouts: Vec::new(),
             frozen_sentinel: FrozenSentinelWatch::default(),
+        }
+    }
+
+    fn note_role(&mut self, id: NodeId, record: &Record) {
+        self.state.observe(record);
+        let node = self.state.node(id);
+
+        // A promotion before the first step is not a result of the trial's failover.
+        if node.promoted_at == record.at && !self.step_times.is_empty() {
+            self.promoted_at.get_or_insert(record.at);
+        }
+
+        let was_replica = node
+            .previous_report
+            .is_some_and(|role| role.primary.is_some());
+        if was_replica && node.is.primary.is_none() {
+            self.extent.promotions.push(id);
         }
     }
 
@@ -221,6 +269,7 @@ impl TrialObserver {
             report,
             extensions,
             outages,
+            extent: self.extent,
             step_times: self.step_times,
             promoted_at: self.promoted_at,
             restarted_at: self.restarted_at,
@@ -261,23 +310,12 @@ fn busy_period(outage: &ClientOutage, of_client: &[ClientOutage]) -> Range<Time>
 
 impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
-        let may_be_promotion =
-            self.promoted_at.is_none() && matches!(record.event, Event::Node(..));
-        if may_be_promotion {
-            self.state.observe(record);
-        }
-
         self.frozen_sentinel.note_record(&self.state.plan, record);
 
         match record.event {
-            Event::Node(id, _) if self.promoted_at.is_none() => {
-                let is_promoted = self.state.node(id).promoted_at == record.at;
-                // A promotion before the first step is not a result of the trial's failover.
-                if is_promoted && !self.step_times.is_empty() {
-                    self.promoted_at = Some(record.at);
-                }
-            }
+            Event::Node(id, ServerEvent::Role { .. }) => self.note_role(id, record),
             Event::Fault { kind, from, .. } => {
+                self.state.observe(record);
                 self.has_fault = true;
                 self.last_fault_at = Some(record.at);
 
@@ -289,6 +327,8 @@ impl Sink for TrialObserver {
                     && let Some(node) = node
                 {
                     self.dead_hosts.push(node);
+                    self.extent.has_lost_all_hosts |=
+                        self.dead_hosts.len() == self.state.plan.nodes.len();
                 }
 
                 if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
@@ -376,6 +416,10 @@ impl Sink for TrialObserver {
         }
 
         self.outages = worst.into_values().collect();
+    }
+
+    fn lost_writes(&mut self, lost: &LostWritesByTime) {
+        self.extent.lost_span = covered_time(lost);
     }
 
     fn lost_writes_by_group(&mut self, counts: &BTreeMap<usize, u64>) {

@@ -36,7 +36,7 @@ pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
         ("compare", "case") | (_, "tls-ca") => PathRole::Input,
         ("test", "write") => PathRole::ProgramOutput,
         ("init", "out") => PathRole::Output(OutputKind::Scenario),
-        ("init", "save") => PathRole::Output(OutputKind::SavedReplies),
+        ("drill" | "init", "save") => PathRole::Output(OutputKind::SavedReplies),
         ("shrink", "out") => PathRole::Output(OutputKind::Reproducer),
         ("scenarios", "out") => PathRole::Output(OutputKind::BuiltInScenario),
         ("completions", "out") => PathRole::Output(OutputKind::CompletionScript),

@@ -43,13 +43,24 @@ pub fn prose(text: &str) -> String {
 
 /// Like [`prose`], for a longer text outside a table.
 pub fn paragraph(text: &str) -> String {
+    with_code(text, |char| {
+        char.is_alphanumeric() || "-_. =:,/%+".contains(char)
+    })
+}
+
+/// Like [`paragraph`], for a file that is also read as plain text, and whose commands are pasted.
+/// Outside a table, a code span shows every character as it is.
+pub fn readable_paragraph(text: &str) -> String {
+    with_code(text, |_| true)
+}
+
+fn with_code(text: &str, may_be_code: fn(char) -> bool) -> String {
     let text = truncate(&scenario::escape(text), MAX_PARAGRAPH_CHARS);
     let mut markdown = String::new();
     let mut rest = text.as_str();
     while let Some([plain, code, more]) = split_at_code(rest) {
-        let is_inert = code
-            .chars()
-            .all(|char| char.is_alphanumeric() || "-_. =:,/%+".contains(char));
+        // Two spans without a gap would pair their backticks differently.
+        let is_inert = code.chars().all(may_be_code) && !more.starts_with('`');
         let span = format!("`{code}`");
         markdown += &escape_markup(plain);
         markdown += &if is_inert { span } else { escape_markup(&span) };

@@ -26,7 +26,9 @@ pub struct CiReport {
     pub series: String,
     /// The overall result, on one line.
     pub heading: String,
-    /// A header and rows of plain text, with which the summary begins. It may be empty.
+    /// Markdown that precedes the table in the summary.
+    pub opening: String,
+    /// A header and rows of plain text. It may be empty.
     pub table: Vec<Vec<String>>,
     /// Markdown that explains the table's failovers, in place of a list of their cases.
     pub explanations: String,
@@ -59,6 +61,7 @@ impl CiReport {
             command,
             series: command.to_owned(),
             heading: "stopped".to_owned(),
+            opening: String::new(),
             table: Vec::new(),
             explanations: String::new(),
             recipes: Vec::new(),

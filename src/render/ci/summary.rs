@@ -13,6 +13,8 @@ const MAX_BYTES: usize = 1_000_000;
 /// Renders the heading, the table, the problems, the figures, the warnings and the totals.
 pub fn render(ci_report: &CiReport) -> String {
     let mut text = format!("## {}: {}\n", ci_report.command, escape(&ci_report.heading));
+    text.push_str(&ci_report.opening);
+
     let escaped = |row: &Vec<String>| -> Vec<_> { row.iter().map(|cell| escape(cell)).collect() };
     let cells: Vec<_> = ci_report.table.iter().map(escaped).collect();
     if let [head, rows @ ..] = &cells[..] {

@@ -1,4 +1,4 @@
-//! The table and the words for the results of trials, which `test`, `init` and the benchmark share.
+//! The table and the words for the results of trials, which `test`, `drill` and the benchmark share.
 
 use itertools::{Itertools, chain};
 use rebound_sim::results::Verdict;
@@ -13,6 +13,8 @@ use super::table::AlignedTable;
 use super::table::TextAlign::{Left, Right};
 use super::{new_output, width};
 use crate::output::{Output, Style};
+
+pub use rebound_trial::judge::result_cell;
 
 /// The size of the smallest usual terminal.
 const SCREEN_COLUMNS: usize = 80;
@@ -46,19 +48,6 @@ pub fn headline(results: impl Iterator<Item = TrialResult>, noun: &str) -> Strin
             format!("{number} {predicate}")
         });
     format!("{total}: {}", counts.join(", "))
-}
-
-/// Returns the last cell of a row: the result with its `reason`, and then the harm itself.
-pub fn result_cell(result: TrialResult, reason: &str, harm: &[String]) -> String {
-    let head = [result.word(), reason]
-        .into_iter()
-        .filter(|part| !part.is_empty())
-        .join(": ");
-    if result == TrialResult::Harm && !harm.is_empty() {
-        harm.join("; ")
-    } else {
-        chain!([&head], harm).join("; ")
-    }
 }
 
 /// Returns the verdict whose colour a result has. Harm is never green.

@@ -4,6 +4,8 @@
 //! A first run finds the worst outages, and a second one records what `rebound-diagnosis` needs to
 //! explain them.
 
+#[doc(hidden)]
+pub mod caveats;
 mod report;
 mod steps;
 

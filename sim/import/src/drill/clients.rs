@@ -28,6 +28,9 @@ const MAX_ASSUMED_COMMANDS: u64 = 25_000;
 /// The longest think time that this lower limit may cause, in milliseconds.
 const MAX_ASSUMED_THINK: u64 = 500;
 
+/// The factor by which a light load has fewer clients and commands than the usual assumed one.
+const LIGHT_LOAD_FACTOR: u32 = 10;
+
 /// Sentinels, replicas and exporters alone cause a few commands per second.
 const IDLE_RATE: u64 = 20;
 
@@ -235,6 +238,7 @@ fn connections(
         Some(count) if count > 1 && deployment.client_lists.is_empty() => {
             (count.min(MAX_CLIENTS.into()) as u32, ", as INFO reports")
         }
+        _ if options.has_light_load => (DEFAULT_CLIENTS / LIGHT_LOAD_FACTOR, ""),
         _ => (DEFAULT_CLIENTS, ""),
     };
     if options.clients.is_none() {
@@ -248,6 +252,7 @@ fn connections(
 pub fn add_pace(
     groups: &mut [ClientGroupDraft],
     deployment: &ImportedDeployment,
+    options: &ImportOptions,
     seconds: u64,
     notes: &mut ImportNotes,
 ) {
@@ -277,7 +282,7 @@ pub fn add_pace(
         let think_micros = (clients * 1_000_000 / kept).min(seconds * 1_000_000);
         (format!("{think_micros}us"), text)
     } else {
-        let think = format!("{}ms", think_millis(clients, seconds));
+        let think = format!("{}ms", think_millis(clients, seconds, options));
         let text = format!(
             "Each client waits about {think} between commands, which keeps a run short. Counts of \
              errors and lost writes grow with your real rate"
@@ -351,9 +356,14 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibr
 
 /// Returns the shortest round think time, in milliseconds, with which `clients` issue at most
 /// [`MAX_ASSUMED_COMMANDS`] in `seconds`. Many clients may issue up to [`MAX_COMMANDS`].
-fn think_millis(clients: u64, seconds: u64) -> u64 {
+fn think_millis(clients: u64, seconds: u64, options: &ImportOptions) -> u64 {
+    let mut commands = MAX_ASSUMED_COMMANDS;
+    if options.has_light_load {
+        commands /= u64::from(LIGHT_LOAD_FACTOR);
+    }
+
     let client_millis = clients * seconds * 1_000;
-    let light = (client_millis / MAX_ASSUMED_COMMANDS).min(MAX_ASSUMED_THINK);
+    let light = (client_millis / commands).min(MAX_ASSUMED_THINK);
     let least = light.max(client_millis / MAX_COMMANDS);
     let mut round = (1..9).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
     round.find(|millis| *millis >= least).unwrap_or(least)

@@ -438,7 +438,7 @@ fn add_drill(
     }
 
     let mut groups = scenario.client_groups();
-    clients::add_pace(&mut groups, deployment, load_until, notes);
+    clients::add_pace(&mut groups, deployment, options, load_until, notes);
     let probes = groups
         .iter()
         .flat_map(|group| clients::probes(group, deployment, options))

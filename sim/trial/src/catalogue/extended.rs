@@ -19,7 +19,7 @@ const FAILBACK_PAUSE: Duration = Duration::secs(11);
 
 /// The time without a majority. With the default settings, a cluster's replica considers its data too
 /// old for a failover after 175 s (`clusterHandleReplicaFailover`).
-const MINORITY_TIME: Duration = Duration::secs(200);
+pub(super) const MINORITY_TIME: Duration = Duration::secs(200);
 
 fn kill(process: &str, restart_after: Option<Duration>) -> ActionSpec {
     ActionSpec::Crash {

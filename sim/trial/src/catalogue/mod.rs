@@ -205,6 +205,25 @@ impl FailoverKind {
         matches!(self, LostReply | ClosedConnection)
     }
 
+    /// Returns the time for which its fault rules out any service, whatever the deployment.
+    pub fn imposed_outage(self) -> Duration {
+        if self == ClientPartition {
+            LONG_FAULT
+        } else if self == LostMajority {
+            extended::MINORITY_TIME
+        } else {
+            Duration::ZERO
+        }
+    }
+
+    /// Returns whether an operator or a service moves the primary on purpose.
+    pub fn is_hand_over(self) -> bool {
+        matches!(
+            self,
+            Planned | PlannedFailover | PlannedReadonly | SlowHandOver | Failback
+        )
+    }
+
     pub fn is_rolling(self) -> bool {
         matches!(self, RollingRestart | RollingUpgrade)
     }

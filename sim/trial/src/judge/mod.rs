@@ -27,7 +27,7 @@ use crate::facts::TrialFacts;
 use crate::figures::FailoverFigures;
 pub use policy::TrialPolicy;
 pub use reason::{ReasonKind, SessionProblem, TrialReason, UnknownFigure};
-pub use result::TrialResult;
+pub use result::{TrialResult, result_cell};
 
 /// The version of the facts, rules and advice behind a stored row. A checkpoint's rows are reused
 /// only in the same version. These change in every release, even if the model version stays, so

@@ -1,5 +1,6 @@
 //! The results that a trial can have.
 
+use itertools::{Itertools, chain};
 use rebound_scenario::results::Verdict;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -45,5 +46,18 @@ impl TrialResult {
             Inconclusive => "inconclusive",
             Failed => "FAILED",
         }
+    }
+}
+
+/// Returns the last cell of a row: the result with its `reason`, and then the harm itself.
+pub fn result_cell(result: TrialResult, reason: &str, harm: &[String]) -> String {
+    let head = [result.word(), reason]
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .join(": ");
+    if result == TrialResult::Harm && !harm.is_empty() {
+        harm.join("; ")
+    } else {
+        chain!([&head], harm).join("; ")
     }
 }

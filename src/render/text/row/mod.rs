@@ -1,9 +1,11 @@
 //! The row of one failover, with its result, reasons, remedies and commands.
 //!
-//! `test`, `init` and the benchmark each build [`TrialRow`]s, and every format renders those.
+//! `test`, `drill` and the benchmark each build [`TrialRow`]s, and every format renders those.
 
 mod cause;
 mod grouping;
+
+use std::cmp::Reverse;
 
 use rebound_batch::explain::ExplainedOutage;
 use rebound_sim::results::Verdict;
@@ -67,6 +69,8 @@ impl TrialRow {
 /// A key by which a worse row is greater. Earlier fields take precedence.
 #[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RowSeverity {
+    /// The number of a drill's worst risk.
+    risk: Option<Reverse<usize>>,
     /// Nothing is worse than that, even if no client is at fault.
     loses_old_data: bool,
     result: Option<TrialResult>,
@@ -78,10 +82,18 @@ impl RowSeverity {
     pub fn new(result: Option<TrialResult>, figures: Option<FailoverFigures>) -> RowSeverity {
         let figures = figures.unwrap_or_default();
         RowSeverity {
+            risk: None,
             loses_old_data: figures.loses_old_data,
             result,
             lost_writes: figures.lost_writes.unwrap_or(0),
             outage: figures.outage().severity(),
+        }
+    }
+
+    pub fn of_risk(self, number: Option<usize>) -> RowSeverity {
+        RowSeverity {
+            risk: number.map(Reverse),
+            ..self
         }
     }
 }

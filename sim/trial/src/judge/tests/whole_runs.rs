@@ -76,6 +76,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
             report: from_value(report.clone()).unwrap(),
             extensions: Default::default(),
             outages: Vec::new(),
+            extent: Default::default(),
             step_times: [(0, Time(10 * SECOND))].into(),
             promoted_at: Some(Time(12 * SECOND)),
             restarted_at: None,

@@ -1,0 +1,105 @@
+//! The experiment that tests changes against one harm of a drill, and against the other drills.
+
+use itertools::Itertools;
+use rebound_batch::Error;
+use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect, MAX_CHANGES};
+use rebound_batch::advice::search::ChangeExperiment;
+use rebound_batch::advice::server::ServerChange;
+use rebound_sim::scenario::Plan;
+
+use super::change::DrillChange;
+use super::runs::AdviceRuns;
+use super::safety::{SafetyCheck, SafetyFindings};
+use super::screening::HarmScreening;
+use super::{AdviceObstacle, AdviceTarget};
+
+pub(super) struct DrillExperiment<'a> {
+    pub runs: &'a AdviceRuns<'a>,
+    pub safety: &'a SafetyCheck,
+    /// The sets of changes that have been through the safety check.
+    pub checked: Vec<(Vec<DrillChange>, SafetyFindings)>,
+    pub screening: HarmScreening<'a>,
+    pub target: AdviceTarget<'a>,
+    /// The drill's scenario.
+    pub plan: &'a Plan,
+    pub candidates: Vec<DrillChange>,
+    /// The reason why the most promising change was not accepted, or not tried.
+    pub obstacle: Option<AdviceObstacle>,
+}
+
+/// Returns `changes` in the order in which an operator makes them. A setting may rely on a new process.
+pub(super) fn in_order(changes: &[DrillChange]) -> Vec<DrillChange> {
+    let mut ordered = changes.to_vec();
+    ordered.sort_by_key(|change| !matches!(change, DrillChange::Server(ServerChange::Topology(_))));
+    ordered
+}
+
+impl DrillExperiment<'_> {
+    fn check_safety(&self, changes: &[DrillChange]) -> Result<SafetyFindings, Error> {
+        let AdviceTarget { kind, harm, .. } = self.target;
+        let safety = self.safety;
+
+        // A disaster is a loss of old data, or an outage that lasts until a repair.
+        let mut findings = SafetyFindings::new(kind.is_disaster(harm.measured));
+        safety.run(self.runs, &safety.as_assumed, changes, &mut findings)?;
+        let extremes = safety.extremes_for(self.runs, changes);
+        safety.run(self.runs, &extremes, changes, &mut findings)?;
+        Ok(findings)
+    }
+}
+
+impl ChangeExperiment for DrillExperiment<'_> {
+    type Change = DrillChange;
+
+    /// Any failover has some outage, and any crash can lose the write that is in flight.
+    fn goal(&self) -> ChangeEffect {
+        ChangeEffect::Most
+    }
+
+    fn candidates(&mut self, _: &[DrillChange]) -> Result<Vec<DrillChange>, Error> {
+        Ok(self.candidates.clone())
+    }
+
+    /// It takes more work to change all clients than to change the servers.
+    fn is_last_resort(&self, change: &DrillChange) -> bool {
+        matches!(change, DrillChange::Client(_))
+    }
+
+    fn screen(&mut self, changes: &[DrillChange]) -> Result<Option<ChangeAssessment>, Error> {
+        self.screening.screen(&in_order(changes))
+    }
+
+    /// Measures the changes with all clients and seeds, and then checks them in the other drills.
+    fn confirm(&mut self, changes: &[DrillChange]) -> Result<Option<ChangeAssessment>, Error> {
+        let changes = &in_order(changes);
+        let with = changes
+            .iter()
+            .map(|change| change.phrase(self.plan))
+            .join(" and ");
+        if self.runs.earlier.len() + changes.len() > MAX_CHANGES {
+            self.obstacle.get_or_insert(AdviceObstacle::NoRoom { with });
+            return Ok(None);
+        }
+
+        let Some(harm) = self.runs.measure(self.target.row.failover, changes)? else {
+            return Ok(None);
+        };
+        let mut assessment = self
+            .target
+            .assess(changes, self.target.harm.measured, harm.measured);
+        if !assessment.is_accepted() {
+            return Ok(Some(assessment));
+        }
+
+        let findings = self.check_safety(changes)?;
+        if let Some(objection) = findings.objection {
+            self.obstacle
+                .get_or_insert(AdviceObstacle::Unsafe { with, objection });
+            return Ok(None);
+        }
+        assessment.has_price |=
+            findings.is_trade_off || changes.iter().any(DrillChange::is_trade_off);
+        self.checked.push((changes.clone(), findings));
+        Ok(Some(assessment))
+    }
+}

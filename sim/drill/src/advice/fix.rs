@@ -1,0 +1,157 @@
+//! The lines below a risk that say what to change, and what that achieves.
+
+use itertools::Itertools;
+use rebound_batch::advice::rule::{HarmKind, OUTAGE_NOISE};
+
+use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
+use crate::cause::{RestartSource, RiskCause};
+use crate::risk::DrillRisk;
+
+/// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
+pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
+    let first = all.first();
+    let remedy = first.and_then(DrillAdvice::recommended);
+    let mut sentences = vec![match first.zip(remedy) {
+        Some((advice, remedy)) => describe_remedy(advice, remedy),
+        None => describe_absence(risk, first),
+    }];
+
+    let others = all
+        .iter()
+        .skip(1)
+        .map(|advice| (&advice.drill, advice.recommended()));
+    let numbers = |remedy: Option<&DrillRemedy>| remedy.map(DrillRemedy::numbers);
+    for (_, other) in others.clone().unique_by(|(_, other)| numbers(*other)) {
+        if numbers(other) == numbers(remedy) {
+            continue;
+        }
+
+        let alike = others
+            .clone()
+            .filter(|(_, own)| numbers(*own) == numbers(other));
+        let drills = alike.map(|(drill, _)| drill).join(", ");
+        sentences.push(match other {
+            Some(other) => format!("For {drills}: {}.", name_changes(other)),
+            None => format!("That is not enough for {drills}."),
+        });
+    }
+    sentences.join(" ")
+}
+
+fn name_changes(remedy: &DrillRemedy) -> String {
+    if remedy.changes.iter().any(|change| change.needs_order) {
+        format!("{}, only by the steps of {}", remedy.with, remedy.numbers())
+    } else {
+        format!("{} ({})", remedy.with, remedy.numbers())
+    }
+}
+
+fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
+    let label = if remedy.is_trade_off {
+        "Trade-off"
+    } else if remedy.is_partial {
+        "Partial fix"
+    } else if remedy.has_unknowns {
+        "Likely fix"
+    } else {
+        "Fix"
+    };
+    let mut sentences = vec![
+        format!("{label}: {}.", name_changes(remedy)),
+        describe_effect(advice, remedy),
+    ];
+
+    if remedy.is_trade_off {
+        for change in &remedy.changes {
+            if let ChangeInstructions::Runbook(runbook) = &change.instructions {
+                sentences.push(runbook.price.clone());
+            }
+        }
+    }
+    let worse = remedy
+        .costs
+        .iter()
+        .map(|cost| cost.drill)
+        .filter(|drill| *drill != advice.drill)
+        .join(", ");
+    if !worse.is_empty() {
+        sentences.push(format!("It worsens {worse}."));
+    }
+    sentences.join(" ")
+}
+
+/// States the harm that remains, and the other harm if that has grown.
+fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
+    let before = advice.harm;
+    let after = remedy.harm;
+    let is_slower =
+        before.recovers_clearly_before(after) && after.outage().severity().0 > OUTAGE_NOISE.0;
+
+    match advice.worst {
+        HarmKind::Loss if is_slower => format!(
+            "It then {}, but {}.",
+            after.describe_loss(),
+            after.describe_outage()
+        ),
+        HarmKind::Loss if after.loss() == Some(0) => "Nothing is then lost.".to_owned(),
+        HarmKind::Loss => format!("It then {}.", after.describe_loss()),
+        HarmKind::Outage if after.loses_writes() && !before.loses_writes() => {
+            format!(
+                "It then {}, but {}.",
+                after.describe_outage(),
+                after.describe_loss()
+            )
+        }
+        HarmKind::Outage => format!("It then {}.", after.describe_outage()),
+    }
+}
+
+fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
+    // A change that a run has shown to be unsafe must not return as an untested one.
+    match advice.and_then(|advice| advice.obstacle.as_ref()) {
+        Some(obstacle @ AdviceObstacle::Unsafe { .. }) => {
+            return format!("No safe fix was found. {}", obstacle.describe());
+        }
+        Some(obstacle @ AdviceObstacle::NoRoom { .. }) => return obstacle.describe(),
+        Some(
+            AdviceObstacle::NoFirmAnswer | AdviceObstacle::NoModel | AdviceObstacle::NotReproduced,
+        )
+        | None => {}
+    }
+
+    if let Some(remedy) = risk.cause.as_ref().and_then(untested_remedy) {
+        return format!("Untested fix: {remedy}.");
+    }
+    match advice {
+        Some(DrillAdvice {
+            general_remedy: Some(remedy),
+            ..
+        }) => remedy.clone(),
+        Some(advice) => format!("No fix was found. {}", advice.why_no_remedy()),
+        None => "No fix is known.".to_owned(),
+    }
+}
+
+/// Returns the change that removes a cause by definition, for when no run could measure one.
+fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
+    use RiskCause::*;
+    Some(match cause {
+        FewVoters { .. } => "spread the slots over three primaries, each with a replica",
+        NoReplica => "add a replica, and outside a cluster three Sentinels",
+        NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
+        SharedHost => "spread the processes over three hosts, in different zones",
+        Restart {
+            source: RestartSource::NoVolume,
+            ..
+        } => {
+            "give each server a persistent volume. That restarts it empty, so back up the data first"
+        }
+        Restart { .. }
+        | RepeatedFailovers { .. }
+        | StalePrimary
+        | TwoPrimaries
+        | Unreplicated
+        | Obstacle { .. }
+        | Mistake { .. } => return None,
+    })
+}

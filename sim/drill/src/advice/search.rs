@@ -1,0 +1,356 @@
+//! Chooses a remedy for one risk after another. Each is measured on top of the earlier ones.
+
+use itertools::Itertools;
+use rebound_batch::Error;
+use rebound_batch::advice::rule::{ChangeEffect, HarmKind, worsens};
+use rebound_batch::advice::search::{self, ChangeProposal};
+use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+
+use super::change::DrillChange;
+use super::experiment::{DrillExperiment, in_order};
+use super::runs::AdviceRuns;
+use super::safety::{SafetyCheck, SafetyFindings};
+use super::screening::{HarmScreening, symptoms};
+use super::{
+    AdviceObstacle, AdviceTarget, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost, client,
+    fix,
+};
+use crate::outcome::DrillOutcome;
+use crate::rehearsal::Rehearsal;
+use crate::risk::{DrillRisk, RiskKind};
+
+/// The search for the changes of one report.
+pub struct RemedySearch<'a> {
+    table: &'a [DrillOutcome],
+    runs: AdviceRuns<'a>,
+    safety: SafetyCheck,
+    /// The remedies that have added the recommended changes, in order.
+    remedies: Vec<DrillRemedy>,
+}
+
+impl<'a> RemedySearch<'a> {
+    pub fn new(rehearsal: &'a Rehearsal<'a>, table: &'a [DrillOutcome]) -> Self {
+        let drills = FailoverKind::all_of(Init)
+            .filter(|drill| {
+                drill.is_default_in(Init) || table.iter().any(|row| row.failover == *drill)
+            })
+            .collect_vec();
+        let runs = AdviceRuns::new(rehearsal, table);
+
+        RemedySearch {
+            table,
+            safety: SafetyCheck::new(&runs, &drills, rehearsal.settings.threads),
+            runs,
+            remedies: Vec::new(),
+        }
+    }
+
+    /// Gives `risk` its fix, and returns the advice for each of its drills. A report has room for few
+    /// changes, so the worst risk must come first.
+    pub fn treat(&mut self, risk: &mut DrillRisk) -> Result<Vec<DrillAdvice>, Error> {
+        let kind = match risk.kind {
+            RiskKind::OldDataLost | RiskKind::RecentWritesLost => Some(HarmKind::Loss),
+            RiskKind::NoRecovery | RiskKind::LongOutage => Some(HarmKind::Outage),
+            // These have no figure by which a change could be measured.
+            RiskKind::NoFailover | RiskKind::RepeatedFailovers => None,
+            RiskKind::Misconfigured => return Ok(Vec::new()),
+        };
+
+        let mut all = Vec::new();
+        for name in &risk.drills {
+            if let Some(kind) = kind
+                && let Some(row) = self.table.iter().find(|row| row.drill == *name)
+                && let Some(harm) = row.harm()
+                && kind.shows_in(harm.measured)
+            {
+                all.push(self.advise(AdviceTarget { kind, row, harm })?);
+            }
+        }
+
+        risk.fix = Some(fix::describe(risk, &all));
+        Ok(all)
+    }
+
+    fn advise(&mut self, target: AdviceTarget<'_>) -> Result<DrillAdvice, Error> {
+        let mut advice = DrillAdvice {
+            worst: target.kind,
+            drill: target.row.drill.clone(),
+            harm: target.harm,
+            tried: 0,
+            tried_changes: Vec::new(),
+            remedy: None,
+            obstacle: None,
+            missing_inputs: Vec::new(),
+            general_remedy: None,
+        };
+
+        // Advice needs a drill that ran to its end, and whose harm is not due to a guessed library.
+        if target.row.whole_harm().is_some() {
+            advice.remedy = self.find_remedy(target, &mut advice)?;
+        } else {
+            advice.obstacle = Some(AdviceObstacle::NoFirmAnswer);
+            if target.row.library_dependence.is_some() {
+                advice.missing_inputs.push("--client");
+            }
+        }
+
+        // Without a server's file or a reply that shows `save`, the servers' settings are guesses.
+        // A search that rests on guesses must not conclude that no change helps.
+        let lacks_settings = self
+            .runs
+            .rehearsal
+            .deployment
+            .missing_source("save")
+            .is_some();
+        if let Some(remedy) = &mut advice.remedy {
+            remedy.has_unknowns = target
+                .row
+                .figures
+                .iter()
+                .any(|figures| !figures.is_understood);
+            advice.obstacle = None;
+        } else if lacks_settings || self.guesses_library(target) {
+            advice.remedy = Some(DrillRemedy::withheld(&advice));
+        }
+        Ok(advice)
+    }
+
+    /// An earlier change costs the reader nothing more, so new ones are only for the harm that it leaves.
+    fn find_remedy(
+        &mut self,
+        target: AdviceTarget<'_>,
+        advice: &mut DrillAdvice,
+    ) -> Result<Option<DrillRemedy>, Error> {
+        let row = self
+            .runs
+            .row_with_only(target.row.failover, &self.runs.earlier)?;
+        let Some((row, harm)) = row.as_deref().and_then(|row| Some((row, row.harm()?))) else {
+            advice.obstacle = Some(AdviceObstacle::NoFirmAnswer);
+            return Ok(None);
+        };
+        let effect = target.effect_of(&self.runs.earlier, harm);
+
+        // Any failover has some outage, whereas a planned one need not lose a single write.
+        let can_lose_nothing = target.kind == HarmKind::Loss && row.failover.is_hand_over();
+        let goal = if can_lose_nothing {
+            ChangeEffect::Complete
+        } else {
+            ChangeEffect::Most
+        };
+        if effect >= goal {
+            advice.obstacle = Some(AdviceObstacle::NotReproduced);
+        } else if let Some(remedy) = self.new_remedy(
+            AdviceTarget {
+                row,
+                harm,
+                ..target
+            },
+            advice,
+        )? {
+            return Ok(Some(remedy));
+        }
+
+        if effect < ChangeEffect::Partial {
+            return Ok(None);
+        }
+        self.earlier_remedy(target, effect)
+    }
+
+    /// Returns the first remedy that acts on a cause of the harm, and with which it has `effect`.
+    fn earlier_remedy(
+        &self,
+        target: AdviceTarget<'_>,
+        effect: ChangeEffect,
+    ) -> Result<Option<DrillRemedy>, Error> {
+        let symptoms = symptoms(target);
+        let mut count = 0;
+
+        for remedy in &self.remedies {
+            let own = &self.runs.earlier[count..count + remedy.changes.len()];
+            count += own.len();
+            if !own.iter().any(|change| change.addresses(&symptoms)) {
+                continue;
+            }
+
+            let so_far = &self.runs.earlier[..count];
+            if let Some(row) = self.runs.row_with_only(target.row.failover, so_far)?
+                && let Some(harm) = row.harm()
+                && target.effect_of(so_far, harm) >= effect
+            {
+                return Ok(Some(DrillRemedy {
+                    harm,
+                    is_partial: effect == ChangeEffect::Partial,
+                    ..remedy.clone()
+                }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Searches for further changes. `target` is the drill with the earlier ones.
+    fn new_remedy(
+        &mut self,
+        target: AdviceTarget<'_>,
+        advice: &mut DrillAdvice,
+    ) -> Result<Option<DrillRemedy>, Error> {
+        let drill = self.runs.trial(target.row.failover, Vec::new(), &[]);
+        let Some((drill, screening)) = drill.zip(HarmScreening::new(&self.runs, target)?) else {
+            advice.obstacle = Some(AdviceObstacle::NoModel);
+            return Ok(None);
+        };
+
+        let mut candidates = screening.server_changes(&drill);
+        candidates.extend(self.client_changes(target, &drill.plan, advice));
+        candidates.retain(|change| !self.runs.earlier.contains(change));
+        advice.tried = candidates.len();
+        advice.tried_changes = candidates
+            .iter()
+            .map(|change| change.phrase(&drill.plan))
+            .collect();
+
+        let mut experiment = DrillExperiment {
+            runs: &self.runs,
+            safety: &self.safety,
+            checked: Vec::new(),
+            screening,
+            target,
+            plan: &drill.plan,
+            candidates,
+            obstacle: None,
+        };
+        let Some(mut found) = search::find(&mut experiment)? else {
+            advice.obstacle = experiment.obstacle;
+            return Ok(None);
+        };
+
+        found.changes = in_order(&found.changes);
+        let mut checked = experiment.checked.into_iter();
+        let (_, findings) = checked
+            .find(|(changes, _)| *changes == found.changes)
+            .expect("they were confirmed");
+        self.recommend(target.row.failover, &found, &findings, &drill.plan, advice)
+            .map(Some)
+    }
+
+    fn guesses_library(&self, target: AdviceTarget<'_>) -> bool {
+        !self
+            .runs
+            .rehearsal
+            .possible_libraries(target.row.failover)
+            .is_empty()
+    }
+
+    /// Returns the recipes to try, and notes in `advice` what takes the place of a missing one.
+    fn client_changes(
+        &self,
+        target: AdviceTarget<'_>,
+        plan: &Plan,
+        advice: &mut DrillAdvice,
+    ) -> Vec<DrillChange> {
+        if self.guesses_library(target) {
+            if client::own_outage(target).is_some() {
+                advice.missing_inputs.push("--client");
+            }
+            return Vec::new();
+        }
+
+        advice.general_remedy = client::general_remedy(target, plan);
+        if target.harm.measured.loses_old_data && advice.is_for_loss() {
+            return Vec::new();
+        }
+        client::recipes(plan).map(DrillChange::Client).collect()
+    }
+
+    /// Adds confirmed changes to the report.
+    fn recommend(
+        &mut self,
+        drill: FailoverKind,
+        found: &ChangeProposal<DrillChange>,
+        findings: &SafetyFindings,
+        plan: &Plan,
+        advice: &mut DrillAdvice,
+    ) -> Result<DrillRemedy, Error> {
+        let harm = self
+            .runs
+            .measure(drill, &found.changes)?
+            .expect("they were confirmed");
+        let costs = self.costs(&found.changes, findings)?;
+
+        let mut set = self
+            .remedies
+            .last()
+            .map_or(Vec::new(), |remedy| remedy.set.clone());
+        let mut parts = Vec::new();
+        for change in &found.changes {
+            set.extend(change.overrides(plan));
+            parts.push(self.instructions(drill, change, plan, advice));
+            self.runs.earlier.push(change.clone());
+        }
+
+        let remedy = DrillRemedy {
+            set,
+            costs_at_extremes: findings.describe_light_costs(&costs),
+            costs,
+            untried_drills: findings.untried_drills.iter().copied().collect(),
+            untried_assumptions: findings.untried_assumptions.iter().copied().collect(),
+            is_partial: found.assessment.effect == ChangeEffect::Partial,
+            is_trade_off: found.assessment.has_price,
+            ..DrillRemedy::new(parts, harm)
+        };
+        self.remedies.push(remedy.clone());
+        Ok(remedy)
+    }
+
+    fn costs(
+        &self,
+        changes: &[DrillChange],
+        findings: &SafetyFindings,
+    ) -> Result<Vec<RemedyCost>, Error> {
+        let mut costs = Vec::new();
+        let as_assumed = findings
+            .costs
+            .iter()
+            .filter(|(case, _)| case.extreme.is_none());
+        for drill in as_assumed.map(|(case, _)| case.drill).dedup() {
+            if let Some(before) = self.runs.measure(drill, &[])?
+                && let Some(after) = self.runs.measure(drill, changes)?
+                && worsens(before.measured, after.measured)
+            {
+                let drill = drill.drill_name();
+                costs.push(RemedyCost {
+                    drill,
+                    before,
+                    after,
+                });
+            }
+        }
+        Ok(costs)
+    }
+
+    /// Returns the instructions for the next change, and notes the input that it lacks.
+    fn instructions(
+        &self,
+        drill: FailoverKind,
+        change: &DrillChange,
+        plan: &Plan,
+        advice: &mut DrillAdvice,
+    ) -> RecommendedChange {
+        let rehearsal = self.runs.rehearsal;
+        let condition = change.condition(rehearsal, &rehearsal.assumptions(drill));
+        if let Some(condition) = &condition {
+            advice.missing_inputs.push(condition.input);
+        }
+
+        // The steps start from the deployment that the earlier changes leave.
+        let current = self.runs.trial(drill, Vec::new(), &[]);
+        let current = current.as_ref().map_or(plan, |trial| &trial.plan);
+        RecommendedChange {
+            number: self.runs.earlier.len() + 1,
+            with: change.phrase(plan),
+            condition: condition.map(|condition| condition.describe()),
+            instructions: change.instructions(current),
+            needs_order: change.needs_order(),
+        }
+    }
+}

@@ -1,0 +1,295 @@
+//! The causes of a drill's harm, from the findings and the diagnosed outages of its runs.
+
+use std::ops::Range;
+
+use itertools::Itertools;
+use rebound_batch::explain::{ExplainedOutage, OutagePhase, OutagePhaseCause};
+use rebound_sim::results::{Cause, CheckId, Owner};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{NodeId, Persistence};
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::OutageLength;
+use rebound_trial::measure::MeasuredTrial;
+use rebound_trial::observation::TrialRun;
+use rebound_trial::platform::Platform;
+use rebound_trial::site::replicas_of;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::harm::{DrillHarm, SECOND};
+
+/// The last part of an outage without a recovery. Its obstacle is the one that would have stayed.
+const FINAL_PART_NS: u64 = 10 * SECOND;
+
+/// The cause of a loss or an outage.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum RiskCause {
+    /// A node restarted without the writes. If `is_copied`, it stayed the primary of running replicas.
+    Restart {
+        source: RestartSource,
+        is_copied: bool,
+    },
+    /// A node that lacked the data became the primary.
+    StalePrimary,
+    /// The old primary accepted writes that its successor did not get.
+    TwoPrimaries,
+    /// The primary died before it had replicated the writes.
+    Unreplicated,
+    /// One shard had more promotions than the drill's faults explain.
+    RepeatedFailovers { promotions: usize },
+    /// The hosts of all nodes were down together.
+    SharedHost,
+    /// The primary has no replica.
+    NoReplica,
+    /// There is no Sentinel, cluster or managed service.
+    NoAutomaticFailover,
+    /// The quorum exceeds the number of Sentinels.
+    ImpossibleQuorum { quorum: usize, sentinels: usize },
+    /// Fewer than three primaries have slots, and so a vote.
+    FewVoters { voters: usize },
+    /// The main phase of the outage, with the servers' setting that governs it.
+    Obstacle {
+        clause: String,
+        setting: Option<String>,
+        is_of_client: bool,
+    },
+    /// A mistake in the inputs that no run reproduces, with its fix.
+    Mistake { text: String },
+}
+
+/// The data with which a node restarts.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RestartSource {
+    NoVolume,
+    NothingSaved,
+    Snapshot,
+    AppendOnlyFile,
+}
+
+impl RestartSource {
+    fn of(plan: &Plan, index: usize) -> RestartSource {
+        let config = &plan.nodes[index].config;
+        let own = plan.written["nodes"][index]["config"].get("persistence");
+        let persistence = own.unwrap_or(&plan.written["config"]["persistence"]);
+        let never_saves = config
+            .save
+            .as_ref()
+            .is_some_and(|points| points.to_string().is_empty());
+
+        if persistence == "no-volume" {
+            Self::NoVolume
+        } else if config.persistence == Persistence::None {
+            Self::NothingSaved
+        } else if config.appendonly || config.persistence == Persistence::Everything {
+            Self::AppendOnlyFile
+        } else if never_saves {
+            Self::NothingSaved
+        } else {
+            Self::Snapshot
+        }
+    }
+}
+
+/// The causes in the worst runs of a drill. Each is null if the runs do not show one.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct DrillCauses {
+    /// The cause of the lost writes.
+    pub loss: Option<RiskCause>,
+    /// The cause of the outage, or of a missing failover.
+    pub outage: Option<RiskCause>,
+    /// The most promotions in one shard, if the drill's faults do not explain them.
+    pub repeated_failovers: Option<usize>,
+    /// True if a replica should have been promoted, and none was.
+    pub lacks_failover: bool,
+    /// The nanoseconds for which the fault itself rules out any service.
+    pub imposed_outage_ns: u64,
+}
+
+impl DrillCauses {
+    /// Examines the `trials` of all seeds and positions, of which there is at least one.
+    pub(crate) fn find(drill: FailoverKind, trials: &[&MeasuredTrial]) -> DrillCauses {
+        let imposed = if drill == FailoverKind::AllPodsRestart {
+            trials[0].runs[0].plan.nodes[0].config.boot
+        } else {
+            drill.imposed_outage()
+        };
+
+        // `rev` makes `max_by_key` pick the first among equals.
+        let all = || trials.iter().rev();
+        let worst_loss = all().max_by_key(|trial| {
+            (
+                trial.figures.loses_old_data,
+                DrillHarm::of_trial(trial).lost_span_ns,
+            )
+        });
+        let worst_outage = all().max_by_key(|trial| trial.figures.outage().severity());
+
+        DrillCauses {
+            loss: worst_loss.and_then(|trial| of_loss(drill, trial)),
+            outage: worst_outage.and_then(|trial| of_outage(trial, imposed.0)),
+            repeated_failovers: all()
+                .filter_map(|trial| repeated_failovers(drill, &trial.runs[0]))
+                .max(),
+            lacks_failover: all().any(|trial| lacks_failover(trial)),
+            imposed_outage_ns: imposed.0,
+        }
+    }
+}
+
+fn has_promotion(trial: &MeasuredTrial) -> bool {
+    trial
+        .runs
+        .iter()
+        .any(|run| !run.extent.promotions.is_empty())
+}
+
+fn lacks_failover(trial: &MeasuredTrial) -> bool {
+    trial.intent.moves_primary && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
+}
+
+fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
+    // A rollout can stop each new primary in turn.
+    let expected = if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
+        run.plan.nodes.len()
+    } else if drill == FailoverKind::Failback {
+        2
+    } else {
+        1
+    };
+
+    let shards = run
+        .extent
+        .promotions
+        .iter()
+        .map(|node| run.plan.shard_of(*node));
+    let (most, _) = shards.sorted().dedup_with_count().max()?;
+    (most > expected).then_some(most)
+}
+
+fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
+    let run = trial.runs.iter().find(|run| run.report.writes.lost > 0)?;
+    let oldest = run.finding(CheckId::LostWrite)?;
+    let is_old = trial.figures.loses_old_data;
+    if !is_old && let Some(promotions) = repeated_failovers(drill, run) {
+        return Some(RiskCause::RepeatedFailovers { promotions });
+    }
+
+    // The oldest write explains a loss of old data, and the most frequent cause any other.
+    let counts = run.report.causes.get(CheckId::LostWrite.name())?;
+    let (most_frequent, _) = counts.iter().max_by_key(|(_, count)| count.findings)?;
+    let name = if is_old { &oldest.cause } else { most_frequent };
+    let cause = Cause::named(CheckId::LostWrite, name)?;
+    let is_failover = matches!(cause, Cause::TwoHistories | Cause::Promotion | Cause::Force);
+
+    if cause == Cause::Restart {
+        let mut nodes = run.plan.nodes.iter();
+        let node = nodes.position(|node| oldest.node.as_ref() == Some(&node.name));
+        let restarts_all = drill.is_rolling()
+            || drill == FailoverKind::AllPodsRestart
+            || run.extent.has_lost_all_hosts;
+        Some(RiskCause::Restart {
+            source: RestartSource::of(&run.plan, node.unwrap_or(0)),
+            is_copied: has_replica(&run.plan) && !restarts_all && !has_promotion(trial),
+        })
+    } else if cause == Cause::Snapshot || (is_old && (is_failover || cause == Cause::Crash)) {
+        Some(RiskCause::StalePrimary)
+    } else if is_failover {
+        Some(RiskCause::TwoPrimaries)
+    } else {
+        (cause == Cause::Crash).then_some(RiskCause::Unreplicated)
+    }
+}
+
+/// A drill strikes the first node.
+fn has_replica(plan: &Plan) -> bool {
+    replicas_of(plan, NodeId(0)).next().is_some()
+}
+
+fn of_outage(trial: &MeasuredTrial, imposed_ns: u64) -> Option<RiskCause> {
+    let length = trial.figures.outage();
+    let first = &trial.runs[0];
+    let waits_for_node = length == OutageLength::UntilRestarted && !has_promotion(trial);
+    if (waits_for_node || lacks_failover(trial))
+        && let Some(cause) = of_topology(first)
+    {
+        return Some(cause);
+    }
+
+    let (run, outage) = trial
+        .runs
+        .iter()
+        .flat_map(|run| run.outages.iter().map(move |outage| (run, outage)))
+        .max_by_key(|(_, outage)| (!outage.ended, outage.length_ns()))?;
+    let before = |end: u64| end.saturating_sub(FINAL_PART_NS)..end;
+    let period = if length.ends_with_fault() {
+        before(run.plan.limits.heal_at.0.min(outage.until_ns))
+    } else if length.needs_repair() {
+        before(run.plan.limits.load_until.0)
+    } else {
+        outage.since_ns + imposed_ns..outage.until_ns
+    };
+
+    let phase = main_phase(outage, period).or_else(|| main_phase(outage, 0..u64::MAX))?;
+    let is_of_client = phase.owner == Some(Owner::Client);
+    // A reader would take a preset's parameter for an option of the library.
+    let setting = if phase.cause == OutagePhaseCause::NoPrimary {
+        phase.setting.clone()
+    } else {
+        None
+    };
+    Some(RiskCause::Obstacle {
+        clause: phase.why.clone(),
+        setting,
+        is_of_client,
+    })
+}
+
+/// Returns the reason why no run of this deployment could have failed over.
+fn of_topology(run: &TrialRun) -> Option<RiskCause> {
+    let plan = &run.plan;
+    if Platform::of(plan).is_some() {
+        return (!has_replica(plan)).then_some(RiskCause::NoReplica);
+    }
+
+    if let Some(cluster) = &plan.cluster {
+        let voters = cluster
+            .slots
+            .iter()
+            .filter(|slots| !slots.is_empty())
+            .count();
+        if voters < 3 {
+            return Some(RiskCause::FewVoters { voters });
+        }
+    }
+
+    let sentinels = plan.sentinels().count();
+    if !has_replica(plan) {
+        Some(RiskCause::NoReplica)
+    } else if sentinels == 0 && plan.cluster.is_none() {
+        Some(RiskCause::NoAutomaticFailover)
+    } else if sentinels > 0 && plan.lowest_quorum() as usize > sentinels {
+        let quorum = plan.lowest_quorum() as usize;
+        Some(RiskCause::ImpossibleQuorum { quorum, sentinels })
+    } else {
+        run.extent
+            .has_lost_all_hosts
+            .then_some(RiskCause::SharedHost)
+    }
+}
+
+/// Returns a phase with the obstacle that takes the most of `period`.
+fn main_phase(outage: &ExplainedOutage, period: Range<u64>) -> Option<&OutagePhase> {
+    let overlap = |phase: &OutagePhase| {
+        let end = period.end.min(phase.since_ns + phase.length_ns);
+        end.saturating_sub(period.start.max(phase.since_ns))
+    };
+
+    let phases = outage.phases.iter().filter(|phase| overlap(phase) > 0);
+    let phases = phases.sorted_by_key(|phase| &phase.why).collect_vec();
+    let longest = phases
+        .chunk_by(|phase, next| phase.why == next.why)
+        .max_by_key(|alike| alike.iter().copied().map(overlap).sum::<u64>())?;
+    longest.iter().copied().max_by_key(|phase| overlap(phase))
+}

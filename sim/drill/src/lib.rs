@@ -1,0 +1,34 @@
+//! The drills of one deployment, behind `rebound drill` and `rebound init`.
+//! This crate is internal to Rebound, and has no stable API.
+//!
+//! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
+//! 2. `batch` runs a `sample` of each. Its `outcome` has the `harm`, the `cause` and the `evidence`.
+//! 3. `risk` joins the drills that have one cause, and ranks them by harm.
+//! 4. `advice` finds a change for each risk, on top of the earlier changes.
+//! 5. `sensitivity` varies the assumptions.
+
+#[doc(hidden)]
+pub mod advice;
+#[doc(hidden)]
+pub mod batch;
+#[doc(hidden)]
+pub mod cause;
+#[doc(hidden)]
+pub mod evidence;
+mod guess;
+#[doc(hidden)]
+pub mod harm;
+#[doc(hidden)]
+pub mod outcome;
+#[doc(hidden)]
+pub mod preparation;
+#[doc(hidden)]
+pub mod rehearsal;
+#[doc(hidden)]
+pub mod risk;
+#[doc(hidden)]
+pub mod sample;
+#[doc(hidden)]
+pub mod sensitivity;
+#[doc(hidden)]
+pub mod settings;

@@ -1,0 +1,506 @@
+//! The result of each drill: a row of the table, and a part of the exit code.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use rebound_batch::Error;
+use rebound_batch::explain::caveats::run_caveats;
+use rebound_import::drill::START;
+use rebound_sim::results::{Cause, Owner, Verdict};
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
+use rebound_trial::judge::{
+    ReasonKind, TrialJudgement, TrialReason, TrialResult, judge, result_cell,
+};
+use rebound_trial::limits::LimitKind;
+use rebound_trial::measure::{MeasuredTrial, Trial};
+use rebound_trial::whole_run::ProgramHabits;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::cause::DrillCauses;
+use crate::evidence::DrillEvidence;
+use crate::harm::{DrillHarm, SECOND};
+use crate::sample::DrillSample;
+use crate::settings::{DrillCommand, RehearsalSettings};
+
+/// Returns the verdict of the worst result. For `init` without limits, any finding counts as well.
+pub fn verdict(drills: &[DrillOutcome], settings: &RehearsalSettings) -> Verdict {
+    let counts_findings = settings.command == DrillCommand::Init && !settings.limits.is_given();
+    if counts_findings
+        && drills
+            .iter()
+            .any(|drill| drill.verdict == Some(Verdict::Flagged))
+    {
+        return Verdict::Flagged;
+    }
+
+    match drills.iter().map(|drill| drill.result).max() {
+        // If no drill fits, nothing was tested.
+        Some(worst) => worst.unwrap_or(TrialResult::NotTested).verdict(),
+        None => Verdict::Clean,
+    }
+}
+
+/// The result of one drill.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DrillOutcome {
+    /// The value of `--drill` that writes its scenario.
+    pub drill: String,
+    /// Its name in the catalogue, and in `rebound test` if that has it.
+    pub failover: FailoverKind,
+    /// The fault, in a sentence or two. Null if it did not run.
+    pub description: Option<String>,
+    /// The verdict of `rebound run` on its scenario. Null if the drill does not fit the deployment.
+    verdict: Option<Verdict>,
+    /// The result. Null if the drill does not fit.
+    pub result: Option<TrialResult>,
+    /// The result with its checks and its harm.
+    pub summary: String,
+    /// The same with only its first check, and without the harm that has a column.
+    pub short_summary: String,
+    /// The reason why it did not run, or has no firm answer.
+    pub reason: Option<String>,
+    /// Null if it did not run.
+    pub figures: Option<DrillFigures>,
+    /// The causes of its harm.
+    #[serde(default)]
+    pub causes: DrillCauses,
+    /// The runs, of which the other fields describe the worst.
+    pub sample: DrillSample,
+    /// The frequency of that worst case, and the choice of servers, as sentences.
+    pub notes: Vec<String>,
+    /// The runs that decide the row, the most important first.
+    #[serde(default)]
+    pub evidence: Vec<DrillEvidence>,
+    /// Present if the answer depends on a guessed library. The figures and the runs are then those
+    /// of clients that retry promptly.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub library_dependence: Option<LibraryDependence>,
+}
+
+/// The effect of a client library that no input names.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct LibraryDependence {
+    /// A library with which the drill has another answer.
+    pub library: String,
+    /// That answer, in the words of `summary`.
+    pub summary: String,
+    /// The answer with the guessed library.
+    pub guessed_harm: DrillHarm,
+    /// True if the drill fails with some clients and not with others, which makes it inconclusive.
+    pub decides_result: bool,
+}
+
+/// The effect of a drill on the application.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct DrillFigures {
+    /// The longest time for which a client was not served, in nanoseconds.
+    outage_ns: u64,
+    /// The nanoseconds from the drill's start until that outage ended. Null if it never did.
+    recovery_ns: Option<u64>,
+    #[serde(flatten)]
+    pub harm: DrillHarm,
+    /// The checks that have findings.
+    findings: Vec<String>,
+    /// The same by the findings' owners. Those of `client` can concern a guessed library.
+    owners: BTreeMap<String, Vec<String>>,
+    /// False if the run stopped early or missed a step. The figures are then lower bounds.
+    pub is_complete: bool,
+    /// False if a count of zero lost writes would only mean that they were not judged.
+    knows_lost_writes: bool,
+    /// False if its scenario has unknowns.
+    pub is_understood: bool,
+    /// False if the drill has unknowns, or did not finish.
+    is_conclusive: bool,
+    /// The limits that it exceeds, as options.
+    pub exceeds: Vec<String>,
+}
+
+impl DrillFigures {
+    pub fn exceeds(&self, kind: LimitKind) -> bool {
+        self.exceeds
+            .iter()
+            .any(|limit| limit.starts_with(kind.option()))
+    }
+
+    /// Returns the checks whose findings the clients own.
+    pub fn client_findings(&self) -> &[String] {
+        self.owners
+            .get(Owner::Client.name())
+            .map_or(&[], Vec::as_slice)
+    }
+
+    fn new(measured: &MeasuredTrial, judgement: &TrialJudgement) -> DrillFigures {
+        // The first run is the drill itself. Any others repeat it with a longer fault.
+        let run = &measured.runs[0];
+        let figures = measured.figures;
+
+        let mut owners = BTreeMap::<String, Vec<String>>::new();
+        let owned_checks = run
+            .report
+            .findings
+            .iter()
+            .filter(|finding| !finding.check.is_inconclusive())
+            .map(|finding| (finding.owner().name(), finding.check.name()))
+            .unique();
+        for (owner, check) in owned_checks {
+            owners.entry(owner.into()).or_default().push(check.into());
+        }
+
+        // Recovery is counted from the start of the drill to the end of the longest outage.
+        let recovery_ns = figures.recovered.then(|| {
+            let mut outages = measured.runs.iter().flat_map(|run| &run.outages);
+            let longest = outages.find(|outage| outage.length_ns() == figures.outage_ns);
+            longest.map_or(0, |outage| outage.until_ns.saturating_sub(START * SECOND))
+        });
+
+        let mut exceeds = Vec::new();
+        for reason in judgement.reasons(TrialResult::Failed) {
+            if let TrialReason::Limit(unmet) = reason {
+                exceeds.push(format!("{} {}", unmet.kind.option(), unmet.limit));
+            }
+        }
+
+        // That a deployment stays down for want of a failover is a firm answer.
+        let stays_down = figures.outage().needs_repair();
+        let is_conclusive =
+            doubts(judgement).all(|doubt| stays_down && doubt.kind() == ReasonKind::NoFailover);
+
+        DrillFigures {
+            outage_ns: figures.outage_ns,
+            recovery_ns,
+            harm: DrillHarm::of_trial(measured),
+            findings: run.report.found().map(str::to_owned).collect(),
+            owners,
+            is_complete: run.is_complete(),
+            is_understood: !run
+                .report
+                .causes
+                .values()
+                .any(|causes| causes.contains_key(Cause::UnknownInput.name())),
+            knows_lost_writes: figures.lost_writes.is_some(),
+            is_conclusive,
+            exceeds,
+        }
+    }
+}
+
+/// Returns the reasons why a drill has no firm answer.
+fn doubts(judgement: &TrialJudgement) -> impl Iterator<Item = &TrialReason> {
+    judgement
+        .remarks
+        .iter()
+        .filter(|remark| remark.result.verdict() == Verdict::Inconclusive)
+        .map(|remark| &remark.reason)
+}
+
+/// Returns the result with its first check or its main harm, and the harm that has no column.
+fn short_summary(
+    result: TrialResult,
+    judgement: &TrialJudgement,
+    figures: FailoverFigures,
+) -> String {
+    let mut harms = Vec::new();
+    // The column of lost writes does not show that they include old data.
+    if result == TrialResult::Harm || figures.loses_old_data {
+        harms = judgement.harms(figures);
+        harms.truncate(1);
+    }
+
+    let without_column = FailoverFigures {
+        duplicates: figures.duplicates,
+        lost_messages: figures.lost_messages,
+        probe_lost_writes: figures.probe_lost_writes && figures.lost_writes < Some(1),
+        recovered: true,
+        ..FailoverFigures::default()
+    };
+    harms.extend(judgement.harms(without_column));
+
+    let check = judgement.deciding_names().first().copied().unwrap_or("");
+    result_cell(result, check, &harms.into_iter().unique().collect_vec())
+}
+
+impl DrillOutcome {
+    /// Returns the row of a drill without a run. It has no result if it does not fit.
+    pub fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+        let word = result.map_or("skipped", TrialResult::word);
+        DrillOutcome {
+            drill: drill.drill_name().to_owned(),
+            failover: drill,
+            description: None,
+            verdict: result.map(TrialResult::verdict),
+            result,
+            summary: word.to_owned(),
+            short_summary: word.to_owned(),
+            reason: Some(reason.to_owned()),
+            figures: None,
+            causes: DrillCauses::default(),
+            sample: DrillSample::default(),
+            notes: Vec::new(),
+            evidence: Vec::new(),
+            library_dependence: None,
+        }
+    }
+
+    /// Runs a drill. Its row has the worst result, and the worst value of each figure.
+    ///
+    /// A position is one variant of the drill, such as which pod is the primary. `positions` pairs
+    /// each value of `--position` with its trial.
+    pub fn measure(
+        drill: FailoverKind,
+        positions: &[(usize, Trial)],
+        settings: &RehearsalSettings,
+    ) -> Result<DrillOutcome, Error> {
+        if let Some(why) = positions.iter().find_map(|(_, trial)| trial.obstacle()) {
+            return Ok(Self::not_run(drill, Some(TrialResult::Inconclusive), &why));
+        }
+
+        let mut runs = Vec::new();
+        let sample = DrillSample::take(drill, positions, settings, |measured| {
+            runs.push((Self::of_run(drill, &measured, settings), measured));
+        })?;
+
+        let trials = runs
+            .iter()
+            .map(|(row, run)| (&row.evidence[..], run.figures.into()));
+        let evidence = DrillEvidence::decisive(&trials.collect_vec());
+        let causes = DrillCauses::find(drill, &runs.iter().map(|(_, run)| run).collect_vec());
+
+        // The worst run represents the drill. `rev` makes that the first among equals.
+        let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
+            (
+                row.result,
+                DrillHarm::from(run.figures).loss(),
+                run.figures.outage().severity(),
+            )
+        });
+        let ((_, worst), harm) = worst
+            .zip(sample.worst())
+            .expect("a drill that fits has a position");
+        worst.figures = harm.measured;
+        let mut row = Self::of_run(drill, worst, settings);
+        if let Some(figures) = &mut row.figures {
+            figures.harm = harm;
+        }
+
+        // The row is flagged, incomplete or inconclusive if any run is.
+        for (other, _) in runs {
+            if other.verdict == Some(Verdict::Flagged) {
+                row.verdict = other.verdict;
+            }
+            row.reason = row.reason.or(other.reason);
+            if let Some(merged) = &mut row.figures
+                && let Some(figures) = other.figures
+            {
+                merged.is_complete &= figures.is_complete;
+                merged.is_conclusive &= figures.is_conclusive;
+                if figures.outage_ns == merged.outage_ns {
+                    merged.recovery_ns = merged.recovery_ns.and(figures.recovery_ns);
+                }
+            }
+        }
+
+        row.notes = sample.describe();
+        row.causes = causes;
+        row.sample = sample;
+        row.evidence = evidence;
+        Ok(row)
+    }
+
+    fn of_run(
+        drill: FailoverKind,
+        measured: &MeasuredTrial,
+        settings: &RehearsalSettings,
+    ) -> DrillOutcome {
+        let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
+        let report = &measured.runs[0].report;
+        let caveat = run_caveats(report).into_iter().next();
+        // A drill begins at `START` seconds, once clients, replicas and Sentinels have connected.
+        if report.stopped.is_some() && report.virtual_ns < START * SECOND {
+            let row = inconclusive(&format!(
+                "The drill never began. {}",
+                caveat.unwrap_or_default()
+            ));
+            return DrillOutcome {
+                verdict: Some(report.verdict),
+                ..row
+            };
+        }
+
+        let facts = measured.facts(ProgramHabits::default());
+        let stays_down = facts.figures.outage().needs_repair();
+        let judgement = judge(&facts, &settings.policy(drill, stays_down));
+        let mut result = judgement.result();
+
+        // Without limits, `drill` fails for the harm that nobody accepts by default.
+        let is_grave = stays_down || DrillHarm::from(facts.figures).loses_writes();
+        if is_grave && settings.command == DrillCommand::Drill && !settings.limits.is_given() {
+            result = TrialResult::Failed;
+        }
+        let checks = judgement.deciding_names().join(", ");
+
+        DrillOutcome {
+            description: measured.runs[0].plan.written["description"]
+                .as_str()
+                .map(Into::into),
+            verdict: Some(report.verdict),
+            short_summary: short_summary(result, &judgement, facts.figures),
+            summary: result_cell(result, &checks, &judgement.harms(facts.figures)),
+            reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),
+            figures: Some(DrillFigures::new(measured, &judgement)),
+            evidence: DrillEvidence::of_trial(measured, &judgement),
+            ..Self::not_run(drill, Some(result), "")
+        }
+    }
+
+    /// Lists the checks that the guessed library failed, although they decide nothing in this row.
+    pub fn keep_client_findings(&mut self, guessed: &DrillOutcome) {
+        let client = Owner::Client.name();
+        if let Some((figures, guessed)) = self.figures.as_mut().zip(guessed.figures.as_ref())
+            && let Some(checks) = guessed.owners.get(client)
+        {
+            figures.owners.insert(client.to_owned(), checks.clone());
+            figures.findings = figures
+                .findings
+                .iter()
+                .chain(checks)
+                .unique()
+                .cloned()
+                .collect();
+        }
+    }
+
+    /// Marks a row that was measured with prompt clients in place of a guessed library.
+    pub fn depend_on_library(&mut self, dependence: LibraryDependence) {
+        let LibraryDependence {
+            library, summary, ..
+        } = &dependence;
+        self.notes.push(format!(
+            "If your library is {library}, the row is \"{summary}\"."
+        ));
+
+        if dependence.decides_result {
+            self.result = Some(TrialResult::Inconclusive);
+            self.summary = result_cell(TrialResult::Inconclusive, "library", &[]);
+            self.short_summary.clone_from(&self.summary);
+            self.reason.get_or_insert_with(|| {
+                "The result depends on the client library (--client).".to_owned()
+            });
+            if let Some(figures) = &mut self.figures {
+                figures.is_conclusive = false;
+                figures.exceeds.clear();
+            }
+        }
+        self.library_dependence = Some(dependence);
+    }
+
+    pub fn harm(&self) -> Option<DrillHarm> {
+        self.figures.as_ref().map(|figures| figures.harm)
+    }
+
+    /// Returns the harm of a drill that ran to its end, as a basis for advice.
+    pub fn whole_harm(&self) -> Option<DrillHarm> {
+        let figures = self.figures.as_ref()?;
+        if !figures.is_complete {
+            return None;
+        }
+
+        // Changes are tried with the guessed library, and must not cure a harm that only it has.
+        match &self.library_dependence {
+            Some(dependence) if dependence.guessed_harm.differs_from(figures.harm) => None,
+            Some(dependence) => Some(dependence.guessed_harm),
+            None => Some(figures.harm),
+        }
+    }
+
+    /// Returns whether the drill fits, but has no conclusive answer.
+    pub fn is_open(&self) -> bool {
+        self.verdict.is_some()
+            && !self
+                .figures
+                .as_ref()
+                .is_some_and(|figures| figures.is_conclusive)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_engine::Duration;
+    use rebound_sim::scenario::parse;
+    use rebound_trial::catalogue::FailoverIntent;
+    use rebound_trial::figures::OutageLength;
+    use rebound_trial::limits::HarmLimits;
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    /// Crashes a lone server for 10 s.
+    fn crash(load_until: &str, budget: Value) -> (DrillOutcome, Verdict) {
+        let scenario = json!({
+            "name": "drill", "nodes": [{"name": "a"}], "config": {"persistence": "everything"}, "budget": budget,
+            "clients": [{"name": "app-writer", "policy": "ioredis", "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "1s"}}}}],
+            "timeline": [{"at": "20s", "do": {"crash": {"node": "a", "restart_after": "10s"}}}],
+            "phases": {"faults_until": "31s", "load_until": load_until, "settle_within": "5s"},
+        });
+        let plan = parse(&scenario.to_string(), "drill").unwrap();
+        let run = Trial {
+            behaviour: plan.behaviour,
+            plan: plan.into(),
+            intent: FailoverIntent {
+                moves_primary: false,
+                is_custom: false,
+                arbitrary_length: Some(Duration::secs(10)),
+            },
+        };
+        let limits = HarmLimits {
+            outage: Some(Duration::secs(60)),
+            ..HarmLimits::default()
+        };
+        let settings = RehearsalSettings {
+            command: DrillCommand::Drill,
+            limits,
+            excuses_imposed_outage: false,
+            seeds: Some(1),
+            threads: 1,
+            servers: None,
+            pinned: None,
+            find_server: || None,
+            is_interrupted: || false,
+        };
+        let outcome = DrillOutcome::measure(FailoverKind::Crash, &[(0, run)], &settings).unwrap();
+        (outcome.clone(), verdict(&[outcome], &settings))
+    }
+
+    #[test]
+    fn only_a_longer_run_shows_that_an_outage_needs_the_restart() {
+        let (outcome, verdict) = crash("40s", json!({}));
+        assert_eq!(
+            outcome.harm().unwrap().outage(),
+            OutageLength::UntilRestarted
+        );
+        assert_eq!(verdict, Verdict::Flagged);
+
+        // No scenario may last over an hour.
+        let (outcome, verdict) = crash("3590s", json!({}));
+        assert!(matches!(
+            outcome.harm().unwrap().outage(),
+            OutageLength::AtLeastNs(_)
+        ));
+        assert_eq!(verdict, Verdict::Inconclusive);
+    }
+
+    #[test]
+    fn a_drill_that_stops_early_has_no_zero_and_gets_no_advice() {
+        let (outcome, verdict) = crash("3000s", json!({"max_events": 2000}));
+
+        assert_eq!(outcome.summary, "not tested; down for at least 12.5s");
+        assert_eq!(
+            outcome.harm().unwrap().measured.read_outage,
+            Some(OutageLength::AtLeastNs(0))
+        );
+        assert!(outcome.whole_harm().is_none());
+        assert_eq!(verdict, Verdict::Inconclusive);
+    }
+}

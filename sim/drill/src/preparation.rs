@@ -1,0 +1,191 @@
+//! Builds the selected drills, and collects their notes.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use itertools::Itertools;
+use rebound_import::drill::{DrillError, guessed_library};
+use rebound_import::notes::ImportNotes;
+use rebound_import::variation::AssumedRange;
+use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::measure::Trial;
+
+use crate::rehearsal::Rehearsal;
+
+/// A value of `--drill`.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum DrillSelection {
+    One(FailoverKind),
+    All,
+    Extended,
+}
+
+impl DrillSelection {
+    fn includes(self, drill: FailoverKind, is_managed: bool) -> bool {
+        // `PlannedReadonly` is the maintenance of a managed service.
+        let is_offered = is_managed || drill != FailoverKind::PlannedReadonly;
+        match self {
+            Self::One(named) => named == drill,
+            Self::All => is_offered && drill.is_default_in(Init),
+            Self::Extended => is_offered && drill.is_extended_in(Init),
+        }
+    }
+}
+
+/// A drill with the assumptions to vary, or the reason why it does not fit.
+pub type PreparedDrill = (FailoverKind, Result<(Trial, Vec<AssumedRange>), DrillError>);
+
+/// The selected drills, before any has run.
+pub struct DrillPreparation {
+    pub drills: Vec<PreparedDrill>,
+    /// The scenario of the first named drill, or else that of `primary-crash`.
+    pub plan: Arc<Plan>,
+    /// The notes of the inputs and of all drills.
+    pub notes: ImportNotes,
+    /// The preset that the importer has given to clients whose library no input names.
+    pub guessed_library: Option<String>,
+    /// The drills that fit, but that a table of several drills does not have.
+    pub left_out: Vec<FailoverKind>,
+    pub script_files: Option<BTreeMap<PathBuf, String>>,
+}
+
+impl DrillPreparation {
+    /// Builds the drills of `selection`, or the default drill of `init` if that is empty.
+    ///
+    /// # Errors
+    /// If a drill that the user has asked for does not fit the deployment.
+    pub fn new(
+        rehearsal: &Rehearsal<'_>,
+        selection: &[DrillSelection],
+    ) -> Result<Self, DrillError> {
+        let required = required_drills(rehearsal, selection);
+        let mut collector = DrillNoteCollector {
+            rehearsal,
+            notes: rehearsal.notes.clone(),
+            fixed_assumptions: Vec::new(),
+            guessed_library: None,
+            script_files: None,
+        };
+        let (first, _) = collector.prepare(required[0])?;
+        for drill in &required[1..] {
+            collector.prepare(*drill)?;
+        }
+
+        let is_managed = rehearsal.deployment.platform.is_some();
+        let drills = FailoverKind::all_of(Init)
+            .filter(|drill| {
+                required.contains(drill)
+                    || selection
+                        .iter()
+                        .any(|part| part.includes(*drill, is_managed))
+            })
+            .map(|drill| (drill, collector.prepare(drill)))
+            .collect_vec();
+
+        let mut notes = collector.notes;
+        notes.remove_repetitions();
+        notes.assumptions = name_drills(notes.assumptions, &collector.fixed_assumptions);
+        if !selection.is_empty() {
+            notes.unknowns.retain(|unknown| {
+                drills
+                    .iter()
+                    .any(|(drill, _)| unknown.scope.includes(*drill))
+            });
+        }
+
+        Ok(DrillPreparation {
+            left_out: left_out(rehearsal, &drills),
+            drills,
+            plan: first.plan,
+            notes,
+            guessed_library: collector.guessed_library,
+            script_files: collector.script_files,
+        })
+    }
+}
+
+/// Returns the drills that must fit the deployment. There is at least one.
+fn required_drills(rehearsal: &Rehearsal<'_>, selection: &[DrillSelection]) -> Vec<FailoverKind> {
+    use FailoverKind::{Crash, PlannedFailover, RollingUpgrade};
+
+    let mut drills = selection
+        .iter()
+        .map(|part| match part {
+            DrillSelection::One(drill) => *drill,
+            DrillSelection::All | DrillSelection::Extended => Crash,
+        })
+        .collect_vec();
+    if rehearsal.options.to.is_some() {
+        drills.push(RollingUpgrade);
+    }
+
+    // A single server has no planned failover.
+    if drills.is_empty() {
+        let can_hand_over = rehearsal.build(PlannedFailover, &[]).is_ok();
+        drills.push(if can_hand_over {
+            PlannedFailover
+        } else {
+            Crash
+        });
+    }
+    drills
+}
+
+struct DrillNoteCollector<'a> {
+    rehearsal: &'a Rehearsal<'a>,
+    notes: ImportNotes,
+    /// The assumptions without a range of values, each with the name of a drill that makes it.
+    fixed_assumptions: Vec<(String, &'static str)>,
+    guessed_library: Option<String>,
+    script_files: Option<BTreeMap<PathBuf, String>>,
+}
+
+impl DrillNoteCollector<'_> {
+    fn prepare(&mut self, drill: FailoverKind) -> Result<(Trial, Vec<AssumedRange>), DrillError> {
+        let (mut built, mut notes) = self.rehearsal.build(drill, &[])?;
+        self.guessed_library = guessed_library(&built.plan.written).map(str::to_owned);
+        if self.rehearsal.options.has_scripts {
+            let scripted = rebound_import::scripts::export(self.rehearsal.deployment, &built)?;
+            built.plan = scripted.plan;
+            self.script_files = Some(scripted.files);
+        }
+
+        let ranges = std::mem::take(&mut notes.ranges);
+        for text in &notes.assumptions {
+            if ranges.iter().all(|range| range.text != *text) {
+                self.fixed_assumptions
+                    .push((text.clone(), drill.drill_name()));
+            }
+        }
+
+        self.notes.ranges.extend(ranges.iter().cloned());
+        self.notes.merge(notes);
+        Ok((self.rehearsal.prepare(built), ranges))
+    }
+}
+
+fn left_out(rehearsal: &Rehearsal<'_>, prepared: &[PreparedDrill]) -> Vec<FailoverKind> {
+    if prepared.len() == 1 {
+        return Vec::new();
+    }
+
+    FailoverKind::all_of(Init)
+        .filter(|drill| prepared.iter().all(|(selected, _)| selected != drill))
+        .filter(|drill| rehearsal.build(*drill, &[]).is_ok())
+        .collect()
+}
+
+/// Puts the names of its drills before each assumption that only some drills make.
+fn name_drills(mut assumptions: Vec<String>, uses: &[(String, &str)]) -> Vec<String> {
+    let total = uses.iter().unique_by(|(_, drill)| drill).count();
+    for text in &mut assumptions {
+        let uses_of_text = uses.iter().filter(|(used, _)| used == text);
+        let drills = uses_of_text.map(|(_, drill)| *drill).unique().collect_vec();
+        if (1..total).contains(&drills.len()) {
+            *text = format!("{}: {text}", drills.join(", "));
+        }
+    }
+    assumptions
+}

@@ -1,0 +1,277 @@
+//! The risks of a deployment: the harms of its drills, joined by cause, the worst first.
+
+mod words;
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use rebound_import::notes::KnownProblem;
+use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::LONG_OUTAGE;
+use rebound_trial::limits::LimitKind;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::cause::{DrillCauses, RiskCause};
+use crate::harm::DrillHarm;
+use crate::outcome::DrillOutcome;
+
+/// A kind of harm, the worst first.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum RiskKind {
+    /// A mistake breaks the deployment in a way that no run reproduces.
+    Misconfigured,
+    /// Writes from long before the fault are lost.
+    OldDataLost,
+    /// The service stays down while the fault lasts, or longer.
+    NoRecovery,
+    /// No replica is promoted, although the clients are served.
+    NoFailover,
+    /// Writes from around the fault are lost.
+    RecentWritesLost,
+    /// One fault causes several failovers.
+    RepeatedFailovers,
+    /// The outage exceeds `--max-outage`, or is over 10 s longer than the fault makes it.
+    LongOutage,
+}
+
+impl RiskKind {
+    pub fn is_loss(self) -> bool {
+        matches!(self, Self::OldDataLost | Self::RecentWritesLost)
+    }
+}
+
+/// One harm with one cause.
+#[derive(Clone, Serialize, JsonSchema)]
+pub struct DrillRisk {
+    /// The harm.
+    pub kind: RiskKind,
+    /// Null if the runs do not show the cause.
+    pub cause: Option<RiskCause>,
+    /// The drills that show it. The sentences describe the first.
+    pub drills: Vec<String>,
+    /// The harm, as a sentence.
+    pub title: String,
+    /// The cause, as sentences.
+    pub why: String,
+    /// The change and its effect, or the reason why there is none. Null if no search has run.
+    pub fix: Option<String>,
+}
+
+/// One harm of one drill.
+struct RiskExample<'a> {
+    kind: RiskKind,
+    cause: Option<RiskCause>,
+    row: &'a DrillOutcome,
+    harm: DrillHarm,
+}
+
+impl RiskExample<'_> {
+    /// Returns a key by which the worst comes first. Of equal ones, the earlier drill has the more
+    /// common fault.
+    fn rank(&self) -> impl Ord + use<> {
+        let amount = match self.kind {
+            RiskKind::RecentWritesLost => self.harm.lost_span_ns.unwrap_or(0),
+            RiskKind::LongOutage => self
+                .harm
+                .outage()
+                .severity()
+                .0
+                .saturating_sub(self.row.causes.imposed_outage_ns),
+            RiskKind::Misconfigured
+            | RiskKind::OldDataLost
+            | RiskKind::NoRecovery
+            | RiskKind::NoFailover
+            | RiskKind::RepeatedFailovers => 0,
+        };
+
+        // Several failures at once are rare, so their outage must not displace that of every crash.
+        let is_rare = self.row.failover == FailoverKind::LostMajority;
+        (self.kind, is_rare, Reverse(amount))
+    }
+
+    fn is_same_risk(&self, other: &Self) -> bool {
+        use RiskCause::{Obstacle, RepeatedFailovers, Restart, TwoPrimaries};
+        let is_planned = |example: &Self| example.row.failover.is_hand_over();
+
+        match (&self.cause, &other.cause) {
+            (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => true,
+            _ if self.kind != other.kind => false,
+            (Some(Restart { source, .. }), Some(Restart { source: other, .. })) => source == other,
+            (
+                Some(Obstacle {
+                    is_of_client: true, ..
+                }),
+                Some(Obstacle {
+                    is_of_client: true, ..
+                }),
+            ) => true,
+            (
+                Some(Obstacle {
+                    setting: Some(own), ..
+                }),
+                Some(Obstacle {
+                    setting: Some(other),
+                    ..
+                }),
+            ) => own == other,
+            // A procedure can prevent this in a planned failover, but not in an accident.
+            (Some(TwoPrimaries), Some(TwoPrimaries)) => is_planned(self) == is_planned(other),
+            (own, other) => own.is_some() && own == other,
+        }
+    }
+}
+
+/// Returns the kinds of risk that the figures of one drill show.
+fn kinds(harm: DrillHarm, causes: &DrillCauses, exceeds_outage_limit: bool) -> Vec<RiskKind> {
+    let mut kinds = Vec::new();
+    if harm.measured.loses_old_data {
+        kinds.push(RiskKind::OldDataLost);
+    } else if harm.loses_writes() {
+        kinds.push(RiskKind::RecentWritesLost);
+    }
+
+    // No deployment can shorten the part of an outage that the fault itself imposes.
+    let is_long = harm.outage().known_ns() > Some(causes.imposed_outage_ns + LONG_OUTAGE.0);
+    if harm.outage().needs_repair() {
+        kinds.push(RiskKind::NoRecovery);
+    } else if is_long || exceeds_outage_limit {
+        kinds.push(RiskKind::LongOutage);
+    } else if causes.lacks_failover {
+        kinds.push(RiskKind::NoFailover);
+    }
+
+    if causes.repeated_failovers.is_some() {
+        kinds.push(RiskKind::RepeatedFailovers);
+    }
+    kinds
+}
+
+fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
+    let Some(figures) = &row.figures else {
+        return Vec::new();
+    };
+    let causes = &row.causes;
+
+    let kinds = kinds(figures.harm, causes, figures.exceeds(LimitKind::Outage));
+    let examples = kinds.into_iter().map(|kind| {
+        let cause = if kind.is_loss() {
+            causes.loss.clone()
+        } else if kind == RiskKind::RepeatedFailovers {
+            causes
+                .repeated_failovers
+                .map(|promotions| RiskCause::RepeatedFailovers { promotions })
+        } else {
+            causes.outage.clone()
+        };
+        RiskExample {
+            kind,
+            cause,
+            row,
+            harm: figures.harm,
+        }
+    });
+    examples.collect()
+}
+
+/// Returns the risks of the deployment of `plan`, without their fixes.
+pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Vec<DrillRisk> {
+    let mut all = rows.iter().flat_map(examples).collect_vec();
+    all.sort_by_key(RiskExample::rank);
+
+    // A drill that stays down for want of a failover shows the same risk, and also its cause.
+    if all
+        .iter()
+        .any(|example| example.kind == RiskKind::NoRecovery && example.row.causes.lacks_failover)
+    {
+        all.retain(|example| example.kind != RiskKind::NoFailover);
+    }
+
+    let mut groups: Vec<Vec<RiskExample<'_>>> = Vec::new();
+    for example in all {
+        match groups
+            .iter_mut()
+            .find(|group| group[0].is_same_risk(&example))
+        {
+            Some(group) => group.push(example),
+            None => groups.push(vec![example]),
+        }
+    }
+
+    let mistakes = problems.iter().map(|problem| &problem.warning).unique();
+    let mistakes = mistakes.map(|text| DrillRisk {
+        kind: RiskKind::Misconfigured,
+        cause: Some(RiskCause::Mistake { text: text.clone() }),
+        drills: Vec::new(),
+        title: words::MISCONFIGURED.to_owned(),
+        why: text.clone(),
+        fix: None,
+    });
+    let measured = groups.iter().map(|group| DrillRisk {
+        kind: group[0].kind,
+        cause: group[0].cause.clone(),
+        drills: group
+            .iter()
+            .map(|example| example.row.drill.clone())
+            .unique()
+            .collect(),
+        title: group[0].title(),
+        why: group[0].why(plan),
+        fix: None,
+    });
+    mistakes.chain(measured).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use rebound_trial::figures::{FailoverFigures, OutageLength};
+
+    use super::RiskKind::*;
+    use super::*;
+    use crate::harm::SECOND;
+
+    fn down(outage: OutageLength) -> FailoverFigures {
+        FailoverFigures {
+            lost_writes: Some(0),
+            write_outage: Some(outage),
+            read_outage: Some(outage),
+            ..FailoverFigures::default()
+        }
+    }
+
+    #[test]
+    fn an_outage_is_a_risk_beyond_the_time_that_its_fault_imposes_or_beyond_a_limit() {
+        let causes = DrillCauses {
+            imposed_outage_ns: 30 * SECOND,
+            ..DrillCauses::default()
+        };
+        let found = |outage, exceeds| kinds(down(outage).into(), &causes, exceeds);
+
+        assert_eq!(found(OutageLength::Ns(40 * SECOND), false), []);
+        assert_eq!(found(OutageLength::Ns(40 * SECOND), true), [LongOutage]);
+        assert_eq!(
+            found(OutageLength::AtLeastNs(41 * SECOND), false),
+            [LongOutage]
+        );
+        assert_eq!(found(OutageLength::UntilHealed, false), [NoRecovery]);
+    }
+
+    #[test]
+    fn a_probes_loss_and_a_missing_failover_are_risks_without_an_outage() {
+        let figures = FailoverFigures {
+            probe_lost_writes: true,
+            ..down(OutageLength::Ns(0))
+        };
+        let causes = DrillCauses {
+            lacks_failover: true,
+            ..DrillCauses::default()
+        };
+
+        assert_eq!(
+            kinds(figures.into(), &causes, false),
+            [RecentWritesLost, NoFailover]
+        );
+    }
+}

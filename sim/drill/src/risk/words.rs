@@ -1,0 +1,195 @@
+//! The sentences of a risk.
+
+use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::FailoverKind::{self, *};
+use rebound_trial::figures::OutageLength;
+use rebound_view::{count, short_span};
+
+use super::{RiskExample, RiskKind};
+use crate::cause::{RestartSource, RiskCause};
+
+pub(super) const MISCONFIGURED: &str = "A mistake in the configuration breaks the deployment.";
+
+/// The fault of each drill, as the subject of a sentence.
+const SUBJECTS: [(FailoverKind, &str); 14] = [
+    (PlannedFailover, "A planned failover"),
+    (PlannedReadonly, "Maintenance that keeps connections open"),
+    (Crash, "A crash of the primary"),
+    (SilentHost, "Losing the primary's host"),
+    (SplitBrain, "A primary that is cut off"),
+    (RollingRestart, "A rolling restart"),
+    (RollingUpgrade, "A rolling upgrade"),
+    (AllPodsRestart, "A restart of all servers"),
+    (ZoneLoss, "Losing the primary's zone"),
+    (QuickRestart, "A quick restart of the primary"),
+    (LaggingReplica, "A crash while replication lags"),
+    (ClientPartition, "Cutting off the clients"),
+    (Failback, "A failover with a failback"),
+    (LostMajority, "Losing the primary and most voters"),
+];
+
+impl RiskExample<'_> {
+    pub(super) fn title(&self) -> String {
+        let subject = SUBJECTS
+            .iter()
+            .find(|(drill, _)| *drill == self.row.failover);
+        let subject = subject.map_or(&*self.row.drill, |(_, subject)| subject);
+
+        let predicate = match self.kind {
+            RiskKind::Misconfigured => return MISCONFIGURED.to_owned(),
+            RiskKind::OldDataLost => self.old_data().to_owned(),
+            RiskKind::RecentWritesLost => self.harm.describe_loss(),
+            RiskKind::NoRecovery | RiskKind::LongOutage => self.outage(),
+            RiskKind::NoFailover => "promotes no replica".to_owned(),
+            RiskKind::RepeatedFailovers => "causes repeated failovers".to_owned(),
+        };
+        format!("{subject} {predicate}.")
+    }
+
+    fn old_data(&self) -> &'static str {
+        let Some(RiskCause::Restart { source, .. }) = self.cause else {
+            return "loses old data";
+        };
+        match source {
+            RestartSource::NoVolume | RestartSource::NothingSaved => "erases all data",
+            RestartSource::Snapshot => "erases all data since the last snapshot",
+            RestartSource::AppendOnlyFile => "loses old data",
+        }
+    }
+
+    fn outage(&self) -> String {
+        let [_, reads] = self.harm.measured.outages();
+        let object = if reads == OutageLength::Ns(0) {
+            "writes"
+        } else {
+            "the service"
+        };
+
+        match self.harm.outage() {
+            length @ (OutageLength::Ns(_) | OutageLength::AtLeastNs(_)) => {
+                format!("stops {object} for {length}")
+            }
+            OutageLength::UntilHealed => format!("stops {object} until the network heals"),
+            OutageLength::UntilRestarted => format!("stops {object} until it returns"),
+            OutageLength::NeverEnds => format!("stops {object}, with no recovery"),
+        }
+    }
+
+    pub(super) fn why(&self, plan: &Plan) -> String {
+        let mut text = match &self.cause {
+            Some(cause) => self.describe(cause, plan),
+            None => {
+                "The runs do not show the cause. --verbose has their replay commands.".to_owned()
+            }
+        };
+
+        let runs = &self.row.sample.runs;
+        let alike = runs.iter().filter(|run| {
+            if self.kind.is_loss() {
+                run.harm.agrees_on_loss(self.harm)
+            } else {
+                self.kind != RiskKind::NoRecovery || run.harm.outage().needs_repair()
+            }
+        });
+        let alike = alike.count();
+        if alike < runs.len() {
+            text += &format!(" It happened in {alike} of {} runs.", runs.len());
+        }
+        text
+    }
+
+    fn describe(&self, cause: &RiskCause, plan: &Plan) -> String {
+        let sentence = match cause {
+            RiskCause::Restart { source, is_copied } => &describe_restart(*source, *is_copied),
+            RiskCause::StalePrimary => {
+                "A node that lacks the data becomes the primary, and the others copy it."
+            }
+            RiskCause::TwoPrimaries => {
+                "The old primary still accepts writes while a replica takes over, and later discards them."
+            }
+            RiskCause::Unreplicated => {
+                "The primary dies before it has sent its last writes to the replica that takes over."
+            }
+            RiskCause::RepeatedFailovers { promotions } => &describe_repetition(*promotions, plan),
+            RiskCause::SharedHost => {
+                "All servers are lost together, so no replica is left to take over."
+            }
+            RiskCause::NoReplica => "The primary has no replica that could take over.",
+            RiskCause::NoAutomaticFailover => {
+                "Nothing promotes a replica: the inputs show no Sentinel and no cluster."
+            }
+            RiskCause::ImpossibleQuorum { quorum, sentinels } => &format!(
+                "The quorum is {quorum}, so {} can never fail over.",
+                count(*sentinels as u64, "Sentinel")
+            ),
+            RiskCause::FewVoters { voters: 1 } => {
+                "One primary has all slots. Only primaries with slots vote, so none can elect its replica."
+            }
+            RiskCause::FewVoters { voters } => &format!(
+                "Only {voters} primaries have slots, so no majority is left to elect a replica."
+            ),
+            RiskCause::Obstacle {
+                clause,
+                setting,
+                is_of_client,
+            } => {
+                let setting = setting
+                    .as_ref()
+                    .map_or(String::new(), |name| format!(" ({name})"));
+                &format!(
+                    "{} {clause}{setting}.",
+                    self.obstacle_opening(*is_of_client)
+                )
+            }
+            RiskCause::Mistake { text } => text,
+        };
+        sentence.to_owned()
+    }
+
+    fn obstacle_opening(&self, is_of_client: bool) -> String {
+        let imposed = self.row.causes.imposed_outage_ns;
+        if imposed > 0 {
+            format!("After the fault's own {},", short_span(imposed))
+        } else if is_of_client {
+            "The servers were ready, but the client was not:".to_owned()
+        } else if self.kind == RiskKind::NoRecovery {
+            "It stayed down because".to_owned()
+        } else {
+            "In its longest phase,".to_owned()
+        }
+    }
+}
+
+fn describe_restart(source: RestartSource, is_copied: bool) -> String {
+    let state = match source {
+        RestartSource::NoVolume => "has no volume, and so returns empty",
+        RestartSource::NothingSaved => "saves nothing, and so returns empty",
+        RestartSource::Snapshot => "has no AOF, and so returns with its last snapshot",
+        RestartSource::AppendOnlyFile => "returns with an AOF that lacks those writes",
+    };
+
+    if is_copied {
+        format!("It {state}. It is still the primary, so its replicas copy it.")
+    } else {
+        format!("A server {state}.")
+    }
+}
+
+fn describe_repetition(promotions: usize, plan: &Plan) -> String {
+    let text = format!(
+        "Primaries that had not failed were replaced too: one run had {promotions} promotions."
+    );
+    let Some(time) = plan.detection_time() else {
+        return text;
+    };
+
+    let setting = if plan.cluster.is_some() {
+        "cluster-node-timeout"
+    } else {
+        "down-after-milliseconds"
+    };
+    format!(
+        "{text} A primary counts as down after {} ({setting}).",
+        short_span(time.0)
+    )
+}

@@ -1,0 +1,85 @@
+//! The way in which a command runs and judges its drills.
+
+use rebound_batch::Error;
+use rebound_sim::valkey::Behaviour;
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::judge::{TrialPolicy, TrialResult};
+use rebound_trial::limits::HarmLimits;
+
+/// The seed of a drill's first run, which is also the default of `rebound run`.
+pub(crate) const FIRST_SEED: u64 = 1;
+
+/// A command that runs drills.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub enum DrillCommand {
+    /// It judges harm, and replaces a guessed library with clients that retry promptly.
+    Drill,
+    /// It runs the scenarios that it would write, and also judges their clients.
+    Init,
+}
+
+impl DrillCommand {
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Drill => "rebound drill",
+            Self::Init => "rebound init",
+        }
+    }
+
+    /// Returns the folder for the steps of the changes, and for the scenarios of replay commands.
+    pub fn folder(self) -> &'static str {
+        match self {
+            Self::Drill => "rebound-drill",
+            Self::Init => "rebound-init",
+        }
+    }
+}
+
+/// The options that do not shape a scenario, and the services of the calling program.
+#[derive(Copy, Clone)]
+pub struct RehearsalSettings {
+    pub command: DrillCommand,
+    pub limits: HarmLimits,
+    /// True if the limit on an outage begins after [`FailoverKind::imposed_outage`]. Drills that the
+    /// user has not asked for would otherwise exceed any useful limit.
+    pub excuses_imposed_outage: bool,
+    /// The value of `--seeds`.
+    pub seeds: Option<u64>,
+    pub threads: usize,
+    /// The value of `--server`.
+    pub servers: Option<&'static Behaviour>,
+    /// The drill to which `--position` applies.
+    pub pinned: Option<FailoverKind>,
+    /// Returns the server in `PATH`.
+    pub find_server: fn() -> Option<&'static Behaviour>,
+    pub is_interrupted: fn() -> bool,
+}
+
+impl RehearsalSettings {
+    pub(crate) fn check_interrupt(&self) -> Result<(), Error> {
+        if (self.is_interrupted)() {
+            return Err(Error::Stopped);
+        }
+        Ok(())
+    }
+
+    /// Returns the standard for one run of `drill`.
+    pub(crate) fn policy(&self, drill: FailoverKind, stays_down: bool) -> TrialPolicy {
+        let mut policy = TrialPolicy::drill(self.limits);
+        if self.excuses_imposed_outage
+            && let Some(limit) = &mut policy.limits.outage
+        {
+            limit.0 = limit.0.saturating_add(drill.imposed_outage().0);
+        }
+
+        // An operator asks about harm, whoever is to blame. That includes a missing failover.
+        if self.command == DrillCommand::Drill {
+            policy.client_fault = TrialResult::Harm;
+            policy.unknown_owner = TrialResult::Harm;
+            if stays_down {
+                policy.no_failover = TrialResult::Harm;
+            }
+        }
+        policy
+    }
+}

@@ -1,0 +1,97 @@
+//! The report in the formats for CI systems.
+
+use itertools::{Itertools, chain};
+use rebound_drill::advice::recipe_excerpts;
+use rebound_drill::outcome::DrillOutcome;
+use rebound_drill::settings::DrillCommand;
+
+use super::report::ONLY_FLAGGED;
+use super::{InitReport, changes};
+use crate::render::ci::markdown::paragraph;
+use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
+use crate::render::text::row::TrialRow;
+
+impl InitReport {
+    /// Fills `ci_report` with the risks, the table, its explanations and one case for each drill.
+    pub(super) fn add_cases(&self, ci_report: &mut CiReport) {
+        let table = self.table(false);
+        ci_report.heading = self.headline();
+        ci_report.opening = self.markdown_opening();
+        ci_report.table = table.cells();
+        ci_report.recipes = recipe_excerpts(&self.advice).cloned().collect();
+        ci_report.explanations = [
+            changes::markdown(&self.advice, paragraph),
+            ci::trial::explanations(&table.rows),
+            ci::trial::list("Warnings", self.warnings.clone()),
+            ci::trial::list("Notes", chain!(self.conclusion(), self.caveats())),
+        ]
+        .concat();
+
+        for (drill, row) in self.drills.iter().zip(&table.rows) {
+            ci_report.cases.push(self.case(drill, row, ci_report));
+        }
+
+        // CI must show a failed case whenever the exit code is 1.
+        if self.is_only_flagged() {
+            let place = ci_report.default_location.clone();
+            ci_report.cases.push(CiCase {
+                status: CiCaseStatus::Failed,
+                ..CiCase::broken(CiAssertionKind::Verdict, place, ONLY_FLAGGED.to_owned())
+            });
+        }
+
+        let report = self.clone();
+        ci_report.page = Some(Box::new(move || report.page()));
+    }
+
+    fn markdown_opening(&self) -> String {
+        let mut text = self
+            .lead()
+            .iter()
+            .map(|line| format!("\n{}\n", paragraph(line)))
+            .join("");
+        for (number, risk) in (1..).zip(&self.risks) {
+            let body = chain!([&risk.why], &risk.fix).join(" ");
+            text += &format!(
+                "\n{number}. **{}** {}\n",
+                paragraph(&risk.title),
+                paragraph(&body)
+            );
+        }
+        text
+    }
+
+    /// Returns a case that stands alone, with its risks, caveats and changes.
+    fn case(&self, drill: &DrillOutcome, row: &TrialRow, ci_report: &CiReport) -> CiCase {
+        let subject = CiAssertionKind::Survives(drill.failover.drill_name());
+        let mut case = CiCase {
+            status: drill
+                .result
+                .map_or(CiCaseStatus::NotJudged, |result| result.verdict().into()),
+            ..CiCase::broken(subject, ci_report.default_location.clone(), String::new())
+        };
+        for (number, risk) in self.risks_of(drill) {
+            let text = chain!([&risk.title, &risk.why], &risk.fix).join(" ");
+            case.details.push(("risk", format!("{number}. {text}")));
+        }
+
+        let mut case = case.with_row(row);
+        case.found = match drill.harm() {
+            Some(harm) if self.settings.command == DrillCommand::Drill => {
+                format!("It {} ({}).", harm.describe(), row.result)
+            }
+            // The status of `init` can rest on a finding of a client, which only the summary names.
+            Some(_) | None => drill.summary.clone(),
+        };
+
+        case.details
+            .extend(changes::details_for(&drill.drill, &self.advice));
+        if let Some(assumptions) = &self.main_assumptions {
+            case.details.push(("note", assumptions.clone()));
+        }
+        if let Some(platform) = &self.platform {
+            case.details.push(("note", platform.sentences().join(" ")));
+        }
+        case
+    }
+}

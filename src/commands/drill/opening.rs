@@ -1,0 +1,127 @@
+//! The first lines of the report: the headline, and the caveats that could change every answer.
+
+use itertools::Itertools;
+use rebound_drill::preparation::DrillPreparation;
+use rebound_drill::rehearsal::Rehearsal;
+use rebound_drill::settings::DrillCommand;
+use rebound_import::variation::AssumedRange;
+
+use super::InitReport;
+use crate::render::text::format::count;
+
+impl InitReport {
+    pub(super) fn headline(&self) -> String {
+        let plan = &self.plan;
+        let servers = count(plan.nodes.len() as u64, "server");
+        let deployment = if let Some(platform) = &self.platform {
+            format!("{}: {servers}", platform.name.title())
+        } else if plan.sentinel.is_some() {
+            let sentinels = count(plan.sentinels().count() as u64, "Sentinel");
+            format!("{}: {servers} and {sentinels}", plan.sentinel_service())
+        } else if plan.cluster.is_some() {
+            format!("A cluster of {servers}")
+        } else {
+            format!("{servers} without Sentinel")
+        };
+
+        let risks = match self.risks.len() as u64 {
+            0 => "no risk".to_owned(),
+            number => count(number, "risk"),
+        };
+        let ran = self
+            .drills
+            .iter()
+            .filter(|row| row.figures.is_some())
+            .count() as u64;
+        let open = self.drills.iter().filter(|row| row.is_open()).count() as u64;
+        match (ran, open) {
+            (0, _) if self.risks.is_empty() => format!("{deployment}. No drill could run."),
+            (0, _) => format!("{deployment}. No drill could run, and the inputs show {risks}."),
+            (_, 0) => format!("{deployment}. {} found {risks}.", count(ran, "drill")),
+            (_, _) => format!(
+                "{deployment}. {} found {risks}, with no firm answer for {}.",
+                count(ran, "drill"),
+                count(open, "drill")
+            ),
+        }
+    }
+
+    /// Returns the caveats that stand above the risks.
+    pub(super) fn lead(&self) -> Vec<String> {
+        let mut lines = self.notes.leading.clone();
+        if self.platform.is_some() {
+            lines.push(
+                "No managed service was measured: the drills imitate its documentation.".to_owned(),
+            );
+        }
+        if let Some(assumptions) = &self.main_assumptions {
+            lines.push(assumptions.clone());
+        }
+
+        let unknowns = self.unknowns().len() as u64;
+        if unknowns > 0 {
+            lines.push(format!(
+                "The inputs have {}, listed below, which may change the results.",
+                count(unknowns, "unknown")
+            ));
+        }
+        lines
+    }
+}
+
+/// Names the guesses that matter most, and the inputs that would replace them.
+pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> Option<String> {
+    let deployment = rehearsal.deployment;
+    let is_assumed = |subject| {
+        prepared
+            .notes
+            .ranges
+            .iter()
+            .any(|range| range.subject == subject)
+    };
+    let mut guesses = Vec::new();
+
+    // One typical setting shows whether the servers' settings were read, and one the Sentinels'.
+    if let Some(input) = deployment.missing_source("save") {
+        let input = if deployment.platform.is_some() {
+            input
+        } else {
+            "valkey.conf"
+        };
+        guesses.push(("default settings".to_owned(), input));
+    }
+    if prepared.plan.sentinel.is_some()
+        && let Some(input) = deployment.missing_source("down-after-milliseconds")
+    {
+        guesses.push(("default Sentinels".to_owned(), input));
+    }
+    if is_assumed(AssumedRange::REPLICAS) {
+        guesses.push(("the number of servers".to_owned(), "--replicas"));
+    }
+    if let Some(library) = &prepared.guessed_library {
+        let client = match rehearsal.settings.command {
+            DrillCommand::Drill => "a client that retries promptly".to_owned(),
+            DrillCommand::Init => {
+                format!("{library} or, where that fails, a client that retries promptly")
+            }
+        };
+        guesses.push((client, "--client"));
+    }
+
+    let (facts, inputs): (Vec<_>, Vec<_>) = guesses
+        .iter()
+        .map(|(fact, input)| (fact.as_str(), *input))
+        .unzip();
+    Some(format!(
+        "Assumed: {}. Pass {}.",
+        list(&facts, ", and ")?,
+        list(&inputs, " and ")?
+    ))
+}
+
+fn list(items: &[&str], before_last: &str) -> Option<String> {
+    match items.split_last()? {
+        (only, []) => Some((*only).to_owned()),
+        (last, others) => Some(format!("{}{before_last}{last}", others.iter().join(", "))),
+    }
+}

@@ -1,0 +1,173 @@
+//! The options that `rebound drill` and `rebound init` share.
+
+use std::path::{Path, PathBuf};
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Args, value_parser};
+use rebound_drill::preparation::DrillSelection;
+use rebound_drill::settings::DrillCommand;
+use rebound_engine::Duration;
+use rebound_import::collect::is_url;
+use rebound_import::options::{
+    DeploymentMode, FailoverKind, HostPlacement, ImportOptions, MAX_CLIENTS,
+};
+use rebound_trial::catalogue::TrialCommand;
+use rebound_trial::limits::HarmLimits;
+
+use crate::arguments::ci::CiArguments;
+use crate::arguments::platform::PlatformArgument;
+use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
+use crate::exit::Failure;
+
+/// A deployment, and the way in which its drills run.
+#[derive(Args)]
+pub struct RehearsalArguments {
+    /// Configuration files, manifests, pasted replies, or a valkey:// URL [default: an example deployment]
+    ///
+    /// These are valkey.conf, sentinel.conf, nodes.conf, haproxy.cfg, Kubernetes manifests, a Compose
+    /// file, an ElastiCache parameter group, and the output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT
+    /// LIST or SENTINEL MASTERS; - is standard input
+    #[arg(value_name = "FILE")]
+    files: Vec<PathBuf>,
+    /// Ask the running deployment through this command, such as 'valkey-cli -h HOST --tls'
+    #[arg(long, value_name = "COMMAND")]
+    cli: Vec<String>,
+    /// Save the replies to this file, without secrets, as an input for later
+    #[arg(long, value_name = "FILE")]
+    pub save: Option<PathBuf>,
+    /// The client library, such as lettuce; `rebound policies` lists them [default: those of CLIENT LIST, or valkey-go]
+    #[arg(long, value_name = "LIBRARY")]
+    pub client: Option<String>,
+    /// The number of clients [default: that of CLIENT LIST or INFO, or 50]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=MAX_CLIENTS.into()))]
+    pub clients: Option<u32>,
+    /// The version that the servers run [default: that of INFO or the image, or the latest]
+    #[arg(long, value_name = "VERSION", aliases = ["behaviour", "behavior"])]
+    pub from: Option<String>,
+    /// The version that rolling-upgrade installs [default: the latest of the same product]
+    #[arg(long, value_name = "VERSION")]
+    pub to: Option<String>,
+    /// The kind of deployment, if the files do not show it
+    #[arg(long, value_name = "MODE")]
+    pub mode: Option<DeploymentMode>,
+    #[command(flatten)]
+    managed: PlatformArgument,
+    /// The number of replicas of each primary, unless CLUSTER NODES lists them
+    #[arg(long, value_name = "N")]
+    pub replicas: Option<u8>,
+    /// Whether all processes share a host [default: one-host for a Compose file]
+    #[arg(long, value_name = "PLACEMENT")]
+    placement: Option<HostPlacement>,
+    /// The primary to rehearse, if the Sentinels monitor several [default: the first]
+    #[arg(long, value_name = "NAME")]
+    pub service: Option<String>,
+    /// Services, fields, variables or directives that are reported as not simulated, and that cannot
+    /// affect a failover
+    #[arg(long, value_name = "NAME", value_delimiter = ',')]
+    pub ignore: Vec<String>,
+    #[command(flatten)]
+    pub overrides: OverrideArguments,
+    /// Replace an existing scenario, saved state or folder of scripts
+    #[arg(long)]
+    pub force: bool,
+    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
+    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    max_outage: Option<Duration>,
+    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
+    #[arg(long, value_name = "N")]
+    max_lost_writes: Option<u64>,
+    /// Keep the finished drills in this file, and continue from it if it exists
+    #[arg(long, value_name = "FILE")]
+    pub resume: Option<PathBuf>,
+    #[command(flatten)]
+    pub jobs: JobsArgument,
+    /// Run each drill with this many seeds [default: 3, 8 if those differ, or 20 for a rollout, within a limit on work]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000))]
+    pub seeds: Option<u64>,
+    /// The failing shard or the primary's pod, as --verbose numbers them [default: 0 for a scenario, and all for a table]
+    #[arg(long, value_name = "N", requires = "drill")]
+    pub position: Option<usize>,
+    /// Do not search for remedies
+    #[arg(long)]
+    pub no_advice: bool,
+    /// Do not test whether the answers depend on the assumptions
+    #[arg(long)]
+    pub no_variations: bool,
+    /// Write the pods' commands, hooks, mounted files and variables to this folder, for --scripts
+    #[arg(long, value_name = "DIR")]
+    pub export_scripts: Option<PathBuf>,
+    #[command(flatten)]
+    pub servers: RealServerArguments,
+    #[command(flatten)]
+    pub formats: CiArguments,
+}
+
+pub fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
+    let drills = FailoverKind::all_of(TrialCommand::Init).map(DrillSelection::One);
+    let sets = [DrillSelection::All, DrillSelection::Extended];
+    one_of(drills.chain(sets), |selection| match selection {
+        DrillSelection::One(drill) => {
+            PossibleValue::new(drill.drill_name()).aliases(drill.alias_in(TrialCommand::Init))
+        }
+        DrillSelection::All => "all".into(),
+        DrillSelection::Extended => "extended".into(),
+    })
+}
+
+/// A repeated `rebound drill *` also names the folder that the first one created.
+fn is_output_folder(path: &Path) -> bool {
+    let folders = [DrillCommand::Drill, DrillCommand::Init].map(DrillCommand::folder);
+    folders.iter().any(|folder| path.ends_with(folder)) && path.is_dir()
+}
+
+impl RehearsalArguments {
+    pub fn paths(&self) -> impl Iterator<Item = &Path> {
+        self.files
+            .iter()
+            .map(PathBuf::as_path)
+            .filter(|path| !path.to_str().is_some_and(is_url))
+            .filter(|path| !is_output_folder(path))
+    }
+
+    /// Returns the commands and URLs that lead to running servers.
+    pub fn commands(&self) -> impl Iterator<Item = &str> {
+        let urls = self
+            .files
+            .iter()
+            .filter_map(|path| path.to_str())
+            .filter(|text| is_url(text));
+        self.cli.iter().map(String::as_str).chain(urls)
+    }
+
+    /// Returns whether an option needs the results of the drills, even of a single one.
+    pub fn wants_results(&self) -> bool {
+        self.limits().is_given() || self.formats.is_given() || self.resume.is_some()
+    }
+
+    pub fn limits(&self) -> HarmLimits {
+        HarmLimits {
+            outage: self.max_outage,
+            lost_writes: self.max_lost_writes,
+            ..HarmLimits::default()
+        }
+    }
+
+    /// Returns the arguments that shape the scenario.
+    pub fn import_options(&self) -> Result<ImportOptions, Failure> {
+        Ok(ImportOptions {
+            client: self.client.clone(),
+            clients: self.clients,
+            from: self.from.clone(),
+            to: self.to.clone(),
+            mode: self.mode,
+            platform: self.managed.platform,
+            replicas: self.replicas,
+            service: self.service.clone(),
+            has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),
+            overrides: self.overrides.parse()?,
+            placement: self.placement,
+            position: self.position.unwrap_or(0),
+            ..ImportOptions::default()
+        })
+    }
+}

@@ -1,0 +1,312 @@
+//! The report of `drill` and `init`, and the sentences that its formats share.
+
+use std::sync::Arc;
+
+use itertools::{Itertools, chain};
+use rebound_drill::advice::DrillAdvice;
+use rebound_drill::outcome::{self, DrillOutcome};
+use rebound_drill::preparation::DrillPreparation;
+use rebound_drill::rehearsal::Rehearsal;
+use rebound_drill::risk::DrillRisk;
+use rebound_drill::sensitivity::VariedAssumption;
+use rebound_drill::settings::{DrillCommand, RehearsalSettings};
+use rebound_import::notes::ImportNotes;
+use rebound_import::report::InitInputFileEntry;
+use rebound_sim::results::Verdict;
+use rebound_sim::scenario::{Plan, escape};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::judge::TrialResult;
+use rebound_trial::observation::is_probe;
+use rebound_trial::platform::PlatformReport;
+use schemars::JsonSchema;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::opening;
+use crate::commands::replay_files;
+use crate::render::text::format::count;
+use crate::render::text::trial;
+
+pub const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
+    --max-lost-writes, only a limit that is exceeded gives that code.";
+
+/// A deployment's scenario, drills and risks: the JSON output of `rebound drill` and `rebound init`.
+#[derive(Clone, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InitReport {
+    /// Always `rebound.init/1`.
+    pub(super) schema: &'static str,
+    /// The file that was written, if any.
+    pub(super) file: Option<String>,
+    /// The inputs, in the order of the command line, and then the files that they mount.
+    pub(super) inputs: Vec<InitInputFileEntry>,
+    /// The reasons why a failover will go wrong or the drill may mislead, each with its fix.
+    #[serde(default)]
+    pub(super) warnings: Vec<String>,
+    /// The facts that no input gave, as sentences.
+    pub(super) assumptions: Vec<String>,
+    /// The scenario. For a whole set of drills, that of `primary-crash`.
+    pub(super) scenario: Value,
+    /// The managed service that the drills imitate.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) platform: Option<PlatformReport>,
+    /// The risks that the drills show, the worst first.
+    pub(super) risks: Vec<DrillRisk>,
+    /// The results of the drills.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) drills: Vec<DrillOutcome>,
+    /// The drills that fit the deployment, but that a table of several drills does not have.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) left_out: Vec<FailoverKind>,
+    /// The assumptions that were varied between plausible extremes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) varied: Vec<VariedAssumption>,
+    /// The best remedy for each drill of each risk, in the order of the risks.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) advice: Vec<DrillAdvice>,
+    /// The file with the steps of the changes, if one was written.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) changes_file: Option<String>,
+    #[serde(skip)]
+    pub(super) plan: Arc<Plan>,
+    #[serde(skip)]
+    pub(super) notes: ImportNotes,
+    /// The guesses that matter most, with the inputs that would replace them.
+    #[serde(skip)]
+    pub(super) main_assumptions: Option<String>,
+    #[serde(skip)]
+    pub(super) guesses_library: bool,
+    #[serde(skip)]
+    pub(super) settings: RehearsalSettings,
+    /// The instructions for running the exported scripts.
+    #[serde(skip)]
+    pub(super) script_instructions: Option<String>,
+}
+
+impl InitReport {
+    /// Returns the report before any drill has run.
+    pub(super) fn new(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> InitReport {
+        let notes = &prepared.notes;
+        let unknowns = notes.unknowns.iter().map(|unknown| &unknown.text);
+        let problems = notes.problems.iter().map(|problem| &problem.warning);
+        let warnings = chain!(&notes.leading, unknowns, problems, &notes.warnings);
+
+        InitReport {
+            schema: "rebound.init/1",
+            file: None,
+            inputs: notes.inputs.clone(),
+            warnings: warnings.unique().cloned().collect(),
+            assumptions: notes.assumptions.clone(),
+            scenario: Value::clone(&prepared.plan.written),
+            platform: PlatformReport::of(&prepared.plan),
+            risks: Vec::new(),
+            drills: Vec::new(),
+            left_out: prepared.left_out.clone(),
+            varied: Vec::new(),
+            advice: Vec::new(),
+            changes_file: None,
+            plan: Arc::clone(&prepared.plan),
+            notes: notes.clone(),
+            main_assumptions: opening::main_assumptions(rehearsal, prepared),
+            guesses_library: prepared.guessed_library.is_some(),
+            settings: rehearsal.settings,
+            script_instructions: None,
+        }
+    }
+
+    /// Returns the verdict that gives the exit code.
+    pub(super) fn verdict(&self) -> Verdict {
+        outcome::verdict(&self.drills, &self.settings)
+    }
+
+    /// Returns the colour of the headline. A risk within the limits is not green.
+    pub(super) fn tone(&self) -> Verdict {
+        if self.verdict() == Verdict::Clean && !self.risks.is_empty() {
+            return Verdict::Inconclusive;
+        }
+        self.verdict()
+    }
+
+    /// Returns the parts of the inputs that are neither simulated nor known to be harmless, except
+    /// those with which the report opens.
+    pub(super) fn unknowns(&self) -> Vec<&String> {
+        let texts = self.notes.unknowns.iter().map(|unknown| &unknown.text);
+        texts
+            .filter(|text| !self.notes.leading.contains(text))
+            .unique()
+            .collect()
+    }
+
+    /// Returns whether the exit code is 1 although no drill has failed.
+    pub(super) fn is_only_flagged(&self) -> bool {
+        self.verdict() == Verdict::Flagged
+            && self
+                .drills
+                .iter()
+                .all(|drill| drill.result != Some(TrialResult::Failed))
+    }
+
+    /// Saves the scenarios that the rows' replay commands name.
+    pub(super) fn save_scenarios(&self) {
+        let evidence = self
+            .drills
+            .iter()
+            .flat_map(|drill| self.explained_runs(drill));
+        let runs = evidence.filter_map(|evidence| evidence.run.as_ref());
+        replay_files::save_or_warn(runs.map(|run| (run.plan.path.as_str(), &*run.plan.written)));
+    }
+
+    /// Returns the assumptions, with one line for all that change no answer.
+    pub(super) fn open_assumptions(&self, is_verbose: bool) -> Vec<String> {
+        let harmless = self
+            .varied
+            .iter()
+            .filter(|varied| varied.changes.is_empty())
+            .collect_vec();
+
+        // An assumption stays open unless it was varied in every drill without changing an answer.
+        let is_settled = |text: &String| {
+            harmless
+                .iter()
+                .any(|varied| varied.untried_drills.is_empty() && varied.assumptions.contains(text))
+        };
+        let mut lines: Vec<String> = self
+            .assumptions
+            .iter()
+            .filter(|text| is_verbose || !is_settled(text))
+            .cloned()
+            .collect();
+
+        let subjects = harmless.iter().map(|varied| &varied.subject).join(", ");
+        let untried = harmless
+            .iter()
+            .flat_map(|varied| &varied.untried_drills)
+            .unique()
+            .join(", ");
+        let exception = if untried.is_empty() {
+            String::new()
+        } else {
+            format!(", but not all of them could be tried in {untried}")
+        };
+        if !subjects.is_empty() {
+            lines.push(format!(
+                "The results do not depend on {subjects}{exception}."
+            ));
+        }
+        lines
+    }
+
+    /// Returns the reasons why drills have no result, and the assumptions on which results depend.
+    pub(super) fn caveats(&self) -> Vec<String> {
+        let reasons = self
+            .by_drills(|drill| drill.reason.as_slice())
+            .chain(self.by_drills(|drill| &drill.notes))
+            .map(|(names, reason)| format!("{names}: {reason}"));
+        reasons
+            .chain(
+                self.varied
+                    .iter()
+                    .filter_map(|varied| varied.describe(!self.drills.is_empty())),
+            )
+            .chain(trial::left_out_note(&self.left_out, Init))
+            .collect()
+    }
+
+    /// Returns each of the drills' `texts` once, after the names of the drills that have it.
+    pub(super) fn by_drills(
+        &self,
+        texts: fn(&DrillOutcome) -> &[String],
+    ) -> impl Iterator<Item = (String, &String)> {
+        self.drills
+            .iter()
+            .flat_map(texts)
+            .unique()
+            .map(move |text| {
+                (
+                    self.drills
+                        .iter()
+                        .filter(|drill| texts(drill).contains(text))
+                        .map(|drill| &drill.drill)
+                        .join(", "),
+                    text,
+                )
+            })
+    }
+
+    /// Returns the sentences that explain the exit code, where the risks do not.
+    pub(super) fn conclusion(&self) -> Vec<String> {
+        let exceeded = self.by_drills(|drill| {
+            drill
+                .figures
+                .as_ref()
+                .map_or(&[], |figures| &figures.exceeds)
+        });
+        let mut sentences = exceeded
+            .map(|(names, limit)| format!("{limit} is exceeded by {names}."))
+            .collect_vec();
+
+        let limits = self.settings.limits;
+        if limits.is_given() && self.verdict() == Verdict::Clean {
+            sentences.push("No limit is exceeded.".to_owned());
+        }
+        if limits.outage.is_some() && self.settings.excuses_imposed_outage {
+            let drills = self
+                .drills
+                .iter()
+                .filter(|drill| drill.figures.is_some() && drill.failover.imposed_outage().0 > 0);
+            let names = drills.map(|drill| &drill.drill).join(" and ");
+            if !names.is_empty() {
+                sentences.push(format!(
+                    "In {names}, the fault's own length is added to --max-outage."
+                ));
+            }
+        }
+
+        let counts_findings = self.settings.command == DrillCommand::Init && !limits.is_given();
+        if counts_findings && self.verdict() == Verdict::Flagged && self.risks.is_empty() {
+            sentences.push(ONLY_FLAGGED.to_owned());
+        }
+        sentences
+    }
+
+    /// Returns the line that names the scenario, its servers and its clients.
+    pub(super) fn summary(&self) -> String {
+        let scenario = &self.scenario;
+        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+        let nodes = scenario["nodes"].as_array().map_or(0, Vec::len) as u64;
+        let sentinels = scenario["sentinel"]["count"].as_u64();
+        let sentinels = sentinels.map_or(String::new(), |number| {
+            format!(", {}", count(number, "Sentinel"))
+        });
+
+        let groups = scenario["clients"]
+            .as_array()
+            .map_or(&[][..], Vec::as_slice);
+
+        // Probes are not the user's clients: a drill adds them to measure outages.
+        let clients = groups
+            .iter()
+            .filter(|group| !is_probe(&text(&group["name"])))
+            .map(|group| {
+                format!(
+                    "{} of {}",
+                    count(group["count"].as_u64().unwrap_or(1), "client"),
+                    text(group["policy"].get("preset").unwrap_or(&group["policy"]))
+                )
+            })
+            .join(" and ");
+
+        let (name, description) = if self.drills.len() <= 1 {
+            (text(&scenario["name"]), text(&scenario["description"]))
+        } else {
+            ("All drills".to_owned(), "Rows are worst cases.".to_owned())
+        };
+        format!(
+            "{}: {} of {}{sentinels} and {clients}. {}",
+            escape(self.file.as_deref().unwrap_or(&name)),
+            count(nodes, "server"),
+            text(&scenario["behaviour"]),
+            description,
+        )
+    }
+}

@@ -1,0 +1,271 @@
+//! The row of a drill, which joins its outcome with its risks and the advice for it.
+
+use itertools::{Itertools, chain};
+use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
+use rebound_batch::verify::RunSpec;
+use rebound_drill::advice::DrillAdvice;
+use rebound_drill::evidence::{DrillEvidence, DrillReason};
+use rebound_drill::outcome::{DrillFigures, DrillOutcome};
+use rebound_drill::risk::{DrillRisk, RiskKind};
+use rebound_sim::results::{CheckId, Verdict};
+use rebound_trial::figures::OutageLength;
+use rebound_trial::judge::{ReasonKind, TrialResult};
+
+use super::InitReport;
+use crate::render::text::format::{grouped, short_span};
+use crate::render::text::row::{
+    NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, RowSeverity, TrialRow,
+};
+use crate::render::text::summary::outages;
+use crate::render::text::trial::TrialTable;
+
+impl InitReport {
+    pub(super) fn table(&self, verbose: bool) -> TrialTable {
+        TrialTable {
+            columns: &["drill", "outage", "of reads", "lost writes", "result"],
+            main_figures: &[0, 2],
+            counts: &[],
+            bar: 0,
+            rows: self
+                .drills
+                .iter()
+                .map(|drill| self.row(drill, verbose))
+                .collect(),
+        }
+    }
+
+    /// Returns the risks that a drill shows, with their numbers.
+    pub(super) fn risks_of(&self, drill: &DrillOutcome) -> Vec<(usize, &DrillRisk)> {
+        (1..)
+            .zip(&self.risks)
+            .filter(|(_, risk)| risk.drills.contains(&drill.drill))
+            .collect()
+    }
+
+    /// Returns the runs that a drill's row explains.
+    pub(super) fn explained_runs<'a>(&self, drill: &'a DrillOutcome) -> &'a [DrillEvidence] {
+        if drill.result > Some(TrialResult::Ok) || !self.risks_of(drill).is_empty() {
+            &drill.evidence
+        } else {
+            &[]
+        }
+    }
+
+    fn row(&self, drill: &DrillOutcome, verbose: bool) -> TrialRow {
+        let runs = self.explained_runs(drill).iter();
+        let mut explanations = runs.map(|run| explain(run, verbose)).collect_vec();
+        add_remedies(&mut explanations, drill, &self.advice);
+
+        let cells = match &drill.figures {
+            Some(figures) => {
+                let [_, reads] = figures.harm.measured.outages();
+                vec![
+                    outage_cell(figures.harm.outage()),
+                    outage_cell(reads),
+                    self.loss_cell(figures),
+                ]
+            }
+            None => vec!["-".to_owned(); 3],
+        };
+        let (result, tone) = self.result_cell(drill);
+        let figures = drill.harm().map(|harm| harm.measured);
+
+        TrialRow {
+            name: drill.drill.clone(),
+            figures: cells,
+            result,
+            tone,
+            outage: figures.map(|figures| figures.outage()),
+            severity: RowSeverity::new(drill.result, figures)
+                .of_risk(self.risks_of(drill).first().map(|(number, _)| *number)),
+            explanations,
+            notes: chain!(&drill.reason, &drill.notes).cloned().collect(),
+            ..TrialRow::default()
+        }
+    }
+
+    /// A count follows from the load, so it appears only if a limit is on it.
+    fn loss_cell(&self, figures: &DrillFigures) -> String {
+        let harm = figures.harm;
+        let amount = match harm.loss() {
+            Some(0) if figures.is_complete => return "none".to_owned(),
+            Some(0) | None => return "unknown".to_owned(),
+            Some(_) if harm.measured.loses_old_data => "old data".to_owned(),
+            Some(_) => match harm.lost_time() {
+                Some(time) if figures.is_complete => time,
+                Some(_) | None => "some".to_owned(),
+            },
+        };
+
+        match harm.measured.lost_writes {
+            Some(lost) if self.settings.limits.lost_writes > Some(0) => {
+                format!("{amount} ({})", grouped(lost))
+            }
+            Some(_) | None => amount,
+        }
+    }
+
+    /// Returns the last cell of a row, and its colour.
+    fn result_cell(&self, drill: &DrillOutcome) -> (String, Option<Verdict>) {
+        let Some(figures) = &drill.figures else {
+            return match drill.result {
+                Some(_) => ("not run".to_owned(), Some(Verdict::Inconclusive)),
+                None => ("does not apply".to_owned(), None),
+            };
+        };
+
+        let risks = self.risks_of(drill);
+        let mut parts = Vec::new();
+        if !risks.is_empty() {
+            let noun = if risks.len() == 1 { "risk" } else { "risks" };
+            parts.push(format!(
+                "{noun} {}",
+                risks.iter().map(|(number, _)| number).join(", ")
+            ));
+        }
+        if !figures.exceeds.is_empty() {
+            parts.push("over the limit".to_owned());
+        }
+        if drill.causes.lacks_failover {
+            parts.push("no failover".to_owned());
+        } else if drill.is_open() {
+            parts.push("inconclusive".to_owned());
+        }
+
+        // The mistakes of a guessed library say nothing about the deployment.
+        if !self.guesses_library {
+            if figures.harm.measured.duplicates > Some(0) {
+                parts.push("repeats writes".to_owned());
+            } else if parts.is_empty() && !figures.client_findings().is_empty() {
+                parts.push(format!("client: {}", figures.client_findings().join(", ")));
+            }
+        }
+
+        if parts.is_empty() {
+            let text = match drill.causes.imposed_outage_ns {
+                0 => "ok".to_owned(),
+                nanos => format!("ok for a fault of {}", short_span(nanos)),
+            };
+            return (text, Some(Verdict::Clean));
+        }
+
+        let is_grave = if self.settings.limits.is_given() {
+            !figures.exceeds.is_empty()
+        } else {
+            risks
+                .iter()
+                .any(|(_, risk)| risk.kind.is_loss() || risk.kind == RiskKind::NoRecovery)
+        };
+        let tone = if is_grave {
+            Verdict::Flagged
+        } else {
+            Verdict::Inconclusive
+        };
+        (parts.join("; "), Some(tone))
+    }
+}
+
+fn outage_cell(outage: OutageLength) -> String {
+    match outage {
+        OutageLength::Ns(0) => "none".to_owned(),
+        OutageLength::AtLeastNs(0) => "unknown".to_owned(),
+        OutageLength::Ns(_) | OutageLength::AtLeastNs(_) => outage.to_string(),
+        OutageLength::UntilHealed | OutageLength::UntilRestarted => "until repaired".to_owned(),
+        OutageLength::NeverEnds => "no recovery".to_owned(),
+    }
+}
+
+/// Puts each piece of advice beside the run that shows its harm.
+fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advice: &[DrillAdvice]) {
+    let runs = || drill.evidence.iter();
+    for advice in advice.iter().filter(|advice| advice.drill == drill.drill) {
+        let index = if advice.is_for_loss() {
+            runs().position(DrillEvidence::shows_loss)
+        } else {
+            runs().position_max_by_key(|run| run.outage.as_ref().map(ExplainedOutage::length_ns))
+        };
+        if let Some(explanation) = explanations.get_mut(index.unwrap_or(0)) {
+            explanation.remedies.push(advice.describe());
+        }
+
+        // A prolonged run has a longer fault, and only shows more of the first run's outage.
+        let is_prolonged = index.is_some_and(|index| drill.evidence[index].is_prolonged);
+        if is_prolonged
+            && let Some(first) = explanations.first_mut()
+            && first.remedies.is_empty()
+        {
+            first.remedies.push(advice.describe());
+        }
+    }
+
+    if let Some(first) = explanations.first_mut()
+        && first.remedies.is_empty()
+    {
+        first
+            .remedies
+            .push(format!("{NO_REMEDY} No change was tried for this."));
+    }
+}
+
+fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
+    let kind = |reason: &DrillReason| RowReasonKind {
+        check: reason.check.clone(),
+        cause: reason.cause.clone(),
+        subject: String::new(),
+    };
+    let first = run.reasons.first();
+    let outage = run.outage.clone().map(without_model_parameters);
+    let outage = outage.as_ref().filter(|outage| outages::is_notable(outage));
+
+    // The phases say all that a remark about the outage's length does.
+    let mut reasons = (run.reasons.iter())
+        .filter(|reason| reason.check != ReasonKind::Outage.name() || outage.is_none())
+        .map(|reason| RowReason {
+            kind: Some(kind(reason)),
+            why: reason.why.clone(),
+        })
+        .collect_vec();
+    let mut evidence = Vec::new();
+    match outage {
+        Some(outage) if reasons.is_empty() => {
+            reasons.push(RowReason {
+                kind: first.map(kind),
+                why: outages::headline(outage),
+            });
+            evidence = RowFact::of_phases(outage, verbose);
+        }
+        Some(outage) => evidence = RowFact::of_outage(outage, verbose),
+        None => {}
+    }
+    if run.is_prolonged {
+        evidence.push(RowFact::prose("note", "This run has a prolonged fault."));
+    }
+
+    if first.is_some_and(|reason| reason.check == CheckId::ConnectionStorm.name()) {
+        let note = "A library that dials for each failed call storms only at a high rate of calls. \
+                    Set yours with --set pace.closed.think=DURATION.";
+        evidence.push(RowFact::prose("note", note));
+    }
+
+    RowExplanation {
+        title: first
+            .map_or(ReasonKind::Outage.name(), |reason| &reason.check)
+            .to_owned(),
+        cause: first
+            .and_then(|reason| RowCause::new(reason.result, run.reasons.iter().map(kind), outage)),
+        reasons,
+        evidence,
+        replay: run.run.iter().map(RunSpec::replay).collect(),
+        ..RowExplanation::default()
+    }
+}
+
+/// Keeps only the servers' settings. A reader would take a preset's parameter for a library's option.
+fn without_model_parameters(mut outage: ExplainedOutage) -> ExplainedOutage {
+    for phase in &mut outage.phases {
+        if phase.cause != OutagePhaseCause::NoPrimary {
+            phase.setting = None;
+        }
+    }
+    outage
+}

@@ -1,0 +1,263 @@
+//! The report for a terminal.
+
+use itertools::Itertools;
+use rebound_drill::risk::DrillRisk;
+use rebound_import::report::SettingTreatment;
+use rebound_sim::scenario::{escape, shell_path};
+use rebound_trial::measure::why_real_servers;
+use textwrap::core::display_width;
+
+use super::settings::describe_input;
+use super::{InitReport, changes};
+use crate::output::{Output, Style};
+use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
+use crate::render::text::row::SharedExplanation;
+use crate::render::text::width;
+
+const RISK_INDENT: &str = "   ";
+/// The column at which the text of a warning or an unknown starts.
+const NOTE_COLUMN: usize = 9;
+/// The most unknowns without `--verbose`.
+const BRIEF_UNKNOWNS: usize = 3;
+
+/// Returns the harm of a risk with its drill, and its cause. The table marks its other drills.
+pub fn risk(number: usize, risk: &DrillRisk, out: &Output) -> String {
+    let label = format!("{number}. ");
+    let title = labelled(&label, label.len(), &escape(&risk.title));
+    let mut text = title
+        .lines()
+        .map(|line| out.paint(Style::Bold, line))
+        .join("\n");
+
+    if let Some(drill) = risk.drills.first() {
+        let used = title.lines().last().map_or(0, display_width);
+        let mut room = width::text().saturating_sub(used);
+        if room < drill.len() + 2 {
+            text.push('\n');
+            room = width::text();
+        }
+        text += &format!("{drill:>room$}");
+    }
+    format!("{text}\n{}", wrap(&escape(&risk.why), RISK_INDENT))
+}
+
+pub fn fix(risk: &DrillRisk) -> String {
+    risk.fix
+        .as_ref()
+        .map_or(String::new(), |fix| wrap(&escape(fix), RISK_INDENT))
+}
+
+impl InitReport {
+    /// Returns the lines above the risks.
+    pub(super) fn opening_text(&self, out: &Output) -> String {
+        let headline = wrap(&escape(&self.headline()), "");
+        let mut text = headline
+            .lines()
+            .map(|line| in_verdict_colour(out, self.tone(), line) + "\n")
+            .join("");
+        text += &paragraphs(&self.lead());
+
+        if !self.risks.is_empty() {
+            text.push('\n');
+        }
+        text
+    }
+
+    /// Returns the table, unless it would have no figure.
+    pub(super) fn table_text(&self, out: &Output) -> String {
+        let mut table = self.table(out.verbose());
+        if !out.verbose() {
+            if self.drills.iter().all(|drill| drill.figures.is_none()) {
+                return String::new();
+            }
+            // A drill that does not fit has no result, and so no colour.
+            table.rows.retain(|row| row.tone.is_some());
+        }
+        format!("\n{}", table.text(out))
+    }
+
+    /// Returns the lines below the table.
+    pub(super) fn closing_text(&self, out: &Output) -> String {
+        let mut text = paragraphs(&self.conclusion());
+        if !out.verbose() {
+            text += &self.brief_caveats();
+        }
+        if let Some(file) = &self.changes_file {
+            text += &wrap(
+                &format!(
+                    "The steps of each change are in {file}. {}",
+                    changes::IN_ORDER
+                ),
+                "",
+            );
+        }
+
+        // A fix is safe only with its steps, so they are printed if they could not be saved.
+        if out.verbose() || self.changes_file.is_none() {
+            text += &changes::text(&self.advice, out);
+        }
+        if out.verbose() {
+            text += &self.details(out);
+        } else if !out.quiet() {
+            let assumptions = count(self.assumptions.len() as u64, "assumption");
+            text += &wrap(
+                &format!("--verbose adds the evidence, replay commands and {assumptions}."),
+                "",
+            );
+            text += &self.next_steps();
+        }
+
+        if text.is_empty() {
+            text
+        } else {
+            format!("\n{text}")
+        }
+    }
+
+    /// Returns the caveats that neither the opening nor a risk has stated.
+    fn brief_caveats(&self) -> String {
+        let mut text = String::new();
+        let of_platform = self
+            .platform
+            .as_ref()
+            .map(|platform| platform.sentences().join(" "));
+        for warning in &self.notes.warnings {
+            if Some(warning) != of_platform.as_ref() {
+                text += &note("warning:", warning);
+            }
+        }
+
+        let settings = self.inputs.iter().flat_map(|input| &input.settings);
+        let left_out =
+            settings.filter(|setting| setting.treatment == SettingTreatment::Unsupported);
+        let names = left_out.map(|setting| &setting.name).unique().join(", ");
+        if !names.is_empty() {
+            text += &note("warning:", &format!("The drills leave out {names}."));
+        }
+
+        let unknowns = self.unknowns();
+        for unknown in unknowns.iter().take(BRIEF_UNKNOWNS) {
+            text += &note("unknown:", unknown);
+        }
+        if unknowns.len() > BRIEF_UNKNOWNS {
+            text += &note(
+                "unknown:",
+                &format!("--verbose lists {} more.", unknowns.len() - BRIEF_UNKNOWNS),
+            );
+        }
+
+        // A known problem is a risk, and an unknown is listed above.
+        if self.notes.problems.is_empty() {
+            let reasons = self.by_drills(|drill| {
+                let has_unknowns = drill.figures.iter().any(|figures| !figures.is_understood);
+                if drill.is_open() && !has_unknowns {
+                    drill.reason.as_slice()
+                } else {
+                    &[]
+                }
+            });
+            for (names, reason) in reasons {
+                text += &note("unclear:", &format!("{names}: {reason}"));
+            }
+        }
+        text
+    }
+
+    fn details(&self, out: &Output) -> String {
+        let faults = self
+            .drills
+            .iter()
+            .filter_map(|row| Some(format!("{}: {}", row.drill, row.description.as_ref()?)));
+        format!(
+            "{}\nThe drills:\n{}\n{}",
+            SharedExplanation::text_of(&self.table(true).rows, out),
+            bullets(&faults.collect_vec()),
+            self.scenario_text(out)
+        )
+    }
+
+    /// Returns the origin of the scenario. With `--quiet`, it has only the caveats and the settings
+    /// that are left out.
+    pub(super) fn scenario_text(&self, out: &Output) -> String {
+        let mut text = self
+            .warnings
+            .iter()
+            .map(|warning| note("warning:", warning))
+            .join("");
+        if !out.quiet() {
+            text += &wrap(&self.summary(), "");
+        }
+        for input in &self.inputs {
+            text += &describe_input(input, out.quiet(), out);
+        }
+
+        if !out.quiet() && !self.assumptions.is_empty() {
+            text += &format!(
+                "\nAssumed:\n{}",
+                bullets(&self.open_assumptions(out.verbose()))
+            );
+        }
+        let caveats = self.caveats();
+        if !self.drills.is_empty() && !caveats.is_empty() {
+            text += "\nNotes:\n";
+        }
+        text += &bullets(&caveats);
+
+        if !out.quiet() {
+            text += &self.next_steps();
+        }
+        text
+    }
+
+    pub(super) fn next_steps(&self) -> String {
+        let mut text = String::new();
+        if self.scenario["known_problems"].is_array() && self.drills.is_empty() {
+            text +=
+                "\nEvery run is inconclusive until the scenario's \"known_problems\" are fixed.\n";
+        }
+
+        let is_untried = self.drills.is_empty() && self.plan.describe_known_problems().is_none();
+        let needs_real_servers = if is_untried {
+            why_real_servers(&self.plan)
+        } else {
+            None
+        };
+        if let Some(reason) = &needs_real_servers {
+            text += &format!(
+                "\n{}",
+                wrap(
+                    &format!("Only real servers can run this drill, because {reason}."),
+                    ""
+                )
+            );
+        }
+
+        if let Some(instructions) = &self.script_instructions {
+            text += instructions;
+        } else if let Some(file) = &self.file {
+            let server = needs_real_servers
+                .as_ref()
+                .map_or("", |_| " --server valkey-server");
+            let file = format!("{}{server}", shell_path(file));
+            text += &format!("\nNext:\n  rebound run {file}\n  rebound compare {file} --suggest\n");
+        } else if self.drills.is_empty() {
+            text += "\nFor the deployment's risks, pass the same inputs to `rebound drill`.\n";
+        }
+        text
+    }
+}
+
+fn note(label: &str, text: &str) -> String {
+    labelled(label, NOTE_COLUMN, &escape(text))
+}
+
+fn paragraphs(texts: &[String]) -> String {
+    texts.iter().map(|text| wrap(&escape(text), "")).collect()
+}
+
+fn bullets(items: &[String]) -> String {
+    items
+        .iter()
+        .map(|item| labelled("  -", 4, &escape(item)))
+        .collect()
+}
