@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use itertools::Itertools;
-use rebound_batch::explain::{ExplainedOutage, OutagePhase, OutagePhaseCause};
+use rebound_batch::explain::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{NodeId, Persistence};
@@ -53,9 +53,23 @@ pub enum RiskCause {
         clause: String,
         setting: Option<String>,
         is_of_client: bool,
+        client_remedy: Option<ClientRemedy>,
     },
     /// A mistake in the inputs that no run reproduces, with its fix.
     Mistake { text: String },
+}
+
+impl RiskCause {
+    /// Returns whether the deployment cannot fail over in any drill.
+    pub(crate) fn rules_out_failover(&self) -> bool {
+        matches!(
+            self,
+            Self::NoReplica
+                | Self::NoAutomaticFailover
+                | Self::ImpossibleQuorum { .. }
+                | Self::FewVoters { .. }
+        )
+    }
 }
 
 /// The data with which a node restarts.
@@ -128,11 +142,11 @@ impl DrillCauses {
 
         DrillCauses {
             loss: worst_loss.and_then(|trial| of_loss(drill, trial)),
-            outage: worst_outage.and_then(|trial| of_outage(trial, imposed.0)),
+            outage: worst_outage.and_then(|trial| of_outage(drill, trial, imposed.0)),
             repeated_failovers: all()
                 .filter_map(|trial| repeated_failovers(drill, &trial.runs[0]))
                 .max(),
-            lacks_failover: all().any(|trial| lacks_failover(trial)),
+            lacks_failover: all().any(|trial| lacks_failover(drill, trial)),
             imposed_outage_ns: imposed.0,
         }
     }
@@ -145,8 +159,9 @@ fn has_promotion(trial: &MeasuredTrial) -> bool {
         .any(|run| !run.extent.promotions.is_empty())
 }
 
-fn lacks_failover(trial: &MeasuredTrial) -> bool {
-    trial.intent.moves_primary && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
+pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
+    let is_expected = trial.intent.moves_primary || drill == FailoverKind::Failback;
+    is_expected && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
 }
 
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
@@ -207,11 +222,13 @@ fn has_replica(plan: &Plan) -> bool {
     replicas_of(plan, NodeId(0)).next().is_some()
 }
 
-fn of_outage(trial: &MeasuredTrial, imposed_ns: u64) -> Option<RiskCause> {
+fn of_outage(drill: FailoverKind, trial: &MeasuredTrial, imposed_ns: u64) -> Option<RiskCause> {
     let length = trial.figures.outage();
     let first = &trial.runs[0];
-    let waits_for_node = length == OutageLength::UntilRestarted && !has_promotion(trial);
-    if (waits_for_node || lacks_failover(trial))
+    let awaits_restart =
+        length == OutageLength::UntilRestarted || (drill.is_rolling() && length.ends());
+    let waits_for_node = awaits_restart && !has_promotion(trial);
+    if (waits_for_node || lacks_failover(drill, trial))
         && let Some(cause) = of_topology(first)
     {
         return Some(cause);
@@ -233,8 +250,7 @@ fn of_outage(trial: &MeasuredTrial, imposed_ns: u64) -> Option<RiskCause> {
 
     let phase = main_phase(outage, period).or_else(|| main_phase(outage, 0..u64::MAX))?;
     let is_of_client = phase.owner == Some(Owner::Client);
-    // A reader would take a preset's parameter for an option of the library.
-    let setting = if phase.cause == OutagePhaseCause::NoPrimary {
+    let setting = if has_own_setting(phase) {
         phase.setting.clone()
     } else {
         None
@@ -243,7 +259,14 @@ fn of_outage(trial: &MeasuredTrial, imposed_ns: u64) -> Option<RiskCause> {
         clause: phase.why.clone(),
         setting,
         is_of_client,
+        client_remedy: phase.remedy,
     })
+}
+
+/// Returns whether a phase's setting is one of the servers or of a proxy. A reader would take a
+/// preset's parameter for an option of the library.
+pub fn has_own_setting(phase: &OutagePhase) -> bool {
+    phase.cause == OutagePhaseCause::NoPrimary || phase.setting.as_deref() == Some("rise")
 }
 
 /// Returns the reason why no run of this deployment could have failed over.

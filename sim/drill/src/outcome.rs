@@ -18,7 +18,7 @@ use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::cause::DrillCauses;
+use crate::cause::{DrillCauses, lacks_failover};
 use crate::evidence::DrillEvidence;
 use crate::harm::{DrillHarm, SECOND};
 use crate::sample::DrillSample;
@@ -339,6 +339,13 @@ impl DrillOutcome {
         if is_grave && settings.command == DrillCommand::Drill && !settings.limits.is_given() {
             result = TrialResult::Failed;
         }
+        // A missing failover is a risk, but its figures say nothing about a limit.
+        if result == TrialResult::NotTested
+            && settings.command == DrillCommand::Drill
+            && lacks_failover(drill, measured)
+        {
+            result = TrialResult::Inconclusive;
+        }
         let checks = judgement.deciding_names().join(", ");
 
         DrillOutcome {
@@ -415,13 +422,13 @@ impl DrillOutcome {
         }
     }
 
-    /// Returns whether the drill fits, but has no conclusive answer.
+    /// Returns whether the drill fits, but has no firm answer. That no replica takes over is one.
     pub fn is_open(&self) -> bool {
-        self.verdict.is_some()
-            && !self
-                .figures
-                .as_ref()
-                .is_some_and(|figures| figures.is_conclusive)
+        match &self.figures {
+            Some(figures) if self.causes.lacks_failover => !figures.is_understood,
+            Some(figures) => !figures.is_conclusive,
+            None => self.verdict.is_some(),
+        }
     }
 }
 

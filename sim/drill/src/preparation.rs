@@ -162,7 +162,7 @@ impl DrillNoteCollector<'_> {
 
         self.notes.ranges.extend(ranges.iter().cloned());
         self.notes.merge(notes);
-        Ok((self.rehearsal.prepare(built), ranges))
+        Ok((self.rehearsal.prepare(drill, built), ranges))
     }
 }
 

@@ -2,7 +2,8 @@
 
 use std::sync::{Arc, OnceLock};
 
-use rebound_batch::{Error, trials};
+use rebound_batch::Error;
+use rebound_batch::verify::RunSpec;
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::drill::{self, DrillError, ImportedDrill};
 use rebound_import::notes::ImportNotes;
@@ -11,6 +12,7 @@ use rebound_import::scripts;
 use rebound_import::variation::{AssumedRange, Variation};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::measure::{Trial, why_real_servers};
+use rebound_trial::observation::TrialObserver;
 
 use crate::harm::DrillHarm;
 use crate::settings::{DrillCommand, FIRST_SEED, RehearsalSettings};
@@ -46,14 +48,16 @@ impl Rehearsal<'_> {
         Ok((built, notes))
     }
 
-    pub(crate) fn prepare(&self, drill: ImportedDrill) -> Trial {
+    pub(crate) fn prepare(&self, kind: FailoverKind, drill: ImportedDrill) -> Trial {
         let trial = Trial {
             behaviour: self.settings.servers.unwrap_or(drill.plan.behaviour),
             intent: drill.intent,
             plan: Arc::new(drill.plan),
         };
         match self.settings.command {
-            DrillCommand::Drill => drill::with_prompt_clients(&trial).unwrap_or(trial),
+            DrillCommand::Drill => {
+                thin_out(kind, drill::with_prompt_clients(&trial).unwrap_or(trial))
+            }
             DrillCommand::Init => trial,
         }
     }
@@ -85,7 +89,7 @@ impl Rehearsal<'_> {
                 built.plan = scripts::export(self.deployment, &built).ok()?.plan;
             }
 
-            let mut trial = self.prepare(built);
+            let mut trial = self.prepare(drill, built);
             if self.settings.servers.is_none() && why_real_servers(&trial.plan).is_some() {
                 // A server that cannot be hosted leaves the drill inconclusive.
                 trial.behaviour = self.real_servers().unwrap_or(trial.behaviour);
@@ -116,7 +120,7 @@ impl Rehearsal<'_> {
     /// Returns a varied drill, if it fits. A deployment's own scripts would override a variation.
     pub(crate) fn vary(&self, drill: FailoverKind, variations: &[Variation]) -> Option<Trial> {
         let (built, _) = self.build(drill, variations).ok()?;
-        let run = self.prepare(built);
+        let run = self.prepare(drill, built);
         let skips_hook = matches!(run.plan.describe_unknowns(run.behaviour), Some((true, _)));
         (!self.options.has_scripts && !skips_hook && run.plan.describe_known_problems().is_none())
             .then_some(run)
@@ -142,9 +146,26 @@ impl Rehearsal<'_> {
         if trial.obstacle().is_some() {
             return Ok(None);
         }
-        let measured = trials::measure(trial, FIRST_SEED + offset)?;
+
+        // An explanation would take a second run, and these answers need none.
+        let measured = trial.measure(|plan| -> Result<_, Error> {
+            let mut observer = TrialObserver::new(&plan);
+            let run = RunSpec::new(plan, trial.behaviour, FIRST_SEED + offset);
+            let results = run.run_extended(&mut observer)?;
+            Ok(observer.finish_unexplained(results))
+        })?;
         Ok(measured.runs[0]
             .is_complete()
             .then(|| DrillHarm::of_trial(&measured)))
+    }
+}
+
+/// Gives a sparse load to the drill that waits out Sentinel's backoff. It lasts ten minutes by
+/// default, and would cost more than all others together.
+pub(crate) fn thin_out(kind: FailoverKind, trial: Trial) -> Trial {
+    if kind == FailoverKind::LostMajority && trial.plan.sentinel.is_some() {
+        drill::with_sparse_load(&trial).unwrap_or(trial)
+    } else {
+        trial
     }
 }

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::harm::{DrillHarm, SECOND};
-use crate::settings::{FIRST_SEED, RehearsalSettings};
+use crate::settings::{DrillCommand, FIRST_SEED, RehearsalSettings};
 
 /// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
 /// which a few seeds can all miss, so it never ends early.
@@ -19,6 +19,8 @@ const ROLLOUT_SEEDS: u64 = 20;
 /// The events after which a drill starts no further seed. A limit in seconds would make the result
 /// depend on the machine.
 const MAX_EVENTS: u64 = 6_000_000;
+/// The events for each position after which `rebound drill` is content with its first few seeds.
+const BRIEF_EVENTS: u64 = 400_000;
 /// The events that take as long as one virtual second of one real process.
 const EVENTS_PER_REAL_SECOND: u64 = 4_000;
 
@@ -62,7 +64,13 @@ impl DrillSample {
         for done in 0..seeds.unwrap_or(default_seeds) {
             // Without `--seeds`, stop once the seed has proved irrelevant or the work is used up.
             let is_settled = done >= FEW_SEEDS && !drill.is_rolling() && !sample.depends_on_seed();
-            if seeds.is_none() && (is_settled || events >= MAX_EVENTS) {
+            let is_brief = done >= FEW_SEEDS && settings.command == DrillCommand::Drill;
+            let budget = if is_brief {
+                MAX_EVENTS.min(BRIEF_EVENTS * positions.len() as u64)
+            } else {
+                MAX_EVENTS
+            };
+            if seeds.is_none() && (is_settled || events >= budget) {
                 sample.is_limited = !is_settled;
                 break;
             }

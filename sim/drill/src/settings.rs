@@ -1,6 +1,7 @@
 //! The way in which a command runs and judges its drills.
 
 use rebound_batch::Error;
+use rebound_batch::advice::rule::MAX_CHANGES;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::{TrialPolicy, TrialResult};
@@ -23,6 +24,15 @@ impl DrillCommand {
         match self {
             Self::Drill => "rebound drill",
             Self::Init => "rebound init",
+        }
+    }
+
+    /// Returns the most changes in one report.
+    pub(crate) fn max_changes(self) -> usize {
+        match self {
+            // It runs more drills, and a deployment with default settings has this many risks.
+            Self::Drill => 5,
+            Self::Init => MAX_CHANGES,
         }
     }
 

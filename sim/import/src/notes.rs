@@ -239,7 +239,7 @@ impl ImportNotes {
                 let fix = if facts.is_pod {
                     "Pass the object that defines it"
                 } else {
-                    "Run `docker compose config | rebound init -`"
+                    "Run `docker compose config | rebound drill -`"
                 };
                 self.unknown(directive.error(&format!(
                     "a value is not in the files, so the drill has the default. {fix}."

@@ -244,14 +244,14 @@ impl TrialObserver {
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.
     pub fn finish<E>(
         self,
-        (report, extensions): (RunReport, RunExtensions),
+        results: (RunReport, RunExtensions),
         repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
     ) -> Result<TrialRun, E> {
-        let plan = self.state.plan;
+        let plan = Arc::clone(&self.state.plan);
         let outages = self.outages.iter().map(|(outage, _)| outage);
         let mut recorder = OutageRecorder::new(&plan, outages);
         if !self.outages.is_empty() {
-            repeat(&report, &mut recorder)?;
+            repeat(&results.0, &mut recorder)?;
         }
 
         let mut outages = Vec::new();
@@ -264,8 +264,32 @@ impl TrialObserver {
             outages.push(explained);
         }
 
-        Ok(TrialRun {
-            plan,
+        Ok(self.into_run(results, outages))
+    }
+
+    /// Completes the observation without a second run. The outages have no phases, and so no owners,
+    /// and each begins only when its client notices it.
+    pub fn finish_unexplained(self, results: (RunReport, RunExtensions)) -> TrialRun {
+        let plan = &self.state.plan;
+        let empty = OutageRecorder::new(plan, self.outages.iter().map(|(outage, _)| outage));
+
+        let mut outages = Vec::new();
+        for (outage, busy_since) in &self.outages {
+            let mut bare = DiagnosedOutage::new(&empty, outage).explain(Wording(plan));
+            bare.since_ns = busy_since.0;
+            bare.phases.clear();
+            outages.push(bare);
+        }
+        self.into_run(results, outages)
+    }
+
+    fn into_run(
+        self,
+        (report, extensions): (RunReport, RunExtensions),
+        outages: Vec<ExplainedOutage>,
+    ) -> TrialRun {
+        TrialRun {
+            plan: self.state.plan,
             report,
             extensions,
             outages,
@@ -282,7 +306,7 @@ impl TrialObserver {
             idle_periods: Vec::new(),
             timeouts: self.timeouts,
             has_frozen_unused_sentinel: self.frozen_sentinel.has_missed_clients(),
-        })
+        }
     }
 }
 

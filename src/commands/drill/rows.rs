@@ -1,9 +1,10 @@
 //! The row of a drill, which joins its outcome with its risks and the advice for it.
 
 use itertools::{Itertools, chain};
-use rebound_batch::explain::{ExplainedOutage, OutagePhaseCause};
+use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::verify::RunSpec;
 use rebound_drill::advice::DrillAdvice;
+use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
 use rebound_drill::risk::{DrillRisk, RiskKind};
@@ -260,10 +261,9 @@ fn explain(run: &DrillEvidence, verbose: bool) -> RowExplanation {
     }
 }
 
-/// Keeps only the servers' settings. A reader would take a preset's parameter for a library's option.
 fn without_model_parameters(mut outage: ExplainedOutage) -> ExplainedOutage {
     for phase in &mut outage.phases {
-        if phase.cause != OutagePhaseCause::NoPrimary {
+        if !has_own_setting(phase) {
             phase.setting = None;
         }
     }

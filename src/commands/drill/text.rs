@@ -122,7 +122,8 @@ impl InitReport {
             .as_ref()
             .map(|platform| platform.sentences().join(" "));
         for warning in &self.notes.warnings {
-            if Some(warning) != of_platform.as_ref() {
+            let is_stated = self.risks.iter().any(|risk| warning.starts_with(&risk.why));
+            if !is_stated && Some(warning) != of_platform.as_ref() {
                 text += &note("warning:", warning);
             }
         }

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect, MAX_CHANGES};
+use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect};
 use rebound_batch::advice::search::ChangeExperiment;
 use rebound_batch::advice::server::ServerChange;
 use rebound_sim::scenario::Plan;
@@ -76,7 +76,9 @@ impl ChangeExperiment for DrillExperiment<'_> {
             .iter()
             .map(|change| change.phrase(self.plan))
             .join(" and ");
-        if self.runs.earlier.len() + changes.len() > MAX_CHANGES {
+        if self.runs.earlier.len() + changes.len()
+            > self.runs.rehearsal.settings.command.max_changes()
+        {
             self.obstacle.get_or_insert(AdviceObstacle::NoRoom { with });
             return Ok(None);
         }

@@ -19,6 +19,7 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
     let others = all
         .iter()
         .skip(1)
+        .filter(|advice| !matches!(advice.obstacle, Some(AdviceObstacle::NoFirmAnswer)))
         .map(|advice| (&advice.drill, advice.recommended()));
     let numbers = |remedy: Option<&DrillRemedy>| remedy.map(DrillRemedy::numbers);
     for (_, other) in others.clone().unique_by(|(_, other)| numbers(*other)) {
@@ -32,7 +33,7 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
         let drills = alike.map(|(drill, _)| drill).join(", ");
         sentences.push(match other {
             Some(other) => format!("For {drills}: {}.", name_changes(other)),
-            None => format!("That is not enough for {drills}."),
+            None => format!("No fix was found for {drills}."),
         });
     }
     sentences.join(" ")
@@ -60,6 +61,10 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
         format!("{label}: {}.", name_changes(remedy)),
         describe_effect(advice, remedy),
     ];
+
+    if remedy.is_repeated {
+        return sentences.join(" ");
+    }
 
     if remedy.is_trade_off {
         for change in &remedy.changes {

@@ -99,6 +99,9 @@ pub struct DrillRemedy {
     is_trade_off: bool,
     /// True if its figures hold only if the unknowns of the drill are harmless.
     has_unknowns: bool,
+    /// True if an earlier harm has the same remedy, and has stated its cost.
+    #[serde(skip)]
+    is_repeated: bool,
     /// True if it changes nothing, because no change was found for a guessed library or guessed settings.
     is_withheld: bool,
     /// The instructions for each change.

@@ -13,7 +13,7 @@ use rebound_trial::measure::Trial;
 use super::change::DrillChange;
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
-use crate::rehearsal::Rehearsal;
+use crate::rehearsal::{Rehearsal, thin_out};
 
 /// One run of a drill under a light load on the model.
 #[derive(Clone)]
@@ -96,7 +96,8 @@ impl<'a> AdviceRuns<'a> {
         if let Some((_, extreme)) = &case.extreme {
             variations.push(extreme.clone());
         }
-        approximate(&self.trial(case.drill, variations, changes)?)
+        let light = approximate(&self.trial(case.drill, variations, changes)?)?;
+        Some(thin_out(case.drill, light))
     }
 
     /// Returns the answer of one run, unless it did not finish.

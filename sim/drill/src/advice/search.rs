@@ -181,6 +181,7 @@ impl<'a> RemedySearch<'a> {
                 return Ok(Some(DrillRemedy {
                     harm,
                     is_partial: effect == ChangeEffect::Partial,
+                    is_repeated: true,
                     ..remedy.clone()
                 }));
             }

@@ -127,6 +127,7 @@ impl DrillRemedy {
             is_partial: false,
             is_trade_off: false,
             has_unknowns: false,
+            is_repeated: false,
             is_withheld: false,
             changes,
         }
@@ -155,7 +156,8 @@ impl DrillRemedy {
 
     fn effect(&self, drill: &str, after: DrillHarm) -> String {
         let changes = match self.changes.last().map(|change| change.number) {
-            Some(last @ 2..) => format!("changes 1 to {last}"),
+            Some(2) => "changes 1 and 2".to_owned(),
+            Some(last @ 3..) => format!("changes 1 to {last}"),
             Some(_) | None => self.numbers(),
         };
         format!("With {changes}, {drill} {}.", after.describe())

@@ -98,16 +98,19 @@ impl RiskExample<'_> {
 
         match (&self.cause, &other.cause) {
             (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => true,
+            (Some(own), Some(other)) if own.rules_out_failover() => own == other,
             _ if self.kind != other.kind => false,
             (Some(Restart { source, .. }), Some(Restart { source: other, .. })) => source == other,
             (
                 Some(Obstacle {
-                    is_of_client: true, ..
+                    client_remedy: Some(own),
+                    ..
                 }),
                 Some(Obstacle {
-                    is_of_client: true, ..
+                    client_remedy: Some(other),
+                    ..
                 }),
-            ) => true,
+            ) => own == other,
             (
                 Some(Obstacle {
                     setting: Some(own), ..

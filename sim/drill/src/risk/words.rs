@@ -1,12 +1,15 @@
 //! The sentences of a risk.
 
+use itertools::Itertools;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::FailoverKind::{self, *};
 use rebound_trial::figures::OutageLength;
+use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
 use super::{RiskExample, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
+use crate::harm::SECOND;
 
 pub(super) const MISCONFIGURED: &str = "A mistake in the configuration breaks the deployment.";
 
@@ -70,8 +73,14 @@ impl RiskExample<'_> {
                 format!("stops {object} for {length}")
             }
             OutageLength::UntilHealed => format!("stops {object} until the network heals"),
+            OutageLength::UntilRestarted if self.row.failover == Crash => {
+                format!("stops {object} until it is restarted")
+            }
             OutageLength::UntilRestarted => format!("stops {object} until it returns"),
-            OutageLength::NeverEnds => format!("stops {object}, with no recovery"),
+            OutageLength::NeverEnds => format!(
+                "stops {object}, with no recovery in {}",
+                short_span(self.harm.measured.outage_ns)
+            ),
         }
     }
 
@@ -83,7 +92,30 @@ impl RiskExample<'_> {
             }
         };
 
+        // A failover would have saved the data, so the reason for its absence is part of the cause.
+        if self.kind == RiskKind::OldDataLost
+            && self.row.causes.lacks_failover
+            && let Some(cause) = &self.row.causes.outage
+            && cause.rules_out_failover()
+        {
+            text = format!("{text} {}", self.describe(cause, plan));
+        }
+
         let runs = &self.row.sample.runs;
+        let lengths = runs.iter().filter_map(|run| run.harm.outage().known_ns());
+        let has_dns_cache = Platform::of(plan).is_some()
+            && plan.cluster.is_none()
+            && runs.iter().any(|run| run.position > 0);
+        if self.kind == RiskKind::LongOutage
+            && has_dns_cache
+            && let Some((least, most)) = lengths.minmax().into_option()
+            && most > least + SECOND
+        {
+            let [least, most] = [least, most].map(short_span);
+            text +=
+                &format!(" It lasted {least} to {most}, at several ages of the cached DNS record.");
+        }
+
         let alike = runs.iter().filter(|run| {
             if self.kind.is_loss() {
                 run.harm.agrees_on_loss(self.harm)
@@ -132,6 +164,7 @@ impl RiskExample<'_> {
                 clause,
                 setting,
                 is_of_client,
+                ..
             } => {
                 let setting = setting
                     .as_ref()
@@ -164,12 +197,12 @@ fn describe_restart(source: RestartSource, is_copied: bool) -> String {
     let state = match source {
         RestartSource::NoVolume => "has no volume, and so returns empty",
         RestartSource::NothingSaved => "saves nothing, and so returns empty",
-        RestartSource::Snapshot => "has no AOF, and so returns with its last snapshot",
+        RestartSource::Snapshot => "has no AOF, and returns with an old snapshot",
         RestartSource::AppendOnlyFile => "returns with an AOF that lacks those writes",
     };
 
     if is_copied {
-        format!("It {state}. It is still the primary, so its replicas copy it.")
+        format!("It {state} before any failover. Its replicas copy it.")
     } else {
         format!("A server {state}.")
     }

@@ -38,7 +38,7 @@ pub struct ImportedSettings {
 pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
     notes.unknown(directive.error(
         "the file is not among the inputs, so the drill lacks its settings. Pass \
-            it to init as well.",
+            it as well.",
     ));
 }
 

@@ -17,6 +17,7 @@ use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
 use crate::variation::{AssumedRange, Variation};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
+pub const PROMPT_SENTINEL_PRESET: &str = "sentinel-aware";
 const DEFAULT_CLIENTS: u32 = 50;
 
 /// The most commands in a run. Each takes four or five events, so a run takes well under a second,
@@ -195,7 +196,7 @@ fn prompt_policy(policy: &Value, deployment: &ImportedDeployment) -> Option<Valu
         }
         DeploymentMode::Standalone => json!({"preset": "warm", "on_readonly": "leave"}),
         DeploymentMode::Sentinel => {
-            json!({"preset": "sentinel-aware", "sentinel": {"on_switch": "0s"}})
+            json!({"preset": PROMPT_SENTINEL_PRESET, "sentinel": {"on_switch": "0s"}})
         }
         // It dials every node, so a shorter wait would be a connection storm.
         DeploymentMode::Cluster => {

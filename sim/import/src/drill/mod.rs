@@ -31,7 +31,7 @@ use crate::process::ContainerFacts;
 use crate::variation::Variation;
 pub use error::DrillError;
 pub use guess::{guessed_library, with_prompt_clients};
-pub use screening::{approximate, with_light_load};
+pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
 pub use steps::START;
 use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
@@ -66,10 +66,7 @@ pub fn build(
     steps::check_platform(deployment.platform, mode, drill)?;
     let mut servers = DrillServers::new(deployment, mode, options, notes)?;
     // A position is a choice of the shard that fails, or of the pod that is the primary.
-    let positions = servers.arrange(deployment, drill, options, notes);
-    if options.position >= positions {
-        return Err(format!("--position: expected a number below {positions}").into());
-    }
+    let mut positions = servers.arrange(deployment, drill, options, notes);
 
     let mut sections = servers.sections(deployment, drill, options, notes)?;
     servers.check_connectivity(deployment, &sections.behaviour, notes);
@@ -116,7 +113,10 @@ pub fn build(
     add_machine_times(&mut scenario, deployment, drill, options, notes);
     add_clients(&mut scenario, deployment, mode, proxy, options, notes)?;
     if let Some(platform) = deployment.platform {
-        steps::move_to_platform(&mut scenario, platform);
+        positions *= steps::move_to_platform(&mut scenario, platform, options.position);
+    }
+    if options.position >= positions {
+        return Err(format!("--position: expected a number below {positions}").into());
     }
     let new_addresses = servers.move_pods(&mut scenario, drill, options, notes);
 

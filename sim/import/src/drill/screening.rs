@@ -1,9 +1,10 @@
 //! A cheap form of a drill, with which many variations can be screened.
 
+use rebound_engine::Duration;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_trial::measure::{Trial, why_real_servers};
 use rebound_trial::observation::PROBE_THINK;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// Lets a node or a Sentinel without a volume lose only its data, and drops its accounts, so that the
 /// model can simulate it.
@@ -42,6 +43,31 @@ fn lighten(drill: &Trial) -> ScenarioDraft {
 /// Returns the drill with one slow client in each group, on the same servers.
 pub fn with_light_load(drill: &Trial) -> Option<Trial> {
     let plan = lighten(drill).validate(&drill.plan.path).ok()?;
+    Some(Trial {
+        plan: plan.into(),
+        ..*drill
+    })
+}
+
+/// Returns the drill with one client in each group, which tries only twice a second. That resolves an
+/// outage of minutes well enough.
+pub fn with_sparse_load(drill: &Trial) -> Option<Trial> {
+    const PAUSE: Duration = Duration::millis(500);
+
+    let mut scenario = lighten(drill);
+    scenario.edit_client_groups(|group| {
+        group.set_think_time(PAUSE);
+
+        // A library keeps its own retries.
+        let mut policy = group.policy().clone();
+        if policy["preset"] == super::clients::PROMPT_SENTINEL_PRESET {
+            let backoff = json!({"low": PAUSE, "base": PAUSE, "high": PAUSE});
+            policy["on_disconnect"] = json!({"rediscover": {"attempts": 60, "backoff": backoff}});
+            group.set_policy(policy);
+        }
+    });
+
+    let plan = scenario.validate(&drill.plan.path).ok()?;
     Some(Trial {
         plan: plan.into(),
         ..*drill

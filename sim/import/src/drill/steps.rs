@@ -79,15 +79,25 @@ pub fn check_platform(
     }
 }
 
-/// Puts the servers and clients of a scenario on a managed service.
-pub fn move_to_platform(scenario: &mut ScenarioDraft, platform: Platform) {
-    platform.host(scenario, SERVICE);
+/// Puts the servers and clients of a scenario on a managed service. Returns the number of ages that
+/// the clients' cached DNS record can have, of which `position` selects one.
+pub fn move_to_platform(
+    scenario: &mut ScenarioDraft,
+    platform: Platform,
+    position: usize,
+) -> usize {
+    /// The seconds for which the clients have had the record when the fault begins.
+    const RECORD_AGES: [u64; 3] = [2, 6, START];
 
-    // A record that was cached at time 0 would expire just as the failover ends, which is the best
-    // case. Clients that arrive shortly before the fault wait for most of the TTL.
-    if scenario.has_dns_records() {
-        scenario.edit_client_groups(|group| group.set_arrival(Duration::secs(START - 2)));
+    platform.host(scenario, SERVICE);
+    if !scenario.has_dns_records() {
+        return 1;
     }
+
+    // A client that renews the record just before the failover ends waits for another TTL.
+    let arrival = Duration::secs(START - RECORD_AGES[position % RECORD_AGES.len()]);
+    scenario.edit_client_groups(|group| group.set_arrival(arrival));
+    RECORD_AGES.len()
 }
 
 /// Returns the steps of `drill` for the servers of `plan`.

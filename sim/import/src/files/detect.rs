@@ -161,7 +161,7 @@ fn explain_other_yaml(file: &str, manifest: &Manifest) -> String {
         file
     };
     let helm = format!(
-        "`helm template RELEASE CHART -f {} | rebound init -`",
+        "`helm template RELEASE CHART -f {} | rebound drill -`",
         shell_path(values)
     );
 

@@ -69,7 +69,7 @@ impl ContainerLaunch<'_> {
             && let Some(InputLine { place, text }) = &self.spec.variables.missing_source
         {
             notes.unknown(format!(
-                "{place}: the variables of {text} may configure the image. Pass it to init as \
+                "{place}: the variables of {text} may configure the image. Pass it as \
                  well."
             ));
         }
@@ -129,7 +129,7 @@ impl ContainerLaunch<'_> {
         if is_unknown(&image.name) {
             notes.unknown(format!(
                 "{}: the image {} is not in the files. Add .env, or run `docker compose config | \
-                 rebound init -`.",
+                 rebound drill -`.",
                 place.file, image.name
             ));
         } else if self.spec.entrypoint.is_empty()
@@ -273,7 +273,7 @@ impl ContainerLaunch<'_> {
                 "a configuration file"
             };
             facts.missing_file = Some(missing.place.with_text(format!(
-                "{} reads {source}, which is not among the inputs. Pass it to init as well.",
+                "{} reads {source}, which is not among the inputs. Pass it as well.",
                 facts.workload
             )));
         }

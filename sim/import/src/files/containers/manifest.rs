@@ -27,7 +27,7 @@ impl Manifest {
                 match lines.iter().take(index + 2).rfind(is_template) {
                     Some(line) => format!(
                         "{}: the line has a template's placeholder: pass the rendered file, as \
-                         in `helm template RELEASE CHART | rebound init -`",
+                         in `helm template RELEASE CHART | rebound drill -`",
                         line.place
                     ),
                     None => format!("{}: {message}", lines[index.min(lines.len() - 1)].place),
@@ -130,7 +130,7 @@ impl Manifest {
             "pass valkey.conf and sentinel.conf, or the output of CONFIG GET *"
         } else {
             "if an operator, Helm or Kustomize creates them, run `kubectl get \
-             statefulsets,deployments,services,configmaps -o yaml | rebound init -`"
+             statefulsets,deployments,services,configmaps -o yaml | rebound drill -`"
         };
         format!(
             "{file} has no container or configuration file of Valkey or Redis: {fix}. To ask the running servers, pass --cli"

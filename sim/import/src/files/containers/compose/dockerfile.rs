@@ -38,7 +38,7 @@ pub fn build(
         if build.apply(&line).is_none() {
             build.spec.build_doubt.get_or_insert(
                 line.place
-                    .with_text("depends on a step of its Dockerfile that init does not follow"),
+                    .with_text("depends on a step of its Dockerfile that Rebound does not follow"),
             );
         }
     }

@@ -18,7 +18,7 @@ use crate::source::{InputText, is_listed};
 use interpolation::ComposeEnvironment;
 use service::ComposeService;
 
-const RESOLVE: &str = "`docker compose config | rebound init -`";
+const RESOLVE: &str = "`docker compose config | rebound drill -`";
 /// The longest chain of `extends`.
 const MAX_EXTENDS: usize = 10;
 
@@ -159,7 +159,7 @@ impl<'m> ComposeProject<'m> {
         for root in self.roots.iter().filter(|root| root.has("services")) {
             if root.has("include") {
                 notes.unknown(format!(
-                    "{}: init does not read included services. Run {RESOLVE}.",
+                    "{}: Rebound does not read included services. Run {RESOLVE}.",
                     root.at("include").place()
                 ));
             }

@@ -273,7 +273,7 @@ impl ScriptTracer<'_, '_> {
                     };
                 }
                 if !"acelmpsuvxE".contains(letter) {
-                    self.doubt("sets a shell option that init does not follow");
+                    self.doubt("sets a shell option that Rebound does not follow");
                 }
                 self.shell.options.retain(|own| own != letter);
                 self.shell.options.extend((sign == "-").then_some(letter));

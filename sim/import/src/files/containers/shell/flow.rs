@@ -43,7 +43,7 @@ impl ScriptTracer<'_, '_> {
                 Ok(statement) => success = self.run_list(&[statement]),
                 Err(place) => {
                     self.place = place;
-                    self.doubt("has syntax that init does not follow");
+                    self.doubt("has syntax that Rebound does not follow");
                 }
             }
         }
@@ -383,7 +383,7 @@ impl ScriptTracer<'_, '_> {
                     self.write(&target, &FileText::default(), operator.ends_with(">>"));
                     path = Some(target).filter(|target| target != "/dev/stdout");
                 }
-                _ => self.doubt("has a redirection that init does not follow"),
+                _ => self.doubt("has a redirection that Rebound does not follow"),
             }
         }
 

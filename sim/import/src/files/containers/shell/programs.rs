@@ -138,9 +138,9 @@ impl ScriptTracer<'_, '_> {
         let is_shown =
             is_name(name) && (name != program || name.ends_with(".sh") || name.len() <= 5);
         self.doubt(&if is_shown {
-            format!("has a call of `{name}` that init does not follow")
+            format!("has a call of `{name}` that Rebound does not follow")
         } else {
-            "has a command that init does not follow".to_owned()
+            "has a command that Rebound does not follow".to_owned()
         });
         self.print_guess()
     }
