@@ -1,17 +1,18 @@
-"""Measures how soon `rebound init --drill all` answers for three servers and three Sentinels.
+"""Measures how soon `rebound drill` answers for three servers and three Sentinels.
 
     python3 benches/init_cost.py REBOUND
 
-It prints the processor time until the table and until the end, beside their targets. It needs Linux.
+It prints the processor time until the first risk, the last risk and the end. It needs Linux.
 """
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-TABLE_TARGET_SECONDS = 5
+RISKS_TARGET_SECONDS = 5
 TOTAL_TARGET_SECONDS = 20
 FILES = {
     "valkey.conf": "appendonly yes\n",
@@ -19,7 +20,10 @@ FILES = {
         "sentinel monitor shop 10.0.0.1 6379 2\nsentinel down-after-milliseconds shop 5000\n"
     ),
 }
-CASES = {"named library": ["--client", "redis-py"], "guessed library": []}
+CASES = {
+    "sentinel.conf alone": ["sentinel.conf"],
+    "with the AOF and a library": [*FILES, "--client", "redis-py"],
+}
 
 
 def processor_seconds(pid: int) -> float:
@@ -28,34 +32,35 @@ def processor_seconds(pid: int) -> float:
     return sum(int(ticks) for ticks in fields[11:15]) / os.sysconf("SC_CLK_TCK")
 
 
-def measure(command: list[str], folder: str) -> tuple[float, float]:
-    """Returns the processor seconds until the table, and those of the whole command."""
-    until_table = None
+def measure(command: list[str], folder: str) -> tuple[list[float], float]:
+    """Returns the processor seconds until each risk, and those of the whole command."""
+    until_risks = []
     with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
         assert process.stdout
         for line in process.stdout:
-            if until_table is None and line.startswith("drill "):
-                until_table = processor_seconds(process.pid)
+            if re.match(r"\d+\. ", line):
+                until_risks.append(processor_seconds(process.pid))
         total = processor_seconds(process.pid)
 
-    if until_table is None or process.returncode not in (0, 1, 3):
-        sys.exit(f"init gave no report, and exited with {process.returncode}")
-    return until_table, total
+    if not until_risks or process.returncode not in (0, 1, 3):
+        sys.exit(f"drill listed no risk, and exited with {process.returncode}")
+    return until_risks, total
 
 
 def main() -> None:
     if not sys.argv[1:]:
         sys.exit(__doc__)
-    command = [str(Path(sys.argv[1]).resolve()), "init", *FILES, "--drill", "all"]
+    command = [str(Path(sys.argv[1]).resolve()), "drill"]
 
     with tempfile.TemporaryDirectory() as folder:
         for name, text in FILES.items():
             Path(folder, name).write_text(text)
 
         for case, options in CASES.items():
-            table, total = measure(command + options, folder)
+            risks, total = measure(command + options, folder)
             print(
-                f"{case}: table {table:.1f} s (target {TABLE_TARGET_SECONDS}), "
+                f"{case}: risks from {risks[0]:.1f} to {risks[-1]:.1f} s "
+                f"(target {RISKS_TARGET_SECONDS}), "
                 f"whole command {total:.1f} s (target {TOTAL_TARGET_SECONDS})"
             )
 

@@ -142,7 +142,7 @@ fn no_hint_misleads() {
             "--set requirepass=",
             "hunter2",
         ),
-        ("run s --drill all", "an option of `init`", "replace"),
+        ("run s --drill all", "an option of `drill`", "replace"),
         ("run s --seed-count 5", "unexpected", "tip"),
         ("run s --colourful", "unexpected", "tip"),
         ("run s --timeout 5", "unexpected", "--set"),

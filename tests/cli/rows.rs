@@ -7,7 +7,7 @@ use crate::program::Lab;
 
 pub const FORMATS: &str = "--junit j.xml --summary s.md --html p.html";
 
-const INIT: &str = "rebound init --client lettuce --clients 1 --set pace.closed.think=200ms --no-variations --no-advice";
+const INIT: &str = "rebound init --client lettuce --clients 1 --set pace.closed.think=200ms --no-variations --no-advice -v";
 
 /// Returns the terminal's text with single spaces, and the files of [`FORMATS`].
 pub fn all_formats(lab: &Lab, terminal: &str) -> [String; 4] {
@@ -46,7 +46,7 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
     let ended = lab.shell(&format!(
         "printf 'sentinel monitor db 10.1.1.1 6379 2\\nsentinel down-after-milliseconds db 5000\\n' | {INIT} - --drill all --seeds 1 {FORMATS}"
     ));
-    assert!(ended.stdout.starts_with("8 drills: "), "{}", ended.stderr);
+    assert!(ended.stdout.contains("8 drills found"), "{}", ended.stderr);
 
     let command = replay_commands(&ended.stdout)[0];
     assert!(command.contains("quick-restart"), "{command}");
@@ -61,7 +61,7 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
     let junit = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
     let case = junit.suites[0].cases.last().unwrap();
     let text = case.system_out.as_ref().unwrap();
-    for part in ["including old data", "why: ", "remedy: ", command] {
+    for part in ["erases all data", "why: ", "remedy: ", command] {
         assert!(text.contains(part), "{text}");
     }
 

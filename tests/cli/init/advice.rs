@@ -24,7 +24,7 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
     let lab = lab();
     let ended = lab.shell(&format!(
         "rebound init sentinel-fast.conf --set down-after-milliseconds=5000 --client redis-py \
-         --drill quick-restart --no-variations {LOAD} {FORMATS}"
+         --drill quick-restart --no-variations -v {LOAD} {FORMATS}"
     ));
 
     for text in all_formats(&lab, &ended.stdout) {
@@ -33,8 +33,8 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
         for part in [
             "Change 1",
             "which no input shows",
-            "including old data",
             "loses no writes",
+            "loses old data",
             "Do not begin by editing the file",
             "CONFIG SET appendonly yes",
             "INFO persistence",
@@ -128,7 +128,7 @@ fn a_partial_gain_is_offered() {
 fn a_stuck_client_gets_its_librarys_own_options() {
     let ended = lab().shell(&format!(
         "rebound init nodes --set cluster-node-timeout=2000 --client ioredis --drill host-loss \
-         --no-variations {LOAD}"
+         --no-variations -v {LOAD}"
     ));
 
     assert!(ended.stdout.contains("socketTimeout"), "{}", ended.stdout);
@@ -152,9 +152,9 @@ fn a_library_without_a_recipe_gets_no_promise() {
 }
 
 #[test]
-fn a_drill_with_unknowns_gets_no_advice() {
+fn a_drill_with_unknowns_gets_its_advice_with_that_condition() {
     let found = advice("no-config.txt --drill quick-restart");
-    assert!(found["remedy"].is_null() && found["tried"] == 0, "{found}");
+    assert_eq!(found["remedy"]["has_unknowns"], true, "{found}");
 }
 
 /// Returns the options that apply a remedy, unless it changes a procedure or nothing.

@@ -33,7 +33,7 @@ fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
             advice["remedy"]["with"],
             format!("three Sentinels with a quorum of 2{more}")
         );
-        assert_eq!(lab.shell("grep 'down until restarted' page.html").code, 0);
+        assert_eq!(lab.shell("grep 'until repaired' page.html").code, 0);
         assert_eq!(lab.shell("grep -F '.\\n<' page.html").code, 1);
     }
 }

@@ -37,10 +37,9 @@ fn a_guessed_library_fails_no_drill_that_the_servers_pass() {
             "rebound init {drill} --no-variations --max-outage 20s"
         ))
         .stdout;
-    let (first_lines, _) = text.split_once("write outage").unwrap();
-    let first_lines = first_lines.replace('\n', " ");
-    assert!(first_lines.contains("is a guess"), "{text}");
-    assert!(first_lines.contains("own outage then lasts 7."), "{text}");
+    let (first_lines, table) = text.split_once("lost writes").unwrap();
+    assert!(first_lines.contains("--client"), "{text}");
+    assert!(table.contains(" 7."), "{text}");
 }
 
 #[test]
@@ -214,15 +213,21 @@ fn the_default_drill_is_varied_like_a_named_one() {
 }
 
 #[test]
-fn missing_inputs_are_named_before_any_drill_runs() {
+fn missing_inputs_are_named_in_the_brief_report() {
     let lab = lab_with_shared_host();
     lab.write(
         "refused",
         "(error) INFO at 10.0.0.1:26379: NOAUTH Authentication required",
     );
-    lab.write("damaged.json", "{");
 
-    let text = refusal(&lab, "shared refused --resume damaged.json");
+    let ended = lab.shell(&format!(
+        "rebound drill shared refused {ONE_RUN} --drill primary-crash"
+    ));
+    let text = ended
+        .stdout
+        .split_whitespace()
+        .collect::<Vec<_>>()
+        .join(" ");
     assert!(text.contains("a second --cli"), "{text}");
     assert!(text.contains("valkey.conf"), "{text}");
 }

@@ -16,6 +16,7 @@ mod mistakes;
 mod observed;
 mod platforms;
 mod proxies;
+mod risks;
 mod rollouts;
 mod trials;
 mod unknowns;

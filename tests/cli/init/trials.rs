@@ -58,13 +58,13 @@ fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
     assert_eq!(first.code, 1, "{}", first.stderr);
     assert!(
-        first.stdout.contains(" drills: 2 failed"),
+        first.stdout.matches("over the limit").count() == 2,
         "{}",
         first.stdout
     );
     let cases = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
     assert_eq!((cases.tests, cases.failures), (9, 2));
-    assert!(lab.read("s.md").contains("until the fault ends"));
+    assert!(lab.read("s.md").contains("until repaired"));
     assert_eq!(init("--max-outage 30s -j 1").stdout, first.stdout);
     for (other, input) in [
         ("--max-outage 1s", "limits"),

@@ -102,7 +102,7 @@ commands! {
     merge: "rebound sweep s/small.json --seeds 0..2 --shard 1/1 --resume part > log; rebound merge part",
     check_history: "rebound run s/small.json --history h.edn > log; rebound check-history h.edn",
     init: "echo 'sentinel monitor db 10.0.0.1 6379 2' | rebound init - --out drill.json",
-    drills: "rebound init --mode sentinel --set down-after-milliseconds=2000 --client redis-py --clients 1 --set pace.closed.think=200ms --drill all --no-variations --seeds 1",
+    drills: "rebound drill --mode sentinel --set down-after-milliseconds=5000 --drill planned-failover,primary-crash,quick-restart --seeds 1",
 }
 
 /// Compares the part of a run's text that explains it.

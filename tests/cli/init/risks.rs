@@ -1,0 +1,380 @@
+//! `rebound drill` ranks the risks by harm, gives each a cause and a fix, and exits by the harm.
+
+use itertools::Itertools;
+use serde_json::Value;
+
+use crate::commands::assert_valid;
+use crate::program::Lab;
+use crate::rows::{FORMATS, all_formats, replay_commands, replayed};
+
+const SECOND: u64 = 1_000_000_000;
+
+/// Returns a lab with three more inputs: `prod`, `aof` and `cluster`.
+fn lab() -> Lab {
+    let lab = super::lab();
+    lab.write(
+        "prod",
+        "sentinel monitor prod 10.0.0.1 6379 2\nsentinel down-after-milliseconds prod 5000\n",
+    );
+    lab.write("aof", "appendonly yes\n");
+    lab.write("cluster", "cluster-enabled yes\nappendonly yes\n");
+    lab
+}
+
+/// Returns the exit code and the text, without a real server.
+fn drill(lab: &Lab, arguments: &str) -> (i32, String) {
+    let ended = lab.shell(&format!("PATH=${{PATH%%:*}} rebound drill {arguments}"));
+    assert!(!ended.stdout.is_empty(), "{arguments}: {}", ended.stderr);
+    (ended.code, ended.stdout)
+}
+
+fn report(lab: &Lab, arguments: &str) -> Value {
+    let (_, text) = drill(lab, &format!("{arguments} --json"));
+    serde_json::from_str(&text).expect("a report")
+}
+
+#[track_caller]
+fn assert_in_order(text: &str, parts: &[&str]) {
+    let flat = text.split_whitespace().join(" ");
+    let mut rest = flat.as_str();
+    for part in parts {
+        (_, rest) = rest
+            .split_once(part)
+            .unwrap_or_else(|| panic!("{part}: {text}"));
+    }
+}
+
+#[test]
+fn every_format_opens_with_the_worst_harm_and_only_the_terminal_omits_the_evidence() {
+    let lab = lab();
+    let (code, text) = drill(
+        &lab,
+        &format!(
+            "prod --drill partition,quick-restart --seeds 1 --no-advice --no-variations {FORMATS}"
+        ),
+    );
+    assert_eq!(code, 1);
+    assert!(replay_commands(&text).is_empty(), "{text}");
+
+    let [terminal, junit, summary, page] = all_formats(&lab, &text);
+    for text in [&terminal, &summary, &page] {
+        assert_in_order(
+            text,
+            &[
+                "found 2 risks",
+                "retries promptly",
+                "erases all data",
+                "replicas copy it",
+                "is cut off loses",
+                "lost writes",
+            ],
+        );
+    }
+    assert_eq!(
+        junit_parser::from_reader(junit.as_bytes())
+            .unwrap()
+            .failures,
+        2
+    );
+    assert!(replayed(&lab, replay_commands(&summary)[0])["writes"]["lost"].as_u64() > Some(0));
+}
+
+#[test]
+fn the_exit_code_follows_the_harm_or_else_the_limits() {
+    let lab = lab();
+    for (arguments, expected) in [
+        ("prod --drill primary-crash,client-partition", 0),
+        ("prod --drill quick-restart", 1),
+        ("prod aof --drill quick-restart", 0),
+        ("prod --drill quick-restart --max-outage 20s", 0),
+        ("prod --drill primary-crash --max-outage 2s", 1),
+        ("prod --drill client-partition --max-outage 20s", 1),
+        ("prod --drill host-loss --client ioredis", 1),
+        ("prod --drill host-loss", 0),
+        // The assumed client meets this limit, but a common library does not.
+        ("prod --drill host-loss --max-outage 20s", 3),
+        (
+            "never-fails-over.yaml --drill partition --max-outage 20s",
+            3,
+        ),
+    ] {
+        let (code, text) = drill(&lab, &format!("{arguments} --seeds 1 --no-advice"));
+        assert_eq!(code, expected, "{arguments}: {text}");
+    }
+}
+
+#[test]
+fn a_drill_that_was_not_named_exceeds_no_limit_by_its_faults_own_length() {
+    let (code, text) = drill(
+        &lab(),
+        "--platform azure --client go-redis --max-outage 29s --seeds 1 --no-advice",
+    );
+    let row = text
+        .lines()
+        .find(|line| line.starts_with("client-partition"))
+        .unwrap();
+
+    assert!(!row.contains("limit"), "{code}: {text}");
+    assert_in_order(&text, &["added to --max-outage"]);
+}
+
+#[test]
+fn the_time_of_a_loss_is_its_count_divided_by_the_rate_of_writes() {
+    for clients in [2, 10] {
+        let report = report(
+            &lab(),
+            &format!(
+                "prod --client go-redis --clients {clients} --set pace.closed.think=50ms --drill partition --seeds 1 --no-advice"
+            ),
+        );
+        assert_valid(&lab(), "drill", &report);
+
+        // Half of each client's 20 commands a second are writes.
+        let figures = &report["drills"][0]["figures"];
+        let expected = figures["lost_writes"].as_u64().unwrap() * SECOND / (clients * 10);
+        let time = figures["lost_span_ns"].as_u64().unwrap();
+        assert!(time.abs_diff(expected) < expected / 5, "{figures}");
+    }
+}
+
+#[test]
+fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
+    let lab = lab();
+    let [a, b, c, d] = ["a", "b", "c", "d"].map(|digit| digit.repeat(40));
+    lab.write(
+        "one-shard",
+        &format!(
+            "{a} 10.0.0.1:7000@17000 master - 0 0 2 connected 0-16383\n\
+         {b} 10.0.0.2:7000@17000 myself,slave {a} 0 0 1 connected\n\
+         {c} 10.0.0.3:7000@17000 master - 0 0 0 connected\n\
+         {d} 10.0.0.4:7000@17000 master - 0 0 3 connected\n"
+        ),
+    );
+
+    for (inputs, cause, fix) in [
+        (
+            "never-fails-over.yaml",
+            "1 Sentinel can never fail over",
+            "three Sentinels",
+        ),
+        (
+            "one-shard cluster",
+            "One primary has all slots",
+            "over three primaries",
+        ),
+    ] {
+        let (code, text) = drill(
+            &lab,
+            &format!("{inputs} --drill primary-crash,partition,failback --seeds 1"),
+        );
+        assert_eq!(code, 1);
+        assert_in_order(
+            &text,
+            &[
+                "found 1 risk.",
+                "stops the service until",
+                cause,
+                fix,
+                "lost writes",
+            ],
+        );
+        assert!(
+            !text.contains("not tested") && !text.contains("has no replica"),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn a_permanent_outage_outranks_a_loss_and_a_guessed_library_fails_nothing() {
+    let (_, text) = drill(
+        &lab(),
+        "cluster --clients 3 --drill partition,client-partition,lost-majority --seeds 1 --no-advice",
+    );
+
+    assert_in_order(
+        &text,
+        &[
+            "found 2 risks",
+            "1. Losing",
+            "no recovery",
+            "validity-factor",
+            "2. A primary that is cut off",
+            "ok for a fault of 30s",
+        ],
+    );
+}
+
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn a_replica_of_any_age_is_offered_with_its_price() {
+    let (_, text) = drill(
+        &lab(),
+        "cluster --client go-redis --clients 1 --drill lost-majority --max-outage 300s --seeds 1",
+    );
+
+    assert_in_order(
+        &text,
+        &[
+            "Trade-off: `cluster-replica-validity-factor 0`",
+            "an outage of 2",
+            "lose",
+        ],
+    );
+}
+
+#[test]
+fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
+    let lab = lab();
+    let (_, text) = drill(&lab, "prod aof --drill partition --seeds 1");
+    assert_in_order(
+        &text,
+        &[
+            "Trade-off: `min-replicas-to-write 1`",
+            "It then loses",
+            "It worsens",
+            "rebound-drill/changes.md",
+        ],
+    );
+    assert_in_order(
+        &lab.read("rebound-drill/changes.md"),
+        &[
+            "cost:",
+            "all-pods-restart",
+            "CONFIG SET min-replicas-to-write 1",
+        ],
+    );
+
+    drill(&lab, "prod aof --drill primary-crash --seeds 1");
+    assert!(!lab.read("rebound-drill/changes.md").contains("CONFIG"));
+}
+
+#[test]
+fn the_steps_are_printed_in_place_of_replacing_the_users_file() {
+    let lab = lab();
+    lab.shell("mkdir rebound-drill; echo My notes > rebound-drill/changes.md");
+    let (_, text) = drill(
+        &lab,
+        "--mode standalone --replicas 0 --drill quick-restart --seeds 1",
+    );
+
+    assert_eq!(lab.read("rebound-drill/changes.md"), "My notes\n");
+    assert_in_order(&text, &["CONFIG SET appendonly yes"]);
+}
+
+#[test]
+fn a_later_change_promises_its_figure_on_top_of_the_earlier_ones() {
+    let lab = lab();
+    let line = "prod --client ioredis --drill host-loss,quick-restart --seeds 1";
+    let first = report(&lab, line);
+    let remedy = &first["advice"][1]["remedy"];
+    assert_eq!(remedy["changes"][0]["number"], 2, "{remedy}");
+
+    let settings = remedy["set"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|value| format!("--set {value}"))
+        .join(" ");
+    let next = report(&lab, &format!("{line} --no-advice {settings}"));
+    assert_eq!(
+        next["drills"][0]["figures"]["write_outage"],
+        remedy["harm"]["write_outage"]
+    );
+    assert_eq!(next["drills"][1]["figures"]["can_lose_writes"], false);
+}
+
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn a_procedure_behind_a_proxy_is_measured_with_the_sessions_closed() {
+    let report = report(
+        &lab(),
+        "prod aof role-check.cfg --ignore '*' --from 7.2 --client ioredis --drill planned-failover --seeds 1",
+    );
+    let [outage, loss] = [0, 1].map(|index| &report["advice"][index]["remedy"]);
+
+    assert_eq!(
+        outage["with"], "`on-marked-down shutdown-sessions`",
+        "{}",
+        report["risks"]
+    );
+    assert_eq!(loss["harm"]["can_lose_writes"], false, "{loss}");
+    assert!(loss["harm"]["write_outage"]["ns"].is_u64(), "{loss}");
+}
+
+#[test]
+fn a_slow_health_check_is_the_cause_of_its_outage() {
+    let lab = lab();
+    lab.write(
+        "proxy",
+        &include_str!("inputs/balancer.cfg").replace("inter 2s", "inter 1s fall 1 rise 30"),
+    );
+    let (_, text) = drill(
+        &lab,
+        "proxy aof --mode sentinel --set down-after-milliseconds=5000 --client ioredis --drill primary-crash --seeds 1",
+    );
+
+    assert_in_order(
+        &text,
+        &["no healthy backend", "(rise)", "`rise 2`", "lost writes"],
+    );
+}
+
+#[test]
+fn repeated_failovers_are_a_risk_with_their_setting() {
+    let (_, text) = drill(
+        &lab(),
+        "prod aof --set down-after-milliseconds=500 --set failover-timeout=1000 --from redis-6.2 \
+         --client go-redis --clients 1 --drill primary-crash --seeds 12",
+    );
+
+    assert_in_order(
+        &text,
+        &[
+            "had not failed were replaced",
+            "500ms",
+            "`down-after-milliseconds",
+            "lost writes",
+        ],
+    );
+}
+
+#[test]
+fn a_managed_service_has_its_caveat_once_above_the_table_and_a_range_for_its_dns_cache() {
+    let (_, text) = drill(
+        &lab(),
+        "--platform elasticache --drill primary-crash --seeds 1 --no-advice",
+    );
+
+    assert_in_order(
+        &text,
+        &[
+            "No managed service was measured",
+            "s to ",
+            "cached DNS record",
+            "lost writes",
+        ],
+    );
+    assert_eq!(text.matches("was measured").count(), 1);
+}
+
+#[test]
+fn a_variation_gives_a_drill_no_second_figure() {
+    let (_, text) = drill(
+        &lab(),
+        "prod aof --set min-replicas-to-write=1 --client go-redis --drill host-loss --no-advice -v",
+    );
+
+    assert_in_order(&text, &["The answer depends on"]);
+    assert!(!text.contains("assumed, host-loss"), "{text}");
+}
+
+#[test]
+fn a_checkpoint_serves_only_the_command_that_judged_it() {
+    let lab = lab();
+    let line = "prod --client go-redis --clients 1 --drill quick-restart --seeds 1 --no-advice \
+        --max-lost-writes 5 --resume state.json";
+
+    assert_eq!(drill(&lab, line), drill(&lab, line));
+    assert_eq!(lab.shell(&format!("rebound init {line}")).code, 2);
+}
