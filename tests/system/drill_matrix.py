@@ -28,8 +28,9 @@ DRILL_MODES = {
     # Nothing would promote the lagging replica of a standalone primary.
     "lagging-replica": ["sentinel", "cluster"],
     "lost-majority": ["sentinel", "cluster"],
-    # Only a managed service with a primary endpoint has this failover.
+    # Only a managed service with a primary endpoint has these failovers.
     "planned-readonly": ["standalone"],
+    "planned-online": ["standalone"],
 }
 # The values of --drill that select several drills.
 DRILL_SETS = {"all", "extended"}
@@ -146,7 +147,7 @@ def run_case(rebound: Path, case: Case) -> bool:
     init = ["init", "valkey.conf", "--out=drill.json", "--no-variations", f"--drill={case.drill}"]
     init += [f"--mode={case.mode}", "--replicas=1", "--clients=1"]
     init += [f"--from={first}", *(f"--to={target}" for target in targets)]
-    if case.drill == "planned-readonly":
+    if case.drill in ("planned-readonly", "planned-online"):
         init.append("--platform=elasticache")
 
     # A sweep, unlike a run, does not repeat the seed to explain it.

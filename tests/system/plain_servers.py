@@ -58,8 +58,12 @@ class PlainProcess:
                 return reply
         return self._ask_once(command)
 
+    def connect(self) -> socket.socket:
+        """Opens a connection to it."""
+        return socket.create_connection((HOST, self.port), timeout=10)
+
     def _ask_once(self, command: str) -> str:
-        with socket.create_connection((HOST, self.port), timeout=10) as connection:
+        with self.connect() as connection:
             connection.sendall(f"AUTH probe probe\r\n{command}\r\n".encode())
             replies = connection.makefile("rb")
             replies.readline()

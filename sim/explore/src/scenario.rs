@@ -241,6 +241,9 @@ fn check_supported(plan: &Plan) -> Result<(), String> {
     if !plan.extensions().proxies.is_empty() {
         return refuse("\"health_check\"", plain);
     }
+    if !plan.extensions().restart_roles.is_empty() {
+        return refuse("\"restarts_as\"", plain);
+    }
     if plan.describe_known_problems().is_some() {
         return refuse("\"known_problems\"", plain);
     }

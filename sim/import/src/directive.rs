@@ -2,6 +2,7 @@
 
 use rebound_sim::scenario::{quoted, setting_name, split_config_line};
 
+use crate::report::SettingSource;
 use crate::source::{InputLine, InputPlace};
 use crate::template::{find_placeholder, join_placeholders};
 
@@ -17,6 +18,8 @@ pub struct ConfigDirective {
     pub name: String,
     /// Without quotes and escapes.
     pub arguments: Vec<String>,
+    /// `None` for a part of a reply.
+    pub source: Option<SettingSource>,
 }
 
 impl ConfigDirective {
@@ -25,6 +28,7 @@ impl ConfigDirective {
             place: place.clone(),
             name: name.to_ascii_lowercase(),
             arguments: arguments.iter().map(|word| (*word).to_owned()).collect(),
+            source: None,
         }
     }
 
@@ -93,6 +97,7 @@ fn parse_line(line: &InputLine) -> Result<ConfigDirective, String> {
             place: line.place.clone(),
             name: name.to_ascii_lowercase(),
             arguments: arguments.to_vec(),
+            source: Some(SettingSource::WritableFile),
         }),
         Some((name, _)) if find_placeholder(name).is_some() => {
             Err(format!("the line is a template's placeholder: {RENDER}"))

@@ -7,10 +7,14 @@
 //! 2. `deployment` merges those into servers, Sentinels and a topology.
 //! 3. `drill` adds clients and the steps of a drill.
 //!
+//! `changes` leads back from a recommended change to an edit of the inputs.
+//!
 //! The inputs hold passwords. A value is therefore copied or quoted only if its setting is known to
 //! be harmless or it is masked, and an error about a line never quotes the line.
 
 mod catalog;
+#[doc(hidden)]
+pub mod changes;
 #[doc(hidden)]
 pub mod collect;
 #[doc(hidden)]

@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{ProxyHealthCheck, shell_word, truncate};
+use rebound_trial::platform::Platform;
 
 use crate::directive::ConfigDirective;
 use crate::options::FailoverKind;
@@ -194,6 +195,22 @@ impl ImportNotes {
             self.unknown_within(UnknownScope::of_field(&name), text);
         } else {
             self.unknown(text);
+        }
+    }
+
+    /// Notes an unknown if `address` belongs to a managed service that no drill imitates.
+    pub(crate) fn check_service(&mut self, address: &str) {
+        let Some(service) = Platform::other_service_at(address) else {
+            return;
+        };
+
+        let text = format!(
+            "The host name belongs to {service}, which Rebound does not imitate. The drills have \
+             ordinary nodes, so their figures do not apply to it."
+        );
+        if self.mark_reported(&text) {
+            self.unknown(&text);
+            self.leading.push(text);
         }
     }
 
@@ -397,6 +414,7 @@ impl ImportNotes {
             input.format = InitInputFormat::SentinelConf;
         }
         input.settings.push(SettingImportReport {
+            source: directive.source,
             line: directive.place.line,
             name: directive.name.clone(),
             treatment,

@@ -25,6 +25,8 @@ pub struct ImportOptions {
     pub pace: Option<RolloutPace>,
     /// The time that the lookup of a stopped server's name takes. Only a variation sets it.
     pub failed_lookup: Option<Duration>,
+    /// Whether the roles that no input explains are arguments. Only a variation sets it.
+    pub has_role_arguments: bool,
     /// An index below [`ImportedDrill::positions`](crate::drill::ImportedDrill::positions).
     pub position: usize,
     /// Whether the drill is for the deployment's own scripts, which decide the settings.

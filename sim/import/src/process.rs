@@ -4,6 +4,7 @@ pub use rebound_trial::site::RestartPolicy;
 
 use crate::directive::ConfigDirective;
 use crate::options::HostPlacement;
+use crate::report::SettingSource;
 use crate::source::{InputLine, InputPlace};
 
 /// The directives with which a process starts, with included files in their places.
@@ -27,6 +28,8 @@ pub struct ContainerFacts {
     pub container: String,
     /// Its position among the servers and Sentinels of that container.
     pub process_index: usize,
+    /// The first word of its command line, unless the image hides that.
+    pub program: Option<InputLine>,
     /// Whether the container keeps running without it.
     pub is_background: bool,
     /// The Service below whose name that of the pod resolves.
@@ -68,7 +71,7 @@ pub struct ContainerFacts {
     pub directory: String,
     /// The origin of the file with its state, if other containers can mount that too.
     pub shared_file: Option<String>,
-    /// Whether it starts without the state or the role that it has saved in its file.
+    /// Whether it starts without the state that it has saved in its file.
     pub has_fresh_config: bool,
     /// Whether that is also so at its second start.
     pub resets_config: bool,
@@ -190,6 +193,31 @@ impl ProcessConfig {
             directives,
             ..ProcessConfig::default()
         }
+    }
+
+    /// Returns the place from which a restart takes the setting `name`, or its default. It is `None`
+    /// if the inputs do not show what a restart does.
+    pub fn source_of(&self, name: &str) -> Option<SettingSource> {
+        let Some(facts) = &self.container else {
+            return (!self.is_reply).then_some(SettingSource::WritableFile);
+        };
+        if facts.is_uncertain || facts.second_start != SecondStart::Same {
+            return None;
+        }
+
+        // An argument overrides the value that the process has saved in its file.
+        let is_argument = |directive: &ConfigDirective| {
+            directive.is(name) && directive.source == Some(SettingSource::Argument)
+        };
+        Some(
+            if facts.config_file.is_none() || self.directives.iter().any(is_argument) {
+                SettingSource::Argument
+            } else if facts.resets_config {
+                SettingSource::ReadOnlyFile
+            } else {
+                SettingSource::WritableFile
+            },
+        )
     }
 
     /// Returns whether a directive sets `name`.

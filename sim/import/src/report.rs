@@ -73,6 +73,24 @@ pub struct SettingImportReport {
     /// The reason why it is unsupported, as the rest of a sentence that starts with its name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<&'static str>,
+    /// The place from which a restart takes it. Missing if it is from a reply.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub source: Option<SettingSource>,
+}
+
+/// The place from which a process takes a setting or its role when it starts.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
+#[serde(rename_all = "kebab-case")]
+pub enum SettingSource {
+    /// A file in which the process saves its changes. A file without a manifest is assumed to be one.
+    #[strum(to_string = "a writable file")]
+    WritableFile,
+    /// A file that the process cannot replace, or that is written anew for each start.
+    #[strum(to_string = "a read-only or regenerated file")]
+    ReadOnlyFile,
+    /// The command line, or a variable of the image.
+    #[strum(to_string = "its arguments")]
+    Argument,
 }
 
 /// The effect of a setting on the scenario.

@@ -116,7 +116,20 @@ pub struct InputText {
     pub is_used: Cell<bool>,
 }
 
+/// The paths and the lines of some inputs, from which they can be imported again.
+pub type GivenTexts = Vec<(PathBuf, Vec<InputLine>)>;
+
 impl InputText {
+    /// Returns a file of the command line.
+    pub fn new(path: PathBuf, lines: Vec<InputLine>) -> InputText {
+        InputText {
+            path,
+            lines,
+            is_embedded: false,
+            is_used: Cell::new(false),
+        }
+    }
+
     /// Reads a file from disk.
     pub fn read(path: &Path) -> Result<InputText, String> {
         let bytes =
@@ -126,12 +139,7 @@ impl InputText {
 
     /// Decodes the content of `path`, which is `-` for standard input.
     pub fn decode(path: &Path, bytes: &[u8]) -> Result<InputText, String> {
-        Ok(InputText {
-            path: path.to_owned(),
-            lines: decode_lines(path, bytes)?,
-            is_embedded: false,
-            is_used: Cell::new(false),
-        })
+        Ok(InputText::new(path.to_owned(), decode_lines(path, bytes)?))
     }
 }
 

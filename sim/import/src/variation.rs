@@ -36,6 +36,7 @@ pub enum Variation {
     Pace(RolloutPace),
     Mode(DeploymentMode),
     Position(usize),
+    RoleArguments,
 }
 
 impl Variation {
@@ -60,6 +61,7 @@ impl Variation {
             Variation::Pace(pace) => options.pace = Some(*pace),
             Variation::Mode(mode) => options.mode = Some(*mode),
             Variation::Position(index) => options.position = *index,
+            Variation::RoleArguments => options.has_role_arguments = true,
         }
     }
 }
@@ -76,6 +78,7 @@ impl fmt::Display for Variation {
             Variation::Pace(pace) => pace.fmt(f),
             Variation::Mode(mode) => write!(f, "--mode {mode}"),
             Variation::Position(index) => write!(f, "--position {index}"),
+            Variation::RoleArguments => f.write_str("--replicaof as an argument of the servers"),
         }
     }
 }

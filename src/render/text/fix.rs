@@ -123,6 +123,12 @@ pub fn file_edits(change: &SuggestedScenarioChange) -> Vec<(String, Vec<String>)
         });
     }
 
+    if let Some(rise) = change.proxy_rise {
+        edits.push((
+            format!("Set \"rise\": {rise} in each health_check."),
+            Vec::new(),
+        ));
+    }
     if change.closes_sessions {
         let field = r#""closes_connections": true"#.to_owned();
         edits.push(("Set in each health_check:".to_owned(), vec![field]));

@@ -128,3 +128,40 @@ fn the_option_must_agree_with_the_inputs() {
     assert!(refusal(&lab, "--platform azure --client redis-py-sentinel").contains("no Sentinels"));
     assert!(refusal(&lab, "--drill planned-readonly").contains("needs --platform"));
 }
+
+#[test]
+fn a_maintenance_of_elasticache_can_go_on_serving() {
+    let lab = lab();
+    let (code, report) = table(
+        &lab,
+        &format!("--platform elasticache --drill planned-online --max-outage 2s {LOAD}"),
+    );
+
+    assert_eq!(code, 0, "{report}");
+    assert!(outage(&report, "planned-online") <= 1);
+    assert!(
+        report["platform"]["facts"]
+            .to_string()
+            .contains("5.0.6 and later")
+    );
+    assert!(refusal(&lab, "--platform azure --drill planned-online").contains("not among"));
+}
+
+#[test]
+fn a_service_that_is_not_imitated_gets_no_verdict() {
+    let lab = lab();
+    lab.write(
+        "prompt",
+        "example.serverless.use1.cache.amazonaws.com:6379> INFO\nredis_version:7.1\n\
+         os:Amazon ElastiCache\nrole:master\ncluster_enabled:1\n",
+    );
+
+    for limit in ["1s", "5m"] {
+        let (code, report) = table(
+            &lab,
+            &format!("prompt --drill primary-crash --max-outage {limit} {LOAD}"),
+        );
+        assert_eq!(code, 3, "{report}");
+        assert!(report.to_string().contains("ElastiCache Serverless"));
+    }
+}

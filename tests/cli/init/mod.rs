@@ -17,6 +17,7 @@ mod observed;
 mod platforms;
 mod proxies;
 mod rollouts;
+mod sources;
 mod trials;
 mod unknowns;
 

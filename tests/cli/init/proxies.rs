@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{init, lab};
+use super::{init, lab, table, warnings};
 
 fn scenario(old: &str, new: &str) -> Value {
     let lab = lab();
@@ -135,5 +135,43 @@ fn each_address_must_lead_to_a_container_that_listens() {
         lab.write("proxy", &proxy.replace("192.0.2.11:6379", address));
         let report = init(&lab, "proxy restart-always.yml");
         assert_eq!(report["scenario"]["unknowns"].is_null(), fits, "{address}");
+    }
+}
+
+/// Plain HAProxy 2.6 closes new connections for 30 s after such a promotion.
+#[test]
+fn a_high_rise_is_the_cause_of_its_outage() {
+    for drill in ["primary-crash", "planned-failover"] {
+        let arguments = format!(
+            "slow-rise.cfg --mode sentinel --set down-after-milliseconds=5000 --client ioredis \
+             --clients 1 --seeds 1 --drill {drill} --max-outage 5s --no-advice"
+        );
+        let (_, report) = table(&lab(), &arguments);
+        let row = report["drills"][0].to_string();
+
+        assert!(
+            row.contains("had no healthy backend") && row.contains("30 checks"),
+            "{row}"
+        );
+        assert!(warnings(&report).contains("With rise 30"));
+    }
+}
+
+#[test]
+fn a_health_check_is_no_client() {
+    let lab = lab();
+    for check in [
+        "10.0.0.2:6379> INFO\nrole:slave\nmaster_host:10.0.0.1\nmaster_port:6379\n\
+         10.0.0.2:6379> CLIENT LIST\nid=0 addr= lib-name= count=1\n",
+        "10.0.0.1:6379> CLIENT LIST\nid=9 addr=10.0.0.9:4 age=0 flags=N cmd=info lib-name=\n",
+    ] {
+        lab.write("state", &(lab.read("observed-pair.txt") + check));
+        let report = init(&lab, "role-check.cfg state");
+
+        let clients = report["scenario"]["clients"].to_string();
+        assert!(
+            clients.contains("redis-py") && !clients.contains("go-redis"),
+            "{clients}"
+        );
     }
 }

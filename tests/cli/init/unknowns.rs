@@ -205,17 +205,10 @@ fn an_assumption_that_the_inputs_contradict_is_an_unknown() {
     for (file, old, new, more, expected) in [
         (
             pods,
-            "[ ! -f /data/v.conf ]",
-            "true",
-            replies,
-            "returns to the role",
-        ),
-        (
-            pods,
             "exec valkey-server /data/v.conf",
             "exec valkey-server /data/v.conf --replicaof db-0.db 6379",
             replies,
-            "returns to the role",
+            "return to the role",
         ),
         (
             pods,

@@ -302,3 +302,28 @@ fn a_drill_stays_on_its_platform_with_another_domain_or_with_only_its_domain() {
     lab.write("s.json", &renamed.to_string());
     assert_in_order(&output(&lab, "run s.json", 2), &["has no Sentinels"]);
 }
+
+#[test]
+fn a_command_that_the_service_is_too_old_for_gets_a_warning() {
+    let lab = lab();
+    lab.write(
+        "mover.py",
+        "import os, socket\n\
+         address = os.environ['REBOUND_HOST'], int(os.environ['REBOUND_PORT'])\n\
+         server = socket.create_connection(address)\n\
+         server.sendall(b'BLMOVE jobs taken LEFT RIGHT 1\\r\\n')\n\
+         server.recv(99)\n",
+    );
+
+    for (options, warns) in [
+        ("azure --failover planned --max-time 0", true),
+        ("azure --on-request", true),
+        ("elasticache --on-request", false),
+    ] {
+        let ended = lab.shell(&format!(
+            "rebound test --behaviour 9.1 --platform {options} -- python3 -S mover.py"
+        ));
+        let text = ended.stdout + &ended.stderr;
+        assert_eq!(text.contains("BLMOVE needs version 6.2"), warns, "{text}");
+    }
+}

@@ -1,6 +1,8 @@
 """Follows the steps of a runbook while it writes, and prints its own count of the harm.
 
-Usage: follow_runbook.py STEPS.json [proxy]. The servers are those of the REBOUND_* variables.
+Usage: follow_runbook.py STEPS.json [proxy] [supervised]. The servers are those of the REBOUND_*
+variables, and the first one is the configured primary. With `supervised`, it prints each restart,
+each edit and each gap between two steps as an event, and waits for a line in reply.
 """
 
 import itertools
@@ -22,6 +24,10 @@ class RefusalError(Exception):
     """An error reply."""
 
 
+class UndoneStepError(Exception):
+    """A check has failed, so the runbook begins again."""
+
+
 def addresses(variable):
     """Parses a list of addresses."""
     pairs = (entry.split(":") for entry in os.environ.get(variable, "").split(",") if entry)
@@ -32,6 +38,7 @@ NODES = addresses("REBOUND_NODES")
 SENTINELS = addresses("REBOUND_SENTINELS")
 SERVICE = os.environ.get("REBOUND_SERVICE")
 PASSWORD = os.environ.get("REBOUND_PASSWORD", "")
+IS_SUPERVISED = "supervised" in sys.argv[2:]
 
 
 def read_reply(stream):
@@ -57,9 +64,9 @@ def send(stream, command):
     return read_reply(stream)
 
 
-def connect(address):
+def connect(address, timeout=1):
     """Returns a stream that has logged in."""
-    with socket.create_connection(address, timeout=1) as connection:
+    with socket.create_connection(address, timeout=timeout) as connection:
         stream = connection.makefile("rwb")
     if PASSWORD and address not in SENTINELS:
         send(stream, f"AUTH {PASSWORD}")
@@ -68,7 +75,7 @@ def connect(address):
 
 def ask(address, command):
     """Sends a command on a connection of its own."""
-    with connect(address) as stream:
+    with connect(address, timeout=10 if IS_SUPERVISED else 1) as stream:
         return send(stream, command)
 
 
@@ -140,63 +147,167 @@ class Writer(threading.Thread):
         return {"written": len(written), "loss": lost, "outage": round(outage * 1000)}
 
 
-def fill_in(text):
-    """Replaces the placeholders of a step."""
-    primary = NODES[0]
-    values = {
-        "<primary-ip>": lambda: primary[0],
-        "<primary-port>": lambda: primary[1],
-        "<primary-id>": lambda: ask(primary, "CLUSTER MYID"),
-        "<new-primary-ip>": lambda: named_primary(SENTINELS)[0],
-        "<new-primary-port>": lambda: named_primary(SENTINELS)[1],
-        "<password>": lambda: PASSWORD,
-    }
-    for placeholder, value in values.items():
-        if placeholder in text:
-            text = text.replace(placeholder, str(value()))
-    return text
+def current_primary():
+    """Returns the node that serves the key."""
+    if primary := named_primary(SENTINELS):
+        return primary
+    for node in NODES:
+        with suppress(OSError, RefusalError):
+            ask(node, f"LLEN {KEY}")
+            if replication(node, "role") == "master":
+                return node
+    raise ConnectionError
 
 
-def perform(action, process):
-    """Does what an action tells an operator to do."""
-    match action:
-        case {"action": "run", "command": command}:
-            ask(process, fill_in(command))
-        case {"action": "await", "command": command, "shows": texts}:
-            wait_until(lambda: all(fill_in(text) in ask(process, command) for text in texts))
-        case {"action": "await-catch-up"}:
-            offset = replication(NODES[0], "master_repl_offset")
-            wait_until(lambda: replication(process, "master_repl_offset") == offset)
-        case {"action": "await-new-primary", "command": command}:
-            wait_until(lambda: ask(process, command) != [str(part) for part in NODES[0]])
-        case {"action": "sleep", "seconds": seconds}:
-            time.sleep(seconds)
-        case {"action": "restart"}:
-            # The caller starts a process that has shut down.
+def notify(event, **details):
+    """Lets the supervisor act."""
+    print(json.dumps({"event": event, **details}), flush=True)
+    sys.stdin.readline()
+
+
+class Operator:
+    """Does what the steps say, and nothing else."""
+
+    def __init__(self):
+        """Notes the values that the preconditions ask for."""
+        self.old_primary = current_primary()
+        self.run_id = None
+        self.is_paused = False
+        self.is_failing_over = False
+        self.usual_priority = ask(NODES[0], "CONFIG GET replica-priority")[1]
+
+    def fill_in(self, text):
+        """Replaces the placeholders of a step."""
+        values = {
+            "<primary-ip>": lambda: current_primary()[0],
+            "<primary-port>": lambda: current_primary()[1],
+            "<primary-id>": lambda: ask(current_primary(), "CLUSTER MYID"),
+            "<new-primary-ip>": lambda: current_primary()[0],
+            "<new-primary-port>": lambda: current_primary()[1],
+            "<password>": lambda: PASSWORD,
+            "<run-id>": lambda: self.run_id,
+            "<usual-priority>": lambda: self.usual_priority,
+            "<usual-down-after>": lambda: 5000,
+        }
+        for placeholder, value in values.items():
+            if placeholder in text:
+                text = text.replace(placeholder, str(value()))
+        return text
+
+    def processes(self, target):
+        """Returns the processes that a target means at this time."""
+
+        def replicas():
+            return [node for node in NODES if replication(node, "role") == "slave"]
+
+        return {
+            "each-node": lambda: list(dict.fromkeys(replicas() + NODES)),
+            "each-replica": replicas,
+            "one-replica": lambda: replicas()[:1],
+            "primary": lambda: [current_primary()],
+            "configured-primary": lambda: NODES[:1],
+            "old-primary": lambda: [self.old_primary],
+            "new-node": lambda: NODES[-1:],
+            "each-sentinel": lambda: SENTINELS,
+            "one-sentinel": lambda: SENTINELS[:1],
+            "new-sentinel": lambda: [own for own in SENTINELS if not named_primary([own])],
+            "configuration": lambda: [None],
+        }[target]()
+
+    def shows(self, process, action):
+        """Returns whether the reply to an action's command has all its texts."""
+        reply = ask(process, action["command"])
+        if isinstance(reply, list):
+            return all(f" {text} " in f" {' '.join(reply)} " for text in action["shows"])
+        return all(self.fill_in(text) in reply for text in action["shows"])
+
+    def run(self, process, command):
+        """Sends a command, and keeps track of a hand-over."""
+        if command.startswith("CLIENT PAUSE"):
+            self.old_primary = process
+            self.run_id = ask(process, "INFO server").split("run_id:")[1].split()[0]
+            self.is_paused = True
+        elif " FAILOVER" in command:
+            self.old_primary = current_primary()
+            self.is_failing_over = True
+
+        try:
+            ask(process, self.fill_in(command))
+        except RefusalError as error:
+            if "without a config file" not in str(error):
+                raise
+
+    def restart(self, process):
+        """Replaces a process. Without a supervisor, the scenario starts one that has shut down."""
+        self.is_paused = False
+        if IS_SUPERVISED:
+            notify("replace", port=process[1])
+        else:
             with suppress(OSError):
                 ask(process, "SHUTDOWN")
-            wait_until(lambda: ask(process, "PING"))
-        case _:
-            raise ValueError(action)
+        wait_until(lambda: ask(process, "PING"))
 
+    def perform(self, action, process):
+        """Performs one action on one process."""
+        match action["action"]:
+            case "run":
+                self.run(process, action["command"])
+            case "await":
+                wait_until(lambda: self.shows(process, action))
+            case "confirm":
+                if not all(self.shows(other, action) for other in self.processes(action["on"])):
+                    raise UndoneStepError
+            case "await-catch-up":
+                offset = int(replication(current_primary(), "master_repl_offset"))
+                wait_until(lambda: int(replication(process, "master_repl_offset")) >= offset)
+            case "await-new-primary":
+                old = [str(part) for part in self.old_primary]
+                wait_until(lambda: ask(process, action["command"]) != old)
+            case "sleep":
+                time.sleep(action["seconds"])
+            case "restart":
+                self.restart(process)
+            case _:
+                raise ValueError(action)
 
-def follow(steps):
-    """Performs all steps except the edits of files and manifests."""
-    replicas = [node for node in NODES if replication(node, "role") == "slave"]
-    targets = {
-        "each-node": replicas + [node for node in NODES if node not in replicas],
-        "each-replica": replicas,
-        "one-replica": replicas[:1],
-        "old-primary": NODES[:1],
-        "new-node": NODES[-1:],
-        "each-sentinel": SENTINELS,
-        "one-sentinel": SENTINELS[:1],
-        "new-sentinel": [sentinel for sentinel in SENTINELS if not named_primary([sentinel])],
-        "configuration": [],
-    }
-    for step in steps:
-        for process, action in itertools.product(targets[step["on"]], step["actions"]):
-            perform(action, process)
+    def take_step(self, number, step):
+        """Returns the number of the next step."""
+        for process, action in itertools.product(self.processes(step["on"]), step["actions"]):
+            if action["action"] == "skip-if-primary":
+                if process == current_primary():
+                    return action["to_step"]
+            elif action["action"] != "manual":
+                self.perform(action, process)
+            elif IS_SUPERVISED:
+                notify("edit", step=number)
+
+        if step["on"] == "old-primary":
+            self.is_paused = self.is_failing_over = False
+        return number + 1
+
+    def offer_gap(self, number):
+        """Lets the supervisor restart processes. No runbook is safe during a promotion itself."""
+        if self.is_failing_over:
+            wait_until(lambda: current_primary() != self.old_primary)
+        is_handing_over = self.is_paused or self.is_failing_over
+        notify("gap", step=number, port=self.old_primary[1] if is_handing_over else None)
+
+    def follow(self, steps):
+        """Takes the steps. Only a supervisor's restart can be a reason to begin again."""
+        number = 1
+        attempts = len(steps) if IS_SUPERVISED else 0
+        while number <= len(steps):
+            try:
+                number = self.take_step(number, steps[number - 1])
+            except UndoneStepError:
+                if attempts == 0:
+                    raise
+                attempts -= 1
+                number = 1
+                self.is_paused = False
+            else:
+                if IS_SUPERVISED:
+                    self.offer_gap(number)
 
 
 def main():
@@ -209,10 +320,10 @@ def main():
     writer.start()
 
     time.sleep(WARM_UP_SECONDS)
-    follow(json.loads(Path(sys.argv[1]).read_text()))
+    Operator().follow(json.loads(Path(sys.argv[1]).read_text()))
     print(json.dumps(writer.harm()), flush=True)
 
-    time.sleep(end - time.monotonic())
+    time.sleep(max(0, end - time.monotonic()))
     print(json.dumps(writer.harm()), flush=True)
 
 

@@ -144,7 +144,7 @@ fn without_drill(scenario: &Value, steps: &[RunbookStep]) -> Value {
 
     let mut actions = steps.iter().flat_map(|step| &step.actions);
     let is_long = actions.any(|action| matches!(action, RunbookAction::Sleep { .. }));
-    let end = if is_long { "70s" } else { "35s" };
+    let end = if is_long { "140s" } else { "35s" };
 
     let mut scenario = scenario.clone();
     scenario["timeline"] = processes.into_iter().map(supervise).collect();
@@ -221,6 +221,24 @@ fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
             let fields = json!({"config": {"cluster-node-timeout": "20s"}});
             cluster(NodeTimeout { millis: 5_000 }, fields)
         }
+        LongerDownAfter => {
+            // The primary stays healthy, and the writer stays with it after a needless failover.
+            let split = json!({"groups": [["a"], ["sentinel"]], "lasts": "2500ms"});
+            let fields = json!({
+                "sentinel": {"down_after": "500ms"},
+                "timeline": [at_drill(json!({"partition": split}))],
+            });
+            sentinel(setting, Loss, fields)
+        }
+        AnyReplicaAge => {
+            // The replica's data are too old by the time that a majority can vote.
+            let stall = at_drill(json!({"pause": {"node": "x", "lasts": "20s"}}));
+            let fields = json!({
+                "config": {"cluster-node-timeout": "2s", "cluster-replica-validity-factor": 1},
+                "timeline": [crash("a"), stall], "phases": {"load_until": "90s"},
+            });
+            cluster(setting, fields)
+        }
         FailoverOnSigterm => cluster(setting, sigterm()),
         ReplicaFailover => cluster(
             setting,
@@ -230,7 +248,6 @@ fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
         | Backlog { .. }
         | RebootDownAfter
         | PartialCoverage
-        | AnyReplicaAge
         | MaxClients { .. } => {
             return None;
         }
@@ -336,6 +353,18 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
                 &json!({"sentinel": null, "timeline": [hand_over]}),
             );
             vec![case(Outage, fields).on_platform(proxy(true))]
+        }
+        PromptProxyRise => {
+            let mut slow = proxy(true);
+            slow["names"][0]["health_check"]["rise"] = 30.into();
+            vec![case(Outage, slow).on_platform(proxy(true))]
+        }
+        SavedRoles => {
+            let fixed = json!({"name": "b", "replica_of": "a", "restarts_as": {"replica_of": "a"}});
+            let earlier = json!({"at": "5s", "do": {"sentinel": {"failover": "coordinated"}}});
+            let fields =
+                json!({"nodes": [{"name": "a"}, fixed], "timeline": [earlier, quick_restart("b")]});
+            vec![case(Outage, fields).on_platform(json!({"nodes": [{"name": "a"}, replica("b")]}))]
         }
         ReadinessProbe => vec![case(Loss, rollout("ready")).on_platform(rollout("in-sync"))],
         FirstReplica => {

@@ -80,6 +80,7 @@ impl CandidateChange {
                 timeline: Vec::new(),
                 nodes: Vec::new(),
                 closes_sessions: false,
+                proxy_rise: None,
                 runbooks: Vec::new(),
                 recipes: Vec::new(),
             },
@@ -114,6 +115,7 @@ impl CandidateChange {
         candidate.change.timeline = patch.timeline;
         candidate.change.nodes = patch.nodes;
         candidate.change.closes_sessions = patch.closes_sessions;
+        candidate.change.proxy_rise = patch.proxy_rise;
         candidate.change.runbooks = vec![runbook];
         candidate.enables_failover = change.enables_failover();
         candidate.risks_data = change.risks_data();
@@ -191,6 +193,7 @@ impl CandidateChange {
         ours.timeline.extend(theirs.timeline);
         ours.nodes.extend(theirs.nodes);
         ours.closes_sessions |= theirs.closes_sessions;
+        ours.proxy_rise = ours.proxy_rise.or(theirs.proxy_rise);
         ours.runbooks.extend(theirs.runbooks);
         ours.recipes.extend(theirs.recipes);
 
@@ -214,6 +217,7 @@ impl CandidateChange {
             timeline: self.change.timeline.clone(),
             nodes: self.change.nodes.clone(),
             closes_sessions: self.change.closes_sessions,
+            proxy_rise: self.change.proxy_rise,
         };
         let changed = patch.apply(plan)?;
 

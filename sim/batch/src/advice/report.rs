@@ -101,6 +101,9 @@ pub struct SuggestedScenarioChange {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub closes_sessions: bool,
+    /// The new `rise` of each proxy's `health_check`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub proxy_rise: Option<u8>,
     /// The instructions for making its changes to running servers.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -115,6 +118,9 @@ impl SuggestedScenarioChange {
     /// Returns whether options alone cannot apply it.
     #[doc(hidden)]
     pub fn edits_file(&self) -> bool {
-        !self.timeline.is_empty() || !self.nodes.is_empty() || self.closes_sessions
+        !self.timeline.is_empty()
+            || !self.nodes.is_empty()
+            || self.closes_sessions
+            || self.proxy_rise.is_some()
     }
 }

@@ -33,7 +33,7 @@ use rebound_trial::judge::JUDGE_VERSION;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
-use rebound_trial::platform::PlatformReport;
+use rebound_trial::platform::{PlatformReport, newer_command_warnings};
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
@@ -145,6 +145,7 @@ impl TestOptions {
         if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
             return Err(TestError::NoCalls(name));
         }
+        program.warnings.extend(newer_command_warnings(&case.plan));
         let first_execution = program.executions.drain(..).next().unwrap_or_default();
         let used = &first_execution.dependencies;
         // A client of one fixed address cannot follow a Sentinel failover.

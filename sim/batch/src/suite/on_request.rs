@@ -17,7 +17,7 @@ use rebound_trial::judge::{TrialPolicy, TrialResult};
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::TrialObserver;
 use rebound_trial::on_request::{ControlledRun, RequestRemark, RequestResult, outages_of_tests};
-use rebound_trial::platform::PlatformReport;
+use rebound_trial::platform::{PlatformReport, newer_command_warnings};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -299,6 +299,9 @@ fn judge_run(
         inputs: Some(Arc::new(RunInputs::of(plan, case.behaviour, case.seed))),
     };
     let blind_spots = blind_spots::find(&case.plan);
+    let needs_real_servers = controlled.lacks_command();
+    let mut program = run.extensions.programs.swap_remove(0);
+    program.warnings.extend(newer_command_warnings(&case.plan));
     Ok(OnRequestReport {
         schema: "rebound.on-request/1",
         model: MODEL,
@@ -307,10 +310,10 @@ fn judge_run(
         platform: PlatformReport::of(plan),
         behaviour: case.behaviour.name,
         real_servers: case.behaviour.binaries().is_some(),
-        needs_real_servers: controlled.lacks_command(),
+        needs_real_servers,
         seed: run.report.seed,
         fails_on_client: settings.fails_on_client,
-        program: run.extensions.programs.swap_remove(0),
+        program,
         output: log.output.clone(),
         attachments: log.attachments.clone(),
         explanation: String::new(),

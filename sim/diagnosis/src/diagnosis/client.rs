@@ -66,6 +66,27 @@ impl ClientView<'_> {
         }
     }
 
+    /// Blames a proxy among the client's `start` addresses that has no healthy backend. A new
+    /// connection would then fail too, so the client's conduct makes no difference.
+    pub(super) fn proxy_obstacle(
+        &self,
+        state: &DeploymentState,
+        available: &AvailableServers<'_>,
+        start: &[Addr],
+    ) -> Option<Obstacle> {
+        let mut addresses = start.iter().chain(&self.given_addresses);
+        let proxy = addresses.find(|address| state.refusing_proxies.contains(address))?;
+
+        // An open connection, or one that follows a redirect, does not need the proxy's consent.
+        if self.has_found(state, available) {
+            return None;
+        }
+        Some(Unreachable(PathProblem::NoHealthyBackend(
+            *proxy,
+            available.nodes[0],
+        )))
+    }
+
     /// Returns whether `node` is the current primary of another shard, to which the slot may have moved.
     pub(super) fn may_have_taken_slot(&self, state: &DeploymentState, node: NodeId) -> bool {
         let shard = state.node(node).shard;

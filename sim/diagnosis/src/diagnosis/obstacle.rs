@@ -168,6 +168,8 @@ pub(crate) enum ClientActivity {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum PathProblem {
     NoSentinel,
+    /// This proxy has marked all nodes down, including this available primary.
+    NoHealthyBackend(Addr, NodeId),
     UnansweredDiscovery(HostId),
     Unanswered(HostId),
     LastRefused(HostId),
@@ -177,7 +179,10 @@ pub(crate) enum PathProblem {
     LossyDial(NodeId),
     LossyReply(NodeId),
     MissedDial(NodeId),
-    Retransmitting { to: NodeId, lacks_timeout: bool },
+    Retransmitting {
+        to: NodeId,
+        lacks_timeout: bool,
+    },
 }
 
 /// A host that cannot serve the client, or an address at which nothing listens.

@@ -504,7 +504,10 @@ impl ServiceHistory {
             | Obstacle::Lookup(..)
             | Obstacle::Undelivered(_, DeliveryProblem::NotForwarded(_))
             | Obstacle::Unreachable(
-                PathProblem::Slow(_) | PathProblem::LossyDial(_) | PathProblem::LossyReply(_),
+                PathProblem::NoHealthyBackend(..)
+                | PathProblem::Slow(_)
+                | PathProblem::LossyDial(_)
+                | PathProblem::LossyReply(_),
             ) => Owner::Scenario,
             // The workload is a part of the scenario.
             Obstacle::Delay(ClientActivity::ThinkTime(_)) => Owner::Scenario,

@@ -431,8 +431,11 @@ fn obstacle_segments(
                     since: able_since,
                 };
                 is_served = now < outage.since && client.could_be_served(state, &available);
-                // Only a modelled client has a policy.
-                if client.policy.is_some() {
+                let start = &plan.groups[group].start;
+                if let Some(obstacle) = client.proxy_obstacle(state, &available, start) {
+                    Some(obstacle)
+                } else if client.policy.is_some() {
+                    // Only a modelled client has a policy.
                     let command = representative_command(client.open, outage.kind, shard);
                     let wait = command
                         .map(|command| (command, wait_length(changes, command, outage.until)));

@@ -38,6 +38,13 @@ pub enum Annotation {
     OutdatedAck(NodeId),
     /// The node has closed a new connection of this host, because it had reached `maxclients`.
     RefusedConnection(HostId),
+    /// A proxy has marked this node up or down.
+    ProxyRerouted {
+        /// The address of the proxy's name.
+        proxy: Addr,
+        /// `false` if all its nodes are now down, so that it refuses connections.
+        has_backend: bool,
+    },
     /// A process has logged a failure.
     Complaint {
         /// The line, to be quoted.

@@ -78,6 +78,8 @@ pub struct DeploymentState {
     healed_at: BTreeMap<(HostId, HostId), Time>,
     /// The last target of each host name.
     names: BTreeMap<Addr, NameTarget>,
+    /// The proxies without a healthy backend. Their entries in `names` lead nowhere.
+    pub(crate) refusing_proxies: BTreeSet<Addr>,
     /// The last event that can give a client's next attempt another outcome, apart from a new primary.
     pub(crate) routing_changed_at: Time,
     /// By host: the last error with which its process has refused a Sentinel.
@@ -113,6 +115,7 @@ impl DeploymentState {
             paths: BTreeMap::new(),
             healed_at: BTreeMap::new(),
             names,
+            refusing_proxies: BTreeSet::new(),
             routing_changed_at: Time::ZERO,
             sentinel_refusals: BTreeMap::new(),
             moves_slots: false,

@@ -58,6 +58,13 @@ impl DeploymentState {
                 self.moves_slots = true;
                 self.set_slots.insert(slot);
             }
+            (_, &Annotation::ProxyRerouted { proxy, has_backend }) => {
+                if has_backend {
+                    self.refusing_proxies.remove(&proxy);
+                } else {
+                    self.refusing_proxies.insert(proxy);
+                }
+            }
             (HostRole::Client(_), Annotation::Lookup(name, answer)) => {
                 let known = self.clients.entry(host).or_default();
                 known.lookups.insert(*name, answer.clone());

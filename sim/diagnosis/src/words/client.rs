@@ -169,6 +169,7 @@ impl Wording<'_> {
         const LOSS: &str = "over a path with packet loss, where TCP must resend lost segments";
         match *problem {
             NoSentinel => clause!("{name} could reach no Sentinel"),
+            NoHealthyBackend(proxy, primary) => self.missing_backend(proxy, primary),
             UnansweredDiscovery(host) => clause!(
                 "{name} was looking for the primary, and {} did not answer",
                 self.host(host)
@@ -192,6 +193,25 @@ impl Wording<'_> {
                 let awaited = format!("TCP to resume with {}", self.node(to));
                 unanswered_wait(name, &awaited, lacks_timeout)
             }
+        }
+    }
+
+    fn missing_backend(self, proxy: Addr, primary: NodeId) -> PhaseClause {
+        let plan = self.0;
+        let fact = format!("the proxy {} had no healthy backend", self.host_at(proxy));
+        let node = self.node(primary);
+
+        // The addresses of names follow those of the nodes.
+        let name = usize::from(proxy.0) - plan.nodes.len();
+        let mut proxies = plan.extensions().proxies.iter();
+        match proxies.find(|(index, _)| *index == name) {
+            Some((_, check)) if plan.names[name].contains(&primary) => clause!(
+                "{fact}: {node} had to pass {} at intervals of {}",
+                count(check.rise.into(), "check"),
+                check.every
+            )
+            .governed_by("rise"),
+            Some(_) | None => clause!("{fact}: it does not list {node}"),
         }
     }
 

@@ -13,7 +13,7 @@ const INFO_FIELDS: &str = "*_version *_mode tcp_port configured_hz connected_cli
     aof_last_write_status rdb_last_bgsave_status sentinel_tilt loading async_loading \
     cluster_connections mem_not_counted_for_evict paused_actions shutdown_in_milliseconds db* \
     maxmemory maxmemory_policy aof_enabled instantaneous_ops_per_sec role connected_slaves slave* master* \
-    repl_backlog_size cluster_enabled sentinel_masters";
+    config_file repl_backlog_size cluster_enabled sentinel_masters";
 /// The settings that no run uses, but that decide whether processes can connect or fail together.
 const NETWORK_SETTINGS: &str = "availability-zone bind protected-mode cluster-announce-ip";
 

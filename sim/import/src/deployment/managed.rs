@@ -25,6 +25,10 @@ pub fn platform(
         return None;
     }
 
+    for member in &inputs.cluster_nodes {
+        notes.check_service(&member.ip);
+    }
+
     let shown = shown_platform(inputs);
     if let (Some(shown), Some(asked)) = (shown, options.platform)
         && shown != asked

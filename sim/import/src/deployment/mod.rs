@@ -18,12 +18,15 @@ use crate::files::{ClientList, ClusterNodesEntry, ImportedProxy, InfoOutput, Ini
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, ImportOptions};
 use crate::process::ProcessConfig;
+use crate::source::GivenTexts;
 use service::MonitoredPrimary;
 use settings::ImportedSettings;
 
 /// The facts that the inputs give about a deployment.
 #[derive(Default)]
 pub struct ImportedDeployment {
+    /// The inputs as they were given.
+    pub(crate) texts: GivenTexts,
     /// The pods and Compose services that run a server or a Sentinel.
     pub pods: Vec<PodSpec>,
     /// The passwords in all settings.
@@ -106,7 +109,27 @@ impl ImportedDeployment {
         deployment.cluster_creation = inputs.cluster_creation;
         deployment.cluster_nodes = inputs.cluster_nodes;
         deployment.cluster_replicas = inputs.cluster_replicas;
+        deployment.texts = inputs.texts;
+        deployment.drop_health_checks();
         deployment
+    }
+
+    /// Drops the nameless connections of replicas behind a proxy that sends clients only to the
+    /// primary. Its check stays connected to each replica while it waits for `role:master`.
+    fn drop_health_checks(&mut self) {
+        let check = self.proxy.as_ref().and_then(|proxy| proxy.check);
+        if !check.is_some_and(|check| check.only_primary) {
+            return;
+        }
+
+        for list in &mut self.client_lists {
+            let is_of_replica = |info: &InfoOutput| {
+                info.server() == list.server.as_deref() && info.get("role") == Some("slave")
+            };
+            if list.server.is_some() && self.server_infos.iter().any(is_of_replica) {
+                list.libraries.retain(|library, _| !library.name.is_empty());
+            }
+        }
     }
 
     fn add_server(&mut self, settings: ImportedSettings, notes: &mut ImportNotes) {

@@ -114,6 +114,7 @@ impl ImportedSentinel {
         let word = setting_name(written);
         let subject = (!GLOBAL.contains(&&*word)).then(|| &*arguments[0]);
         let directive = ConfigDirective {
+            source: line.source,
             place: line.place.clone(),
             name: format!("sentinel {}", written.to_ascii_lowercase()),
             arguments: arguments[usize::from(subject.is_some())..].to_vec(),

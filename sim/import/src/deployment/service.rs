@@ -29,6 +29,8 @@ pub struct MonitoredPrimary {
     pub sentinels: Vec<ImportedSentinel>,
     /// The number of Sentinels, if an input shows it.
     pub sentinel_count: Option<usize>,
+    /// Whether a reply shows an earlier failover.
+    pub has_failed_over: bool,
     /// The number of those that are down.
     pub sentinels_down: usize,
     /// The addresses that the inputs show for the others, with repetitions.
@@ -156,6 +158,9 @@ impl MonitoredPrimary {
             .filter(|entry| entry.is_primary())
             .partition(|entry| entry.get("name") == self.name);
         self.add_primary_entries(&primaries, notes);
+        self.has_failed_over = primaries
+            .iter()
+            .any(|entry| !matches!(entry.get("config-epoch"), "" | "0"));
 
         let mut peers = Vec::new();
         for entry in entries.iter().filter(|entry| !entry.is_primary()) {

@@ -10,7 +10,7 @@ use crate::directive::ConfigDirective;
 use crate::network::NetworkSettings;
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, ProcessConfig};
-use crate::report::SettingTreatment;
+use crate::report::{SettingSource, SettingTreatment};
 use crate::source::{InputPlace, node_name};
 use crate::template::find_placeholder;
 
@@ -29,6 +29,8 @@ pub struct ImportedSettings {
     pub has_hidden_users: bool,
     /// Whether a reply shows them.
     pub is_observed: bool,
+    /// The place from which a restart takes its role, if the inputs show that.
+    pub role_source: Option<SettingSource>,
     pub network: NetworkSettings,
     pub place: InputPlace,
     pub container: Option<ContainerFacts>,
@@ -69,6 +71,7 @@ impl ImportedSettings {
         ImportedSettings {
             has_hidden_users: process.is_reply,
             is_observed: process.is_reply,
+            role_source: process.source_of("replicaof"),
             network: NetworkSettings::of(process),
             place: process.place.clone(),
             container: process.container.clone(),
@@ -99,6 +102,7 @@ impl ImportedSettings {
         self.has_hidden_users |= later.has_hidden_users;
         self.has_include |= later.has_include;
         self.is_observed |= later.is_observed;
+        self.role_source = later.role_source.or(self.role_source);
         self.network.overlay(&later.network);
         self.place = later.place.clone();
         self.container.clone_from(&later.container);

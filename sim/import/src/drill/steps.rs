@@ -205,12 +205,13 @@ pub fn timeline(
         failover
     };
     let client_recovery = (last_failure + longest_timeout(plan) + SPARE).saturating_sub(length);
+    let server_recovery = delay + recovery_seconds(plan, node) + extra_seconds(plan, failover);
 
     Ok(DrillTimeline {
         script,
         steps,
         ends_at: START + length,
-        recovery: client_recovery.max(delay + recovery_seconds(plan, node)),
+        recovery: client_recovery.max(server_recovery),
         moves_service,
     })
 }
@@ -245,4 +246,24 @@ pub fn resync_seconds(node: &NodePlan) -> u64 {
 /// Returns the seconds in which a former primary becomes a replica, with some to spare for clients.
 fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
     plan.sentinel.as_ref().map_or(0, |_| seconds(DEMOTION_TIME)) + resync_seconds(node) + SPARE
+}
+
+/// Returns the further seconds that a slow proxy needs, and a primary that restarts as a replica.
+/// `failover` is the seconds of an ordinary failover.
+fn extra_seconds(plan: &Plan, failover: u64) -> u64 {
+    /// Sentinel allows a primary that reports the role of a replica two more `INFO` periods
+    /// (`sentinelCheckSubjectivelyDown`, 8.0.1, sentinel.c).
+    const WRONG_ROLE_SECONDS: u64 = 20;
+
+    let extensions = plan.extensions();
+    let rise_times = extensions
+        .proxies
+        .iter()
+        .map(|(_, check)| seconds(check.every.times(check.rise.into())));
+    let mut extra = rise_times.max().unwrap_or(0).saturating_sub(SPARE);
+
+    if matches!(extensions.restart_roles.get(&NodeId(0)), Some(Some(_))) {
+        extra += failover + WRONG_ROLE_SECONDS;
+    }
+    extra
 }

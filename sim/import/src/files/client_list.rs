@@ -11,7 +11,12 @@ pub struct ClientList {
     /// The number of connections by library.
     pub libraries: BTreeMap<ReportedLibrary, u32>,
     pub has_sentinels: bool,
+    /// The name of its server, if a prompt shows it.
+    pub server: Option<String>,
 }
+
+/// The age up to which a connection can be a health check that waits for its timeout, in seconds.
+const LONGEST_CHECK: u64 = 10;
 
 impl ClientList {
     pub fn is_entry(line: &str) -> bool {
@@ -29,10 +34,20 @@ impl ClientList {
                     .find_map(|word| word.strip_prefix(name))
                     .unwrap_or_default()
             };
+            list.server = line.place.server.as_deref().map(str::to_owned);
+
+            // A health check opens a connection each time, names no library, and touches no data.
+            let is_health_check = field("lib-name=").is_empty()
+                && field("age=")
+                    .parse()
+                    .is_ok_and(|age: u64| age <= LONGEST_CHECK)
+                && is_listed(field("cmd="), "NULL auth info ping quit role");
+
             if is_listed(field("name="), "sentinel-*-cmd sentinel-*-pubsub") {
                 list.has_sentinels = true;
             } else if !field("flags=").contains(['S', 'M', 'O'])
                 && !is_listed(field("cmd="), "client client|list")
+                && !is_health_check
             {
                 let library = ReportedLibrary::parse(field("lib-name="), field("lib-ver="));
                 let count = list.libraries.entry(library).or_default();

@@ -36,7 +36,8 @@ impl InfoOutput {
     /// Parses the reply. Returns `None` if the text is something else.
     pub fn parse(lines: &[InputLine]) -> Option<InfoOutput> {
         let fields = lines.iter().filter_map(|line| {
-            let (name, value) = InfoOutput::field(line).filter(|(_, value)| !value.is_empty())?;
+            let (name, value) = InfoOutput::field(line)
+                .filter(|(name, value)| !value.is_empty() || *name == "config_file")?;
             Some(ConfigDirective::new(&line.place, name, &[value]))
         });
         let info = InfoOutput(fields.collect());
@@ -78,6 +79,11 @@ impl InfoOutput {
             .iter()
             .filter(is_entry)
             .map(|field| &*field.arguments[0])
+    }
+
+    /// Returns whether the server was started with arguments alone.
+    pub fn lacks_config_file(&self) -> bool {
+        self.get("config_file") == Some("")
     }
 
     fn mode(&self) -> Option<&str> {

@@ -6,15 +6,13 @@ mod concatenation;
 pub(crate) mod containers;
 mod detect;
 mod elasticache;
-mod haproxy;
+pub(crate) mod haproxy;
 mod include;
 mod info;
 mod observed;
 mod reply;
 mod sentinel_reply;
 mod terminal;
-
-use std::cell::Cell;
 
 use rebound_sim::scenario::truncate;
 use rebound_trial::platform::Platform;
@@ -23,7 +21,7 @@ use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::report::InitInputFormat;
-use crate::source::{self, InputLine, InputPlace, InputText, find_by_path};
+use crate::source::{self, GivenTexts, InputLine, InputPlace, InputText, find_by_path};
 pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
 pub use concatenation::is_error_reply;
@@ -39,6 +37,10 @@ pub use terminal::is_notice;
 /// The content of all inputs.
 #[derive(Default)]
 pub struct InitInputs {
+    /// The inputs as they were given.
+    pub texts: GivenTexts,
+    /// The processes as the files declare them, without the settings of replies.
+    pub declared: Vec<ProcessConfig>,
     pub pods: Vec<PodSpec>,
     pub cluster_creation: Option<ClusterCreation>,
     pub processes: Vec<ProcessConfig>,
@@ -61,6 +63,11 @@ impl InitInputs {
         let platform = given
             .iter()
             .find_map(|text| terminal::prompted_platform(&text.lines));
+        let mut originals = Vec::new();
+        for text in &given {
+            originals.push((text.path.clone(), text.lines.clone()));
+            terminal::check_prompted_service(&text.lines, notes);
+        }
         let (manifests, mut texts, refusals) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
 
@@ -73,6 +80,7 @@ impl InitInputs {
         } = ServerPods::read(&manifests, &texts, notes);
         let created = cluster_creation.as_ref().map(|creation| creation.replicas);
         let mut inputs = InitInputs {
+            texts: originals,
             platform,
             pods,
             proxy,
@@ -112,6 +120,7 @@ impl InitInputs {
             inputs.give_files_to_containers(is_sentinel, &mut files, notes);
         }
         inputs.processes.extend(files);
+        inputs.declared.clone_from(&inputs.processes);
         inputs.apply_observations(replies, notes);
 
         // A refused request is an error only if there is no other input.
@@ -333,12 +342,7 @@ fn separate_manifests(
                 notes.input(&file, format);
                 manifests.push(manifest);
             } else {
-                texts.push(InputText {
-                    path: path.clone(),
-                    lines,
-                    is_embedded: false,
-                    is_used: Cell::new(false),
-                });
+                texts.push(InputText::new(path.clone(), lines));
             }
         }
     }

@@ -8,6 +8,7 @@ use rebound_trial::platform::Platform;
 use super::concatenation::split_lines;
 use super::detect::resembles_yaml;
 use crate::catalog::is_known;
+use crate::notes::ImportNotes;
 use crate::source::{InputLine, is_listed, node_name};
 
 /// The beginnings of lines that `valkey-cli`, `ssh`, `kubectl` and `helm` print besides their output.
@@ -97,6 +98,13 @@ pub fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
         .iter()
         .filter_map(|line| server_of(&line.text))
         .find_map(|server| Platform::with_host(&server))
+}
+
+/// Reports a prompt with the host name of a service that no drill imitates.
+pub fn check_prompted_service(lines: &[InputLine], notes: &mut ImportNotes) {
+    for server in lines.iter().filter_map(|line| server_of(&line.text)) {
+        notes.check_service(&server);
+    }
 }
 
 fn indentation(line: &InputLine) -> usize {

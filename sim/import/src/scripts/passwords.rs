@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
 use itertools::Itertools;
 use rebound_host::script_folder::ScriptPod;
+use regex_lite::Regex;
 
 use crate::directive::sha256;
 use crate::source::is_listed;
@@ -40,6 +42,42 @@ fn names_password(name: &str) -> bool {
         && !name.contains("EMPTY")
 }
 
+/// Returns the characters that separate the parts of `text`, if it is an expression of `sed` or `awk`.
+fn expression_delimiters(text: &str) -> Vec<char> {
+    static ADDRESS: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"^!?/[^/]*/I?\s*!?\s*([dpq]?\s*($|;)|[aic][\\ ]|s\W|[,{])")
+            .expect("it is valid")
+    });
+    static SUBSTITUTION: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r"(?:^[\d,$]*|^/[^/]*/\s*|;\s*)s([/|#@,:~!%+])").expect("it is valid")
+    });
+
+    let text = text.trim();
+    let has_address = ADDRESS.is_match(text);
+    let starts_with_substitution = SUBSTITUTION
+        .find(text)
+        .is_some_and(|found| found.start() == 0);
+    if !has_address && !starts_with_substitution {
+        return Vec::new();
+    }
+
+    let mut delimiters = SUBSTITUTION
+        .captures_iter(text)
+        .filter_map(|found| found[1].chars().next())
+        .collect_vec();
+    if has_address {
+        delimiters.push('/');
+    }
+    delimiters
+}
+
+/// Returns whether the word after `before` is a file or an operator of a command that only searches.
+fn follows_search_term(before: &[String]) -> bool {
+    let is_separator = |word: &&String| word.ends_with([';', '|', '&']);
+    let mut command = before.iter().rev().take_while(|word| !is_separator(word));
+    command.any(|word| is_listed(word, "*grep [ [[ for"))
+}
+
 /// Returns the part of `word` that is a literal password, given the words `before` it in its line.
 fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
     let previous = |count| {
@@ -57,12 +95,12 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
         "tls-key-file-pass",
         "tls-client-key-file-pass",
     ]
-    .contains(&previous(0).trim_start_matches('-'))
+    .contains(&previous(0).trim_start_matches(['-', '^']))
         // `sentinel auth-pass` has the name of the primary before the password.
         || previous(1) == "auth-pass"
         || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*previous(0)));
 
-    let password = if follows_keyword {
+    let password = if follows_keyword && !follows_search_term(before) {
         word
     } else if let Some(rest) = word.strip_prefix('>') {
         // In an ACL rule this adds a password. Elsewhere it is a shell's redirection.
@@ -83,8 +121,15 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
 
     // These are variables, operators, paths and ordinary words in the place of a password.
     let is_syntax = password.starts_with(['$', '`', '%', '>', '<', '|', '.'])
+        || is_listed(password, r"&& ; \ [*]* \(* (.* \S* \w*")
         || ["", "with", "yes", "no", "true", "false"].contains(&password);
-    (!is_syntax).then(|| password.trim_end_matches([';', ')']))
+    if is_syntax {
+        return None;
+    }
+
+    // For `printf` and `echo -e`, the next line begins within the word.
+    let password = password.split("\\n").next()?.trim_end_matches([';', ')']);
+    (!password.is_empty()).then_some(password)
 }
 
 /// The passwords seen so far. Equal ones get the same placeholder.
@@ -178,9 +223,36 @@ impl PasswordPlaceholders {
         words.iter().enumerate().map(mask).collect()
     }
 
+    /// Masks each part of an expression by itself, so that no password takes in a delimiter.
+    fn mask_expression(&mut self, expression: &str, delimiters: &[char]) -> String {
+        let mut expression = expression.to_owned();
+        for password in self.0.clone() {
+            if password.contains(delimiters) && is_distinct(&password) {
+                let placeholder = self.replace(&password);
+                expression = expression
+                    .replace(&password, &placeholder)
+                    .replace(&password.replace('/', "\\/"), &placeholder);
+            }
+        }
+
+        let mut masked = String::new();
+        for part in expression.split_inclusive(delimiters) {
+            let text = part.trim_end_matches(delimiters).trim_end_matches('$');
+            masked += &self.mask_text(text);
+            masked += &part[text.len()..];
+        }
+        masked
+    }
+
     fn mask_text(&mut self, text: &str) -> String {
         let mut masked = String::new();
         for mut rest in text.split_inclusive('\n') {
+            let delimiters = expression_delimiters(rest);
+            if !delimiters.is_empty() {
+                masked += &self.mask_expression(rest, &delimiters);
+                continue;
+            }
+
             let words = shell_words::split(rest.trim_end()).unwrap_or_else(|_| {
                 rest.split_whitespace()
                     .map(|word| word.trim_matches(['"', '\'']).to_owned())
@@ -252,6 +324,30 @@ impl PasswordPlaceholders {
             for text in &mut texts {
                 **text = text.replace(&password, &placeholder);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_password_of_a_line_changes() {
+        for line in [
+            "sed -i '/sentinel sentinel-pass /d' /data/sentinel.conf",
+            "sed -i '/^sentinel auth-pass shop /d; /x/d' sentinel.conf",
+            "sed -i 's/^requirepass .*/requirepass canary/g' valkey.conf",
+            "sed -i 's|# masterauth [^ ]*|masterauth canary|' valkey.conf",
+            "sed -i '/^port/a requirepass canary' valkey.conf",
+            "awk '/ requirepass / {print $2}' valkey.conf",
+            "grep -q requirepass /etc/valkey.conf || echo requirepass canary >> valkey.conf",
+            "for name in requirepass masterauth; do",
+            r"printf 'requirepass canary\nport 6379\n'",
+            "/usr/bin/valkey-server --requirepass canary --port 1",
+        ] {
+            let masked = PasswordPlaceholders(Vec::new()).mask_text(line);
+            assert_eq!(masked, line.replace("canary", "password-1"));
         }
     }
 }

@@ -7,6 +7,7 @@ use rebound_scenario::scenario::ProxyHealthCheck;
 use rebound_server::valkey::{Addr, NodeId, Role};
 
 use super::{ActiveRun, ScheduledEvent, Scheduler};
+use crate::trace::Annotation;
 
 /// A proxy's view of one node.
 pub(super) struct ProxyBackend {
@@ -155,6 +156,10 @@ impl ActiveRun<'_> {
             backend.streak = 0;
             closes_connections |= check.closes_connections && !passes;
             self.route_proxy(name, check, sched);
+
+            let proxy = Addr((self.state.nodes.len() + name) as u16);
+            let has_backend = !self.state.refusing_addresses.contains(&proxy);
+            self.annotate(now, host, &Annotation::ProxyRerouted { proxy, has_backend });
         }
 
         if closes_connections {

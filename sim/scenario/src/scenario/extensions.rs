@@ -1,6 +1,6 @@
 //! The part of a [`Plan`] that can gain fields.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
 use rebound_server::sentinel::SentinelId;
@@ -37,6 +37,8 @@ pub struct PlanExtensions {
     pub max_reconnects: Option<u32>,
     /// The health checks, each after the index of its name.
     pub proxies: Vec<(usize, ProxyHealthCheck)>,
+    /// The primary, if any, of each node with `restarts_as`.
+    pub restart_roles: BTreeMap<NodeId, Option<NodeId>>,
     /// The values that the timeline has for names such as `request/node`.
     pub request_names: RequestNames,
     /// The value of `on_request`: the program asks for its failovers at the control address.

@@ -195,6 +195,9 @@ pub struct NodeSection {
     pub name: String,
     /// The node that it replicates at the start. Absent for a primary.
     pub replica_of: Option<String>,
+    /// The role with which it always restarts, as if an argument or a read-only file gave it.
+    /// Default: the role that `CONFIG REWRITE` has saved, or else its first one.
+    pub restarts_as: Option<RestartRole>,
     /// In a cluster, a primary's initial slots and ranges, such as `["0-5460", "7000"]`. If no node
     /// has this field, the slots are divided evenly.
     pub slots: Option<Vec<String>>,
@@ -221,6 +224,16 @@ pub struct NodeSection {
     /// paths refer to machine `a` as `machine/a`. Default: one of its own.
     #[serde(default)]
     pub machine: Option<String>,
+}
+
+/// A role that a node has after each restart.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, serde::Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RestartRole {
+    /// A primary.
+    Primary,
+    /// A replica of the node with this name.
+    ReplicaOf(String),
 }
 
 /// A name that resolves to nodes.

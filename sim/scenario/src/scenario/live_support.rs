@@ -40,6 +40,12 @@ fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
             "live runs have no such proxy",
         );
     }
+    for node in plan.extensions().restart_roles.keys() {
+        refuse(
+            format!("nodes[{}].restarts_as", node.0),
+            "in live runs, a node restarts from its own file",
+        );
+    }
     if plan.sentinel_service() != MONITORED {
         refuse(
             "sentinel.service".to_owned(),

@@ -74,6 +74,8 @@ pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
 pub use extensions::PlanExtensions;
 pub use fault_names::fault_names;
+#[doc(hidden)]
+pub use format::RestartRole;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{
     LIVE_FALLBACK, LiveRunObstacle, live_obstacles, live_obstacles_except_random_faults,

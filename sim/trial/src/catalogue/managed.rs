@@ -9,7 +9,7 @@ use super::FailoverKind::{self, *};
 use super::{FailoverScript, ScriptOrMisfit, in_seconds};
 use crate::platform::Platform;
 use crate::site::FailoverSite;
-use crate::steps::{after, command, first, once, optional, terminate, then};
+use crate::steps::{after, close, command, first, once, optional, terminate, then};
 
 /// With fewer shards, the primaries that survive a failure are no majority.
 const SHARDS_FOR_ELECTION: usize = 3;
@@ -24,6 +24,7 @@ impl FailoverKind {
             // The reports of this loop come from ElastiCache, whose nodes announce host names.
             MovedName => is_cluster && platform == Platform::ElastiCache,
             PlannedReadonly => !is_cluster && platform.profile().leaves_connections.is_some(),
+            PlannedOnline => !is_cluster && platform.profile().serves_in_maintenance.is_some(),
             // No source says what an endpoint does with a primary that returns.
             Partition | SplitBrain | Failback => is_cluster,
             // The service decides how long a repair takes, and needs no majority for it.
@@ -62,6 +63,8 @@ impl FailoverSite<'_> {
             Some(self.closing_maintenance(profile.maintenance_time.value))
         } else if kind == PlannedReadonly {
             Some(self.readonly_maintenance())
+        } else if kind == PlannedOnline {
+            Some(self.online_maintenance())
         } else if hangs_until_replaced && self.replica.is_some() {
             Some(self.hang_until_replaced(profile.repair_time.value))
         } else {
@@ -121,6 +124,16 @@ impl FailoverSite<'_> {
             self.subject()
         );
         Ok(script)
+    }
+
+    /// No source says how the service serves the clients that have cached the old address. One node
+    /// therefore stands for the primary and its replacement, and the clients only reconnect.
+    fn online_maintenance(&self) -> ScriptOrMisfit {
+        self.successor()?;
+        Ok(FailoverScript::new(
+            "The service goes on serving while it replaces the primary, and closes the connections once.",
+            vec![first(close("clients", self.primary))],
+        ))
     }
 
     fn hang_until_replaced(&self, length: Duration) -> ScriptOrMisfit {

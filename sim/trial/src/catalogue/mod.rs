@@ -56,6 +56,7 @@ pub enum FailoverKind {
     Planned,
     PlannedFailover,
     PlannedReadonly,
+    PlannedOnline,
     SlowHandOver,
     Crash,
     SilentHost,
@@ -125,7 +126,7 @@ impl FailoverKind {
             | SlowServer
             | Drill => [own, None],
             RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss | QuickRestart
-            | LostMajority => [None, own],
+            | PlannedOnline | LostMajority => [None, own],
         };
         match command {
             TrialCommand::Test => in_test,
@@ -172,6 +173,7 @@ impl FailoverKind {
                 | FrozenSentinel
                 | SlowServer
                 | LostMajority
+                | PlannedOnline
         );
         !is_addition && self.is_extended_in(command)
     }
@@ -193,6 +195,7 @@ impl FailoverKind {
             Planned
                 | PlannedFailover
                 | PlannedReadonly
+                | PlannedOnline
                 | Partition
                 | SplitBrain
                 | SlotMigration
@@ -203,6 +206,11 @@ impl FailoverKind {
     /// Returns whether it only ends a connection, just before a reply.
     pub fn drops_reply(self) -> bool {
         matches!(self, LostReply | ClosedConnection)
+    }
+
+    /// Returns whether only a managed service has it.
+    pub fn needs_platform(self) -> bool {
+        matches!(self, PlannedReadonly | PlannedOnline)
     }
 
     pub fn is_rolling(self) -> bool {
@@ -313,7 +321,7 @@ impl FailoverSite<'_> {
         Ok(match kind {
             Planned => self.planned()?,
             PlannedFailover => self.planned_as_usual()?,
-            PlannedReadonly => return Err("needs --platform"),
+            PlannedReadonly | PlannedOnline => return Err("needs --platform"),
             SlowHandOver if is_automatic => return Err("needs standalone servers"),
             SlowHandOver => self.slow_hand_over()?,
             Crash => self.crash(self.restart_policy),

@@ -3,6 +3,7 @@
 //! `profiles` has the facts about each service, and `report` puts them into words. A scenario names
 //! its service in `platform`, so a drill or a kept run needs no option to stay on it.
 
+mod commands;
 mod profiles;
 mod report;
 
@@ -14,6 +15,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::{IntoStaticStr, VariantArray};
 
+pub use commands::newer_command_warnings;
 pub(crate) use profiles::PlatformProfile;
 pub use report::{PlatformFact, PlatformFactBasis, PlatformReport};
 
@@ -61,6 +63,15 @@ impl Platform {
             let suffix = platform.profile().host_suffix;
             suffix.is_some_and(|suffix| host.ends_with(suffix))
         })
+    }
+
+    /// Returns the name of the service to which a host name belongs, if no profile imitates it.
+    pub fn other_service_at(address: &str) -> Option<&'static str> {
+        let host = address.split(':').next()?.to_ascii_lowercase();
+        let mut services = profiles::OTHER_SERVICES.iter();
+        let (title, ..) =
+            services.find(|(_, label, suffix)| host.contains(label) && host.ends_with(suffix))?;
+        Some(title)
     }
 
     /// Returns the value of `--platform`.

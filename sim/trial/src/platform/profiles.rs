@@ -5,6 +5,7 @@
 use rebound_engine::Duration;
 
 use super::PlatformFactBasis;
+use super::commands::CommandSetVersion;
 
 /// A value with its origin.
 pub(crate) struct Sourced<T> {
@@ -47,11 +48,15 @@ pub(crate) struct PlatformProfile {
     pub settings_input: &'static str,
     /// The server settings that can affect a failover, and that a customer can change.
     pub customer_settings: &'static [&'static str],
+    /// The newest version that it offers, or `None` if customers can choose a current one.
+    pub server_version: Option<Sourced<CommandSetVersion>>,
 
     /// The TTL of the endpoint's DNS record if that moves, or `None` if the address stays.
     pub record_ttl: Sourced<Option<Duration>>,
     /// The time without a primary in a planned failover.
     pub maintenance_time: Sourced<Duration>,
+    /// Any evidence that a maintenance can also go on serving writes.
+    pub serves_in_maintenance: Option<Sourced<()>>,
     /// The time from the failure of a primary until its replica is promoted.
     pub repair_time: Sourced<Duration>,
     /// The evidence that a planned failover closes the old primary's connections.
@@ -82,9 +87,14 @@ pub(super) const ELASTICACHE: PlatformProfile = PlatformProfile {
         "tcp-keepalive",
         "timeout",
     ],
+    server_version: None,
 
     record_ttl: reported(Some(Duration::secs(15)), "Redisson issue 2316"),
-    maintenance_time: assumed(Duration::secs(5), "AWS says \"a few seconds\""),
+    maintenance_time: assumed(
+        Duration::secs(5),
+        "AWS says \"a few seconds\" of a promotion, and of node replacements up to 4.0.10",
+    ),
+    serves_in_maintenance: Some(documented((), "the page on Multi-AZ, for 5.0.6 and later")),
     repair_time: assumed(Duration::secs(15), "no detection time is known"),
     closes_connections: documented((), "the parameter close-on-replica-write"),
     leaves_connections: Some(reported((), "go-redis issue 2229, redis-py issue 1764")),
@@ -103,9 +113,14 @@ pub(super) const AZURE: PlatformProfile = PlatformProfile {
     host_suffix: Some(".redis.cache.windows.net"),
     settings_input: "--set NAME=VALUE",
     customer_settings: &["maxmemory-policy"],
+    server_version: Some(reported(
+        CommandSetVersion(6, 0),
+        "Foundatio.Redis PR 176 and chirpstack issue 680, for the Basic, Standard and Premium tiers",
+    )),
 
     record_ttl: documented(None, AZURE_FAILOVER),
     maintenance_time: documented(Duration::secs(1), AZURE_FAILOVER),
+    serves_in_maintenance: None,
     repair_time: documented(Duration::secs(15), AZURE_FAILOVER),
     closes_connections: documented((), AZURE_FAILOVER),
     leaves_connections: None,
@@ -127,10 +142,12 @@ pub(super) const MEMORYSTORE: PlatformProfile = PlatformProfile {
     host_suffix: None,
     settings_input: "--set NAME=VALUE",
     customer_settings: &["maxmemory-policy", "timeout"],
+    server_version: None,
 
     record_ttl: documented(None, MEMORYSTORE_AVAILABILITY),
     // Both times are averages.
     maintenance_time: documented(Duration::secs(15), MEMORYSTORE_AVAILABILITY),
+    serves_in_maintenance: None,
     repair_time: documented(Duration::secs(30), MEMORYSTORE_AVAILABILITY),
     closes_connections: documented((), MEMORYSTORE_AVAILABILITY),
     leaves_connections: Some(documented(
@@ -142,3 +159,19 @@ pub(super) const MEMORYSTORE: PlatformProfile = PlatformProfile {
     node_timeout: assumed(Duration::secs(30), "Google says \"tens of seconds\""),
     requires_full_coverage: documented(false, "\"High availability and replicas\""),
 };
+
+/// The services that fail over in other ways, each with a label and the suffix of its host names.
+pub(super) const OTHER_SERVICES: [(&str, &str, &str); 4] = [
+    (
+        "ElastiCache Serverless",
+        ".serverless.",
+        ".cache.amazonaws.com",
+    ),
+    ("MemoryDB", ".memorydb.", ".amazonaws.com"),
+    ("Azure Managed Redis", ".redis.", ".azure.net"),
+    (
+        "Azure Cache for Redis Enterprise",
+        ".redisenterprise.",
+        ".azure.net",
+    ),
+];

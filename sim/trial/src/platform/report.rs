@@ -51,11 +51,14 @@ impl PlatformReport {
     /// Describes the service that a scenario imitates, if any.
     pub fn of(plan: &Plan) -> Option<PlatformReport> {
         let platform = Platform::of(plan)?;
-        let facts = if plan.cluster.is_some() {
+        let mut facts = if plan.cluster.is_some() {
             cluster_facts(platform.profile(), plan)
         } else {
             endpoint_facts(platform.profile(), plan)
         };
+        if let Some(version) = &platform.profile().server_version {
+            facts.push(version.fact(format!("the service runs version {}", version.value)));
+        }
 
         Some(PlatformReport {
             name: platform,
@@ -133,6 +136,12 @@ fn endpoint_facts(profile: &PlatformProfile, plan: &Plan) -> Vec<PlatformFact> {
         }),
     ]);
 
+    if let Some(evidence) = &profile.serves_in_maintenance {
+        facts.push(
+            evidence
+                .fact("maintenance can also go on serving writes, as in the drill planned-online"),
+        );
+    }
     if let Some(evidence) = &profile.leaves_connections {
         facts.push(evidence.fact("writes can also get READONLY, as in planned-readonly"));
     }

@@ -14,13 +14,19 @@ use super::change::{SAFE_DETECTION_MILLIS, ServerChange};
 use super::procedure::HandOverProcedure;
 use super::setting::SettingChange;
 use super::timeline;
-use super::topology::{TopologyChange, remove_shared_hostnames, unchain_replicas};
+use super::topology::{
+    PROMPT_RISE, TopologyChange, lacks_volume, remove_shared_hostnames, unchain_replicas,
+};
 
 /// Replicas acknowledge once a second, so this `min-replicas-max-lag` tolerates a late one.
 const MAX_LAG_SECONDS: u64 = 3;
 
 /// A `failover-timeout` up to this one is not worth lowering.
 const SHORT_FAILOVER_TIMEOUT: Duration = Duration::secs(20);
+
+/// A Sentinel redials a node once a second, so a shorter `down-after-milliseconds` than this can
+/// expire after one closed connection.
+const TOLERANT_DETECTION: Duration = Duration::secs(2);
 
 /// The setting that the diagnosis names for the pause of a stalled `FAILOVER`.
 const UNLIMITED_FAILOVER: &str = "FAILOVER TIMEOUT";
@@ -34,6 +40,8 @@ pub struct HarmSymptoms {
     /// Writes were lost in another way.
     pub loses_in_failover: bool,
     pub has_outage: bool,
+    /// One fault led to several failovers.
+    pub fails_over_repeatedly: bool,
     /// The longest time for which the servers had no primary for one reason.
     pub longest_wait: Duration,
     pub has_full_resync: bool,
@@ -108,6 +116,8 @@ impl ServerChange {
             }
             Self::Setting(RequireReplicas { .. }) => symptoms.loses_in_failover,
             Self::Topology(SecondReplica) => symptoms.loses_in_failover || lacks_replicas,
+            Self::Setting(LongerDownAfter) => symptoms.fails_over_repeatedly,
+            Self::Topology(PromptProxyRise) => governs("rise"),
             Self::Setting(Backlog { .. }) => symptoms.has_full_resync,
             // Whatever aborts an attempt, Sentinel waits for twice the timeout before the next.
             Self::Setting(FailoverTimeout) => {
@@ -133,7 +143,8 @@ impl ServerChange {
             // These act on the cause of a bounce, which has its own remedies.
             Self::Procedure(RepointReplicas | OrderedSetSlot | AtomicMigration)
             | Self::Topology(DirectReplicas | OwnAddresses) => false,
-            Self::Procedure(_) | Self::Topology(CloseProxySessions | ReadinessProbe) => true,
+            Self::Procedure(_)
+            | Self::Topology(CloseProxySessions | ReadinessProbe | SavedRoles) => true,
         }
     }
 
@@ -143,7 +154,11 @@ impl ServerChange {
             Self::Procedure(HandOverProcedure::FailoverWithTimeout) => {
                 setting == UNLIMITED_FAILOVER
             }
-            Self::Setting(SettingChange::RequireReplicas { .. }) | Self::Procedure(_) => false,
+            Self::Setting(
+                SettingChange::RequireReplicas { .. } | SettingChange::LongerDownAfter,
+            )
+            | Self::Procedure(_) => false,
+            Self::Topology(TopologyChange::PromptProxyRise) => setting == "rise",
             Self::Setting(own) => own.name() == setting,
             // Two Sentinels that each vote for themselves wait for `failover-timeout`.
             Self::Topology(topology) => {
@@ -158,11 +173,15 @@ fn configs(plan: &Plan) -> impl Iterator<Item = &Config> {
     plan.nodes.iter().map(|node| &node.config)
 }
 
-/// Returns the settings of the replicas of each primary.
+/// Returns the settings of the replicas of each primary that serves clients.
 fn replicas_by_primary(plan: &Plan) -> Vec<Vec<&Config>> {
     let mut shards = Vec::new();
     for (index, primary) in plan.nodes.iter().enumerate() {
-        if primary.replica_of.is_none() {
+        let lacks_slots = plan
+            .cluster
+            .as_ref()
+            .is_some_and(|cluster| cluster.slots[index].is_empty());
+        if primary.replica_of.is_none() && !lacks_slots {
             let replicas = plan
                 .nodes
                 .iter()
@@ -178,13 +197,6 @@ fn bars_all_replicas(plan: &Plan, is_barred: fn(&Config) -> bool) -> bool {
     replicas_by_primary(plan)
         .into_iter()
         .any(|replicas| !replicas.is_empty() && replicas.into_iter().all(is_barred))
-}
-
-fn lacks_volume(plan: &Plan) -> bool {
-    let nodes = plan.written["nodes"].as_array().into_iter().flatten();
-    nodes
-        .chain([&*plan.written])
-        .any(|section| section["config"]["persistence"] == "no-volume")
 }
 
 /// Returns the next shorter of the usual failure detection timeouts, in milliseconds.
@@ -247,6 +259,9 @@ fn sentinel_settings(plan: &Plan, behaviour: &Behaviour) -> Vec<SettingChange> {
     let slowest = instances.map(|instance| instance.config.down_after).max();
     if let Some(millis) = slowest.and_then(shorter_detection) {
         changes.push(SettingChange::DownAfter { millis });
+    }
+    if slowest.is_some_and(|timeout| timeout < TOLERANT_DETECTION) {
+        changes.push(SettingChange::LongerDownAfter);
     }
     if sentinel.config.failover_timeout > SHORT_FAILOVER_TIMEOUT {
         changes.push(SettingChange::FailoverTimeout);
@@ -340,6 +355,14 @@ fn lacks(plan: &Plan, topology: TopologyChange) -> bool {
         TopologyChange::CloseProxySessions => {
             let proxies = &plan.extensions().proxies;
             proxies.iter().any(|(_, check)| !check.closes_connections)
+        }
+        TopologyChange::PromptProxyRise => {
+            let proxies = &plan.extensions().proxies;
+            proxies.iter().any(|(_, check)| check.rise > PROMPT_RISE)
+        }
+        // The file needs a volume.
+        TopologyChange::SavedRoles => {
+            !plan.extensions().restart_roles.is_empty() && !lacks_volume(plan)
         }
         TopologyChange::FirstReplica => fewest_replicas == Some(0),
         TopologyChange::SecondReplica => fewest_replicas == Some(1),

@@ -7,9 +7,11 @@ use super::patch::ScenarioPatch;
 use super::procedure::HandOverProcedure;
 use super::runbook::{Runbook, RunbookTarget, manual};
 use super::setting::SettingChange;
+use super::site::ChangeSite;
 use super::timeline;
 use super::topology::{
-    TopologyChange, remove_shared_hostnames, sentinel_majority, unchain_replicas,
+    PROMPT_RISE, TopologyChange, remove_fixed_roles, remove_shared_hostnames, sentinel_majority,
+    unchain_replicas,
 };
 
 /// With a shorter detection time, a failover races with a primary that restarts at once, and the
@@ -46,11 +48,18 @@ impl ServerChange {
 
     /// Returns the instructions for the deployment of `plan`, which does not have the change yet.
     pub fn runbook(self, plan: &Plan) -> Runbook {
+        self.runbook_at(plan, &ChangeSite::of(plan))
+    }
+
+    /// Like [`runbook`](Self::runbook), for a deployment whose own configuration is known.
+    pub fn runbook_at(self, plan: &Plan, site: &ChangeSite) -> Runbook {
         let mut runbook = match self {
-            Self::Setting(setting) => setting.runbook(plan),
-            Self::Procedure(procedure) => procedure.runbook(plan),
-            Self::Topology(topology) => topology.runbook(plan),
+            Self::Setting(setting) => setting.runbook(plan, site),
+            Self::Procedure(procedure) => procedure.runbook(plan, site),
+            Self::Topology(topology) => topology.runbook(plan, site),
         };
+        runbook.adapt_rewrites(site.can_rewrite);
+        runbook.diff.clone_from(&site.diff);
 
         // A service refuses CONFIG and REPLICAOF, so no test can follow its steps.
         if let Some(platform) = Platform::of(plan) {
@@ -79,6 +88,8 @@ impl ServerChange {
             }
             Self::Procedure(procedure) => patch.timeline = timeline::edits(procedure, plan),
             Self::Topology(TopologyChange::CloseProxySessions) => patch.closes_sessions = true,
+            Self::Topology(TopologyChange::PromptProxyRise) => patch.proxy_rise = Some(PROMPT_RISE),
+            Self::Topology(TopologyChange::SavedRoles) => patch.nodes = remove_fixed_roles(plan),
             Self::Topology(TopologyChange::DirectReplicas) => patch.nodes = unchain_replicas(plan),
             Self::Topology(TopologyChange::OwnAddresses) => {
                 patch.nodes = remove_shared_hostnames(plan);
@@ -119,6 +130,8 @@ impl ServerChange {
                 | RequireReplicas { .. }
                 | ImmediateResync
                 | ReplicaPriority
+                | LongerDownAfter
+                | AnyReplicaAge
                 | FailoverTimeout
                 | FailoverOnSigterm
                 | ReplicaFailover,
@@ -136,7 +149,6 @@ impl ServerChange {
                 | Backlog { .. }
                 | RebootDownAfter
                 | PartialCoverage
-                | AnyReplicaAge
                 | MaxClients { .. },
             )
             | Self::Procedure(
@@ -165,6 +177,7 @@ impl ServerChange {
         matches!(
             self,
             Self::Setting(RequireNoReplica | AnyReplicaAge)
+                | Self::Topology(TopologyChange::PromptProxyRise)
                 | Self::Procedure(Pause | PauseAndDisconnect | ClassicBeforeStop)
         )
     }

@@ -8,8 +8,10 @@ mod change;
 mod patch;
 mod procedure;
 mod redirect_steps;
+mod restarts;
 mod runbook;
 mod setting;
+mod site;
 #[cfg(test)]
 mod tests;
 mod timeline;
@@ -21,4 +23,5 @@ pub use patch::{NodeFieldEdit, ScenarioPatch, TimelineStepEdit};
 pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
 pub use setting::SettingChange;
-pub use topology::TopologyChange;
+pub use site::{ChangeSite, RestartNeed};
+pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};

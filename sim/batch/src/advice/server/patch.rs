@@ -41,6 +41,8 @@ pub struct ScenarioPatch {
     pub(crate) nodes: Vec<NodeFieldEdit>,
     /// True if each proxy gets `closes_connections`.
     pub(crate) closes_sessions: bool,
+    /// The new `rise` of each proxy.
+    pub(crate) proxy_rise: Option<u8>,
 }
 
 impl ScenarioPatch {
@@ -53,7 +55,8 @@ impl ScenarioPatch {
 
     /// Applies only the edits that `--set` cannot make.
     pub fn apply_to_file(&self, plan: &Plan) -> Option<Plan> {
-        if self.timeline.is_empty() && self.nodes.is_empty() && !self.closes_sessions {
+        let edits_proxies = self.closes_sessions || self.proxy_rise.is_some();
+        if self.timeline.is_empty() && self.nodes.is_empty() && !edits_proxies {
             return Some(plan.clone());
         }
 
@@ -65,9 +68,13 @@ impl ScenarioPatch {
         for edit in &self.nodes {
             document["nodes"][edit.node][&edit.field] = edit.value.clone().into();
         }
-        if self.closes_sessions {
-            for (index, _) in &plan.extensions().proxies {
-                document["names"][index]["health_check"]["closes_connections"] = true.into();
+        for (index, _) in &plan.extensions().proxies {
+            let check = &mut document["names"][index]["health_check"];
+            if self.closes_sessions {
+                check["closes_connections"] = true.into();
+            }
+            if let Some(rise) = self.proxy_rise {
+                check["rise"] = rise.into();
             }
         }
 

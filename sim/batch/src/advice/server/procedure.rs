@@ -3,13 +3,15 @@
 use rebound_sim::scenario::Plan;
 
 use super::runbook::RunbookTarget::{
-    EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel,
+    EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel, Primary,
 };
-use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, run};
+use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, confirm, run};
+use super::site::ChangeSite;
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
 pub(super) const PAUSE: &str = "CLIENT PAUSE 25000 WRITE";
 pub(super) const DISCONNECT: &str = "CLIENT KILL TYPE normal";
+pub(super) const DEMOTE: &str = "REPLICAOF <new-primary-ip> <new-primary-port>";
 
 /// The commands that follow `REPLICAOF` on a paused primary.
 pub(super) const AFTER_DEMOTION: [&str; 3] = [DISCONNECT, "CLIENT UNPAUSE", "CONFIG REWRITE"];
@@ -158,8 +160,14 @@ impl HandOverProcedure {
         }
     }
 
-    pub(super) fn runbook(self, plan: &Plan) -> Runbook {
+    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> Runbook {
         let mut runbook = self.outline();
+        if let Some(name) = &site.configured_primary {
+            runbook.require(format!(
+                "A restart undoes a node's promotion. Fail back to {name} before you restart \
+                 another node."
+            ));
+        }
         self.add_steps(plan.sentinel_service(), &mut runbook);
 
         if matches!(
@@ -179,8 +187,7 @@ impl HandOverProcedure {
             Self::PausedBeforeStop => pause_and_fail_over(service, runbook),
             Self::PauseAndDemote => {
                 pause_and_fail_over(service, runbook);
-                let demote = run("REPLICAOF <new-primary-ip> <new-primary-port>");
-                runbook.add(OldPrimary, [demote]);
+                runbook.add(OldPrimary, [run(DEMOTE)]);
                 runbook.add(OldPrimary, AFTER_DEMOTION.map(run));
             }
             Self::ClusterBeforeStop => {
@@ -228,11 +235,19 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
 fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
     runbook.require(
         "A script runs the steps from the pause on, because they must end within its 25 s. If \
-         Sentinel refuses the failover, run `CLIENT UNPAUSE`.",
+         Sentinel refuses the failover, run `CLIENT UNPAUSE`. A node that restarts during the \
+         failover itself can still lose writes.",
+    );
+    runbook.require(
+        "`<run-id>` is the primary's `run_id` before the pause, which a restart would end.",
     );
 
-    runbook.add(OldPrimary, [run(PAUSE)]);
+    runbook.add(Primary, [run(PAUSE)]);
     runbook.add(EachReplica, [RunbookAction::AwaitCatchUp]);
-    runbook.add(OneSentinel, [run(format!("SENTINEL FAILOVER {service}"))]);
+    let is_paused = confirm(Primary, "INFO server", &["run_id:<run-id>"]);
+    runbook.add(
+        OneSentinel,
+        [is_paused, run(format!("SENTINEL FAILOVER {service}"))],
+    );
     runbook.add(EachSentinel, [await_new_primary(service)]);
 }

@@ -18,6 +18,9 @@ pub struct Runbook {
     pub steps: Vec<RunbookStep>,
     /// The cost that no run measures.
     pub price: String,
+    /// The unified diff of the owner's files that a step refers to. It follows those of earlier changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff: Option<String>,
 }
 
 /// Actions that finish on one process before they begin on the next.
@@ -30,7 +33,7 @@ pub struct RunbookStep {
     pub actions: Vec<RunbookAction>,
 }
 
-/// The place of a step. Roles are those before the first step.
+/// The place of a step. Roles are the current ones, and the old primary is that of the last hand-over.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, strum::Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum RunbookTarget {
@@ -40,6 +43,10 @@ pub enum RunbookTarget {
     EachReplica,
     #[strum(to_string = "On one replica of the primary")]
     OneReplica,
+    #[strum(to_string = "On the primary")]
+    Primary,
+    #[strum(to_string = "On the configured primary")]
+    ConfiguredPrimary,
     #[strum(to_string = "On the old primary")]
     OldPrimary,
     #[strum(to_string = "On each new node")]
@@ -62,6 +69,15 @@ pub enum RunbookAction {
     Run { command: String },
     /// Repeats a command until its reply contains all of these texts.
     Await { command: String, shows: Vec<String> },
+    /// Sends a command once to each process of `on`. If a reply lacks one of the texts, a restart has
+    /// undone an earlier step, and the runbook begins again.
+    Confirm {
+        on: RunbookTarget,
+        command: String,
+        shows: Vec<String>,
+    },
+    /// Goes on at the step with this number, from 1, if the process is the primary.
+    SkipIfPrimary { to_step: usize },
     /// Waits until a replica has all writes of its paused primary.
     AwaitCatchUp,
     /// Repeats a command until its reply is not the old primary's address.
@@ -81,11 +97,15 @@ impl Runbook {
             preconditions: Vec::new(),
             steps: Vec::new(),
             price: price.to_owned(),
+            diff: None,
         }
     }
 
     pub(super) fn require(&mut self, precondition: impl Into<String>) {
-        self.preconditions.push(precondition.into());
+        let precondition = precondition.into();
+        if !self.preconditions.contains(&precondition) {
+            self.preconditions.push(precondition);
+        }
     }
 
     /// Appends actions, to the last step if that has the same target.
@@ -93,18 +113,67 @@ impl Runbook {
         let actions = actions.into();
         match self.steps.last_mut() {
             Some(last) if last.on == on => last.actions.extend(actions),
-            Some(_) | None => self.steps.push(RunbookStep { on, actions }),
+            Some(_) | None => self.add_step(on, actions),
         }
     }
 
-    /// Adds the precondition that the operator may send the commands of the steps.
+    /// Appends a step that begins only when the last one has ended on all processes.
+    pub(super) fn add_step(&mut self, on: RunbookTarget, actions: impl Into<Vec<RunbookAction>>) {
+        let actions = actions.into();
+        self.steps.push(RunbookStep { on, actions });
+    }
+
+    /// Drops `CONFIG REWRITE` if it cannot succeed, and otherwise says what to do if it fails.
+    pub(super) fn adapt_rewrites(&mut self, can_rewrite: bool) {
+        let rewrite = run("CONFIG REWRITE");
+        if !can_rewrite {
+            for step in &mut self.steps {
+                step.actions.retain(|action| *action != rewrite);
+            }
+        } else if self
+            .steps
+            .iter()
+            .any(|step| step.actions.contains(&rewrite))
+        {
+            self.require("If a node has no writable file, ignore the error of its rewrite.");
+        }
+    }
+
+    /// Adds the precondition that the operator may send the commands of the steps. A node rejects the
+    /// rules for `SENTINEL`, so the Sentinels have their own list.
     pub(super) fn require_permissions(&mut self) {
         let actions = self.steps.iter().flat_map(|step| &step.actions);
         let rules: BTreeSet<String> = actions.filter_map(RunbookAction::acl_rule).collect();
-        let rules: Vec<String> = rules.into_iter().collect();
+        let (of_sentinels, of_nodes): (Vec<_>, Vec<_>) = rules
+            .into_iter()
+            .partition(|rule| rule.starts_with("+sentinel"));
 
-        if !rules.is_empty() {
-            self.require(format!("Your own ACL user has `{}`.", rules.join(" ")));
+        let mut lists = Vec::new();
+        for (rules, processes) in [(of_nodes, "nodes"), (of_sentinels, "Sentinels")] {
+            if !rules.is_empty() {
+                lists.push(format!("`{}` on the {processes}", rules.join(" ")));
+            }
+        }
+        if !lists.is_empty() {
+            self.require(format!("Your own ACL user has {}.", lists.join(", and ")));
+        }
+    }
+}
+
+impl RunbookTarget {
+    fn noun(self) -> &'static str {
+        match self {
+            Self::EachNode => "every node",
+            Self::EachReplica => "every replica",
+            Self::OneReplica => "that replica",
+            Self::Primary => "the primary",
+            Self::ConfiguredPrimary => "the configured primary",
+            Self::OldPrimary => "the old primary",
+            Self::NewNode => "every new node",
+            Self::EachSentinel => "every Sentinel",
+            Self::OneSentinel => "that Sentinel",
+            Self::NewSentinel => "every new Sentinel",
+            Self::Configuration => "your configuration",
         }
     }
 }
@@ -114,8 +183,9 @@ impl RunbookAction {
         let command = match self {
             Self::Run { command }
             | Self::Await { command, .. }
+            | Self::Confirm { command, .. }
             | Self::AwaitNewPrimary { command } => command.to_ascii_lowercase(),
-            Self::AwaitCatchUp => "info".to_owned(),
+            Self::AwaitCatchUp | Self::SkipIfPrimary { .. } => "info".to_owned(),
             Self::Sleep { .. } | Self::Restart { .. } | Self::Manual { .. } => return None,
         };
 
@@ -135,6 +205,18 @@ impl fmt::Display for RunbookAction {
             Self::Run { command } => write!(f, "Run `{command}`."),
             Self::Await { command, shows } => {
                 write!(f, "Wait until `{command}` shows `{}`.", shows.join("`, `"))
+            }
+            Self::Confirm { on, command, shows } => write!(
+                f,
+                "Check that `{command}` shows `{}` on {}. If it does not, begin again at step 1.",
+                shows.join("`, `"),
+                on.noun()
+            ),
+            Self::SkipIfPrimary { to_step } => {
+                write!(
+                    f,
+                    "If the Sentinels name it as the primary, go to step {to_step}."
+                )
             }
             Self::AwaitCatchUp => f.write_str(
                 "Wait until `INFO replication` shows the primary's `master_repl_offset`.",
@@ -167,6 +249,14 @@ pub(super) fn run(command: impl Into<String>) -> RunbookAction {
 
 pub(super) fn await_reply(command: &str, shows: &[&str]) -> RunbookAction {
     RunbookAction::Await {
+        command: command.to_owned(),
+        shows: shows.iter().map(ToString::to_string).collect(),
+    }
+}
+
+pub(super) fn confirm(on: RunbookTarget, command: &str, shows: &[&str]) -> RunbookAction {
+    RunbookAction::Confirm {
+        on,
         command: command.to_owned(),
         shows: shows.iter().map(ToString::to_string).collect(),
     }

@@ -2,13 +2,23 @@
 
 use rebound_sim::scenario::Plan;
 
+use super::restarts::RestartOrder;
 use super::runbook::RunbookTarget::{Configuration, EachNode, EachReplica, EachSentinel};
-use super::runbook::{Runbook, await_replication, await_reply, manual, run};
+use super::runbook::{Runbook, await_replication, await_reply, confirm, run};
+use super::site::ChangeSite;
+
+/// The fields of `INFO persistence` that show a complete and current AOF.
+const CURRENT_AOF: [&str; 4] = [
+    "aof_enabled:1",
+    "aof_rewrite_in_progress:0",
+    "aof_rewrite_scheduled:0",
+    "aof_last_bgrewrite_status:ok",
+];
 
 const FALSE_ALARM_PRICE: &str =
     "A stall of that length, such as a slow command, causes a failover.";
 
-/// A new value for a setting, which needs no restart.
+/// A new value for a setting, which a running process accepts.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::EnumIter)]
 pub enum SettingChange {
     AppendOnly,
@@ -18,6 +28,7 @@ pub enum SettingChange {
     ImmediateResync,
     ReplicaPriority,
     DownAfter { millis: u64 },
+    LongerDownAfter,
     FailoverTimeout,
     RebootDownAfter,
     NodeTimeout { millis: u64 },
@@ -39,6 +50,7 @@ impl SettingChange {
             Self::ImmediateResync => ("repl-diskless-sync-delay", "0"),
             Self::ReplicaPriority => ("replica-priority", "100"),
             Self::DownAfter { millis } => ("down-after-milliseconds", &millis.to_string()),
+            Self::LongerDownAfter => ("down-after-milliseconds", "5000"),
             Self::FailoverTimeout => ("failover-timeout", "10000"),
             Self::RebootDownAfter => ("master-reboot-down-after-period", "1000"),
             Self::NodeTimeout { millis } => ("cluster-node-timeout", &millis.to_string()),
@@ -70,10 +82,14 @@ impl SettingChange {
         lines.join(" and ")
     }
 
-    fn is_for_sentinels(self) -> bool {
+    /// Returns whether it belongs in `sentinel.conf`.
+    pub fn is_for_sentinels(self) -> bool {
         matches!(
             self,
-            Self::DownAfter { .. } | Self::FailoverTimeout | Self::RebootDownAfter
+            Self::DownAfter { .. }
+                | Self::LongerDownAfter
+                | Self::FailoverTimeout
+                | Self::RebootDownAfter
         )
     }
 
@@ -107,6 +123,10 @@ impl SettingChange {
                 "Make the Sentinels detect a dead primary sooner.",
                 FALSE_ALARM_PRICE,
             ),
+            Self::LongerDownAfter => Runbook::new(
+                "Keep the Sentinels from replacing a healthy primary after a brief delay.",
+                "A dead primary is detected later.",
+            ),
             Self::FailoverTimeout => Runbook::new(
                 "Make the Sentinels retry a failed failover sooner.",
                 "A promotion that takes over 10 s is abandoned, and after that time all remaining \
@@ -139,59 +159,78 @@ impl SettingChange {
         }
     }
 
-    pub(super) fn runbook(self, plan: &Plan) -> Runbook {
+    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> Runbook {
         let mut runbook = self.outline();
         if self.is_for_sentinels() {
-            self.set_on_sentinels(plan.sentinel_service(), &mut runbook);
+            for (name, value) in self.values() {
+                set_on_sentinels(plan, name, &value, &mut runbook);
+                let edit = site.edit_or(format!(
+                    "If a template generates sentinel.conf, set `sentinel {name} {} {value}` there.",
+                    plan.sentinel_service()
+                ));
+                runbook.add(Configuration, [edit]);
+            }
+            RestartOrder::new(plan, site).add_needed(&mut runbook);
         } else {
-            self.set_on_nodes(&mut runbook);
+            self.set_on_nodes(plan, site, &mut runbook);
         }
         runbook
     }
 
-    fn set_on_sentinels(self, service: &str, runbook: &mut Runbook) {
+    /// A restart undoes `CONFIG SET` on a node without a writable file, so the edit begins with a check.
+    pub(super) fn set_on_nodes(self, plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
+        let mut restarts = RestartOrder::new(plan, site);
+        let mut commands = Vec::new();
+        let mut checks = Vec::new();
         for (name, value) in self.values() {
-            let command = format!("SENTINEL SET {service} {name} {value}");
-            runbook.add(EachSentinel, [run(command)]);
-
-            let keep = format!(
-                "If a template generates sentinel.conf, set `sentinel {name} {service} {value}` there."
-            );
-            runbook.add(Configuration, [manual(keep)]);
-        }
-    }
-
-    pub(super) fn set_on_nodes(self, runbook: &mut Runbook) {
-        if matches!(self, Self::RequireReplicas { .. }) {
-            runbook.add(EachReplica, [await_replication()]);
-        }
-        for (name, value) in self.values() {
-            runbook.add(EachNode, [run(format!("CONFIG SET {name} {value}"))]);
+            commands.push(run(format!("CONFIG SET {name} {value}")));
+            checks.push(confirm(EachNode, &format!("CONFIG GET {name}"), &[&value]));
         }
 
-        // With `appendonly yes`, `loadDataFromDisk` ignores the snapshot even if there is no AOF.
+        // With `appendonly yes`, `loadDataFromDisk` ignores the snapshot, even if the AOF is missing or
+        // is left from before a restart that turned it off.
         if self == Self::AppendOnly {
             runbook.require(
-                "Do not begin by editing the file: a node that restarts with `appendonly yes` before \
-                 it has written an AOF starts empty, and so do its replicas.",
+                "Do not begin by editing the file: a node that restarts with `appendonly yes` loads \
+                 only its AOF. If that is missing or stale, it loses data, and so do its replicas.",
             );
             runbook.require(
                 "The data directory survives a restart, and has room for two more copies of the data.",
             );
-            let finished = [
-                "aof_rewrite_in_progress:0",
-                "aof_rewrite_scheduled:0",
-                "aof_last_bgrewrite_status:ok",
-            ];
-            runbook.add(EachNode, [await_reply("INFO persistence", &finished)]);
+            commands.push(await_reply("INFO persistence", &CURRENT_AOF));
+            checks = vec![confirm(EachNode, "INFO persistence", &CURRENT_AOF)];
+            restarts.guard.clone_from(&commands);
+        } else if let Self::Backlog { megabytes } = self {
+            let bytes = (megabytes << 20).to_string();
+            checks = vec![confirm(EachNode, "CONFIG GET repl-backlog-size", &[&bytes])];
+        } else if matches!(self, Self::RequireReplicas { .. }) {
+            runbook.add(EachReplica, [await_replication()]);
         }
 
+        runbook.add(EachNode, commands);
         runbook.add(EachNode, [run("CONFIG REWRITE")]);
-        let keep = format!(
-            "Only now, set {} in any template or command line that configures the nodes. That also \
-             serves if CONFIG REWRITE has no file to write.",
+        runbook.add(Configuration, checks);
+        let edit = site.edit_or(format!(
+            "Only now, set {} in any file, template or command line that configures the nodes.",
             self.phrase()
-        );
-        runbook.add(Configuration, [manual(keep)]);
+        ));
+        runbook.add(Configuration, [edit]);
+        restarts.add_needed(runbook);
+    }
+}
+
+/// Changes the running Sentinels, and begins the step in which their configuration is edited.
+pub(super) fn set_on_sentinels(plan: &Plan, name: &str, value: &str, runbook: &mut Runbook) {
+    let service = plan.sentinel_service();
+    runbook.add(
+        EachSentinel,
+        [run(format!("SENTINEL SET {service} {name} {value}"))],
+    );
+
+    // No reply shows this one setting.
+    if name != SettingChange::RebootDownAfter.name() {
+        let query = format!("SENTINEL MASTER {service}");
+        let check = confirm(EachSentinel, &query, &[&format!("{name} {value}")]);
+        runbook.add(Configuration, [check]);
     }
 }

@@ -6,21 +6,26 @@ use rebound_sim::valkey::NodeId;
 use serde_json::Value;
 
 use super::patch::NodeFieldEdit;
-use super::procedure::HandOverProcedure;
+use super::restarts::{RestartOrder, await_sentinels};
 use super::runbook::RunbookTarget::{
-    Configuration, EachReplica, EachSentinel, NewNode, NewSentinel, OldPrimary,
+    Configuration, EachReplica, EachSentinel, NewNode, NewSentinel,
 };
-use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, manual, run};
-use super::setting::SettingChange;
+use super::runbook::{Runbook, await_replication, await_reply, confirm, manual, run};
+use super::setting::{SettingChange, set_on_sentinels};
+use super::site::{ChangeSite, RestartNeed};
 
-/// Sentinels learn of a replica and its state from `INFO`, which they send every 10 s.
-const DISCOVERY_SECONDS: u64 = 20;
+/// HAProxy's default `rise`.
+pub const PROMPT_RISE: u8 = 2;
 
 /// A change that takes more than a setting of the servers.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, strum::VariantArray)]
 pub enum TopologyChange {
     CloseProxySessions,
+    /// The proxy uses a new primary after [`PROMPT_RISE`] checks.
+    PromptProxyRise,
     ReadinessProbe,
+    /// Each node restarts in the role that it last had.
+    SavedRoles,
     FirstReplica,
     SecondReplica,
     /// At least three Sentinels, of which a majority is the quorum.
@@ -35,7 +40,7 @@ pub enum TopologyChange {
 }
 
 /// Returns the number of Sentinels and the quorum with which `plan` survives the loss of one.
-pub(super) fn sentinel_majority(plan: &Plan) -> (usize, usize) {
+pub fn sentinel_majority(plan: &Plan) -> (usize, usize) {
     let count = plan.sentinels().count().max(3);
     (count, count / 2 + 1)
 }
@@ -44,6 +49,8 @@ impl TopologyChange {
     pub(super) fn phrase(self, plan: &Plan) -> String {
         let phrase = match self {
             Self::CloseProxySessions => "`on-marked-down shutdown-sessions`",
+            Self::PromptProxyRise => &format!("`rise {PROMPT_RISE}` in the proxy"),
+            Self::SavedRoles => "each node's role in a writable file",
             Self::ReadinessProbe => "a readiness probe that waits for replication",
             Self::FirstReplica => "a replica for each primary",
             Self::SecondReplica => "a second replica",
@@ -60,14 +67,16 @@ impl TopologyChange {
         phrase.to_owned()
     }
 
-    pub(super) fn runbook(self, plan: &Plan) -> Runbook {
+    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> Runbook {
         match self {
-            Self::CloseProxySessions => close_proxy_sessions(),
-            Self::ReadinessProbe => add_readiness_probe(),
-            Self::FirstReplica | Self::SecondReplica => add_replica(plan),
-            Self::SentinelMajority | Self::FirstSentinels => add_sentinels(plan),
-            Self::PersistentVolume => add_volumes(plan),
-            Self::SeparateHosts => separate_hosts(plan),
+            Self::CloseProxySessions => close_proxy_sessions(site),
+            Self::PromptProxyRise => lower_proxy_rise(site),
+            Self::SavedRoles => save_roles(plan, site),
+            Self::ReadinessProbe => add_readiness_probe(plan, site),
+            Self::FirstReplica | Self::SecondReplica => add_replica(plan, site),
+            Self::SentinelMajority | Self::FirstSentinels => add_sentinels(plan, site),
+            Self::PersistentVolume => add_volumes(plan, site),
+            Self::SeparateHosts => separate_hosts(plan, site),
             Self::DirectReplicas => Runbook::new(
                 "Run REPLICAOF on each replica of a replica, so that it follows the primary itself.",
                 "The primary sends its replication stream to more replicas.",
@@ -119,43 +128,102 @@ pub(super) fn remove_shared_hostnames(plan: &Plan) -> Vec<NodeFieldEdit> {
     edits
 }
 
+/// Returns the edits that let each node restart in its saved role.
+pub(super) fn remove_fixed_roles(plan: &Plan) -> Vec<NodeFieldEdit> {
+    let remove = |node: &NodeId| NodeFieldEdit {
+        node: node.0.into(),
+        field: "restarts_as".to_owned(),
+        value: None,
+    };
+    plan.extensions().restart_roles.keys().map(remove).collect()
+}
+
+pub(super) fn lacks_volume(plan: &Plan) -> bool {
+    written_nodes(plan)
+        .chain([&*plan.written])
+        .any(|section| section["config"]["persistence"] == "no-volume")
+}
+
 fn written_nodes(plan: &Plan) -> impl Iterator<Item = &Value> {
     plan.written["nodes"].as_array().into_iter().flatten()
 }
 
-fn close_proxy_sessions() -> Runbook {
+fn close_proxy_sessions(site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Make the proxy close its connections to a node that is no longer the primary.",
         "A primary that fails its health checks during a stall also loses its connections.",
     );
-    let edit = manual(
+    let edit = site.edit_or(
         "Add `on-marked-down shutdown-sessions` to each `server` and `server-template` line of the \
-         backend in haproxy.cfg, and reload HAProxy. Its old process keeps the open connections \
-         without the option, so stop that once the new one has marked the replicas down.",
+         backend in haproxy.cfg.",
+    );
+    let reload = manual(
+        "Reload HAProxy. Its old process keeps the open connections without the option, so stop that \
+         once the new one has marked the replicas down.",
     );
     runbook.require("The clients reconnect when their connection closes.");
-    runbook.add(Configuration, [edit]);
+    runbook.add(Configuration, [edit, reload]);
     runbook
 }
 
-fn add_readiness_probe() -> Runbook {
+fn lower_proxy_rise(site: &ChangeSite) -> Runbook {
+    let mut runbook = Runbook::new(
+        "Make the proxy use a new primary sooner.",
+        "The proxy also uses a former primary that returns before it is demoted, and the writes to \
+         that node are lost.",
+    );
+    let edit = site.edit_or(format!(
+        "Set `rise {PROMPT_RISE}` for each server of the backend in haproxy.cfg."
+    ));
+    runbook.add(Configuration, [edit, manual("Reload HAProxy.")]);
+    runbook
+}
+
+fn save_roles(plan: &Plan, site: &ChangeSite) -> Runbook {
+    let mut runbook = Runbook::new(
+        "Let each node save its role, so that a restart does not undo a failover.",
+        "A later edit of the template does not reach a node that has its own file.",
+    );
+    let edit = site.edit_after(
+        "Start each server with a file in its data directory as the first argument. Create that file \
+         only if it is missing, let the server's user write it, and move `replicaof` into it.",
+    );
+    runbook.add(Configuration, [edit]);
+    RestartOrder::new(plan, site).add_nodes(&mut runbook);
+    runbook
+}
+
+/// Returns the shell command of a probe that passes on a primary, and on a replica that is in sync.
+pub fn readiness_command(cli: &str) -> String {
+    format!("{cli} INFO replication | grep -qE 'role:master|master_link_status:up'")
+}
+
+fn add_readiness_probe(plan: &Plan, site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Make a rollout wait until each restarted replica has the data.",
         "A rollout takes longer, and replicas are not ready while their primary is down.",
     );
     runbook.require("The headless Service has `publishNotReadyAddresses: true`.");
-    runbook.require("`valkey-cli` can log in from within the pod, as with `REDISCLI_AUTH`.");
+    runbook.require(format!(
+        "`{}` can connect and log in from within the pod, as with `REDISCLI_AUTH`.",
+        site.cli
+    ));
 
-    let edit = manual(
-        "Let the readiness probe, but no liveness probe, run `valkey-cli INFO replication | grep -qE \
-         'role:master|master_link_status:up'` in a shell. This edit starts a rollout.",
-    );
+    let edit = site.edit_after(&format!(
+        "Let the readiness probe, but no liveness probe, run `{}` in a shell.",
+        readiness_command(&site.cli)
+    ));
     runbook.add(EachReplica, [await_replication()]);
     runbook.add(Configuration, [edit]);
+    if site.restarts == RestartNeed::Nodes {
+        RestartOrder::new(plan, site).add_nodes(&mut runbook);
+    } else {
+        runbook.add(Configuration, [manual("This edit starts a rollout.")]);
+    }
     runbook
 }
 
-fn add_replica(plan: &Plan) -> Runbook {
+fn add_replica(plan: &Plan, site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Add a replica that can stand in for a failed node.",
         "It needs as much memory as its primary, which forks for the first sync.",
@@ -178,10 +246,18 @@ fn add_replica(plan: &Plan) -> Runbook {
         runbook.add(NewNode, follow.map(run));
     }
     runbook.add(NewNode, [await_replication()]);
+
+    let keep = if plan.cluster.is_some() {
+        "Add the node for good, with a volume for its nodes.conf."
+    } else {
+        "Add the node for good, with `replicaof` in its file or its command."
+    };
+    let check = confirm(NewNode, "INFO replication", &["role:slave"]);
+    runbook.add(Configuration, [check, site.edit_after(keep)]);
     runbook
 }
 
-fn add_sentinels(plan: &Plan) -> Runbook {
+fn add_sentinels(plan: &Plan, site: &ChangeSite) -> Runbook {
     let service = plan.sentinel_service();
     let (count, quorum) = sentinel_majority(plan);
     let set = |setting: &str| run(format!("SENTINEL SET {service} {setting}"));
@@ -220,73 +296,62 @@ fn add_sentinels(plan: &Plan) -> Runbook {
         }
     }
 
-    let keep = if plan.sentinel.is_some() {
-        runbook.add(EachSentinel, [set(&format!("quorum {quorum}"))]);
-        "List all Sentinels in the clients, and set the quorum in any template of sentinel.conf."
-    } else {
-        "Make the clients ask these Sentinels for the primary. Until then, they miss a failover."
-    };
-    runbook.add(EachSentinel, [await_sentinels(service, count)]);
-    runbook.add(Configuration, [manual(keep)]);
+    if plan.sentinel.is_none() {
+        let edit = "Make the clients ask these Sentinels for the primary. Until then, they miss a failover.";
+        runbook.add(EachSentinel, [await_sentinels(service, count)]);
+        runbook.add(Configuration, [manual(edit)]);
+        return runbook;
+    }
+
+    set_on_sentinels(plan, "quorum", &quorum.to_string(), &mut runbook);
+    let edit = site.edit_after(
+        "List all Sentinels in the clients, and set the quorum in any template of sentinel.conf.",
+    );
+    runbook.add(Configuration, [edit]);
+
+    let mut restarts = RestartOrder::new(plan, site);
+    restarts.sentinels = count;
+    restarts.add_needed(&mut runbook);
+    runbook.add_step(EachSentinel, [await_sentinels(service, count)]);
     runbook
 }
 
-fn await_sentinels(service: &str, count: usize) -> RunbookAction {
-    await_reply(
-        &format!("SENTINEL CKQUORUM {service}"),
-        &[&format!("OK {count} usable")],
-    )
-}
-
-fn add_volumes(plan: &Plan) -> Runbook {
+fn add_volumes(plan: &Plan, site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Give each node a volume, and make it log its writes there.",
         "The move takes a failover. Afterwards, each write goes to the disk.",
     );
-    let how = "as a replica of the current primary, with a volume for its data directory";
-    replace_nodes(plan, how, &mut runbook);
-    SettingChange::AppendOnly.set_on_nodes(&mut runbook);
+    let edit = site.edit_after("Mount a persistent volume at each node's data directory.");
+    runbook.add(Configuration, [edit]);
+    let mut restarts = RestartOrder::new(plan, site);
+    restarts.how = "with a volume for its data directory";
+    if site.configured_primary.is_none() {
+        restarts.how = "as a replica of the current primary, with a volume for its data directory";
+    }
+    restarts.add_nodes_with_hand_over(&mut runbook);
+
+    let with_volumes = ChangeSite {
+        edit: None,
+        keeps_data: true,
+        ..site.clone()
+    };
+    SettingChange::AppendOnly.set_on_nodes(plan, &with_volumes, &mut runbook);
     runbook
 }
 
-fn separate_hosts(plan: &Plan) -> Runbook {
+fn separate_hosts(plan: &Plan, site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Spread the processes, so that one host has neither all copies of the data nor a majority.",
         "It takes at least three hosts, and replication crosses the network.",
     );
-    let how = "on its new host, with its files";
+    let edit = site.edit_after("Give each node of a shard, and each Sentinel, a different host.");
+    runbook.add(Configuration, [edit]);
 
+    let mut restarts = RestartOrder::new(plan, site);
+    restarts.how = "on its new host, with its files";
     if plan.sentinel.is_some() {
-        let restart = RunbookAction::Restart {
-            how: how.to_owned(),
-        };
-        let rejoined = await_sentinels(plan.sentinel_service(), plan.sentinels().count());
-        runbook.add(EachSentinel, [restart, rejoined]);
-    } else {
-        runbook.require("You follow the steps for one shard at a time.");
+        restarts.add_sentinels(&mut runbook);
     }
-    replace_nodes(plan, how, &mut runbook);
+    restarts.add_nodes_with_hand_over(&mut runbook);
     runbook
-}
-
-/// Restarts each node while it is a replica, so that a primary always has the data.
-fn replace_nodes(plan: &Plan, how: &str, runbook: &mut Runbook) {
-    runbook.require(
-        "The platform replaces a process only when you stop it, as with `updateStrategy: OnDelete`.",
-    );
-    let restart = RunbookAction::Restart {
-        how: how.to_owned(),
-    };
-    let settle = RunbookAction::Sleep {
-        seconds: DISCOVERY_SECONDS,
-    };
-    runbook.add(EachReplica, [restart.clone(), await_replication(), settle]);
-
-    let hand_over = if plan.cluster.is_some() {
-        HandOverProcedure::ClusterBeforeStop
-    } else {
-        HandOverProcedure::PauseAndDemote
-    };
-    hand_over.add_steps(plan.sentinel_service(), runbook);
-    runbook.add(OldPrimary, [restart, await_replication()]);
 }

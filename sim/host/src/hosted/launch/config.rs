@@ -178,10 +178,24 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         let since_8_1 = binary.build.product == "valkey" && binary.is_at_least(8, 1);
         lines.extend(cluster_settings(&config, since_8_1));
     } else if let Some(primary) = planned.replica_of {
-        let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
-        lines.push(format!("replicaof {host} {port}"));
+        lines.push(replicaof_line(plan, primary));
     }
     lines
+}
+
+fn replicaof_line(plan: &Plan, primary: NodeId) -> String {
+    let (host, port) = addresses::host_and_port(plan, AddressBook::of(primary));
+    format!("replicaof {host} {port}")
+}
+
+/// Returns a node's configuration `text` with this `primary` in place of the saved one.
+pub(super) fn with_role(text: &str, plan: &Plan, primary: Option<NodeId>) -> String {
+    let others = text.lines().filter(|line| !line.starts_with("replicaof "));
+    let mut lines: Vec<String> = others.map(str::to_owned).collect();
+    if let Some(primary) = primary {
+        lines.push(replicaof_line(plan, primary));
+    }
+    lines.join("\n") + "\n"
 }
 
 /// Returns the settings on which the checks, the load times and the cluster bus rely.
@@ -210,6 +224,13 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     let mut sentinels = plan.sentinel_plan(id).expect("the plan has Sentinels");
     // A Sentinel that may be locked out must know only what it can discover.
     sentinels.new |= incarnation > 0 || plan.access_restriction().is_some();
+    // A new file names the same primary as the nodes' own configuration, even after a failover.
+    if incarnation > 0
+        && let Some(&Some(configured)) = plan.extensions().restart_roles.get(&sentinels.primary)
+    {
+        sentinels.primary = configured;
+    }
+
     let at = |process| {
         let (host, port) = addresses::host_and_port(plan, addresses::initial_addr(plan, process));
         format!("{host} {port}")

@@ -10,8 +10,10 @@ use rebound_sim::scenario::MAX_NODES;
 
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
+use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
+use crate::report::SettingSource;
 pub use cluster::leaves_slots_uncovered;
 pub use containers::find_by_name;
 pub use domain::check_cluster_domain;
@@ -110,6 +112,19 @@ fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment)
     node.settings.overlay(&declared);
 
     let settings = &mut node.settings;
+    // Servers that were not asked are taken to start like those that were.
+    let lacks_file = if of_node.is_empty() {
+        deployment
+            .server_infos
+            .iter()
+            .any(InfoOutput::lacks_config_file)
+    } else {
+        of_node.iter().any(|(info, _)| info.lacks_config_file())
+    };
+    if lacks_file && settings.container.is_none() {
+        settings.role_source = Some(SettingSource::Argument);
+    }
+
     for (info, shown) in of_node {
         // Unlike the other settings in `INFO`, a priority says nothing about other servers.
         // 100 is the default of `replica-priority`.

@@ -8,9 +8,12 @@ mod machines;
 mod position;
 mod proxy;
 mod restarts;
+mod roles;
 mod sections;
 
 use std::collections::BTreeMap;
+
+use rebound_sim::scenario::RestartRole;
 
 use crate::deployment::ImportedDeployment;
 use crate::deployment::sentinel::ImportedSentinel;
@@ -40,6 +43,8 @@ pub struct DrillServers {
     sentinels: Vec<ImportedSentinel>,
     /// The known addresses of running Sentinels, in no particular order.
     sentinel_addresses: Vec<String>,
+    /// The roles that no failover changes for good, by the name of the node.
+    restart_roles: BTreeMap<String, RestartRole>,
     mode: DeploymentMode,
     /// The value of `--placement`.
     placement: Option<HostPlacement>,
@@ -58,6 +63,7 @@ impl DrillServers {
             nodes,
             sentinels: Vec::new(),
             sentinel_addresses: deployment.service.sentinel_addresses.clone(),
+            restart_roles: BTreeMap::new(),
             mode,
             placement: options.placement,
         };
@@ -213,6 +219,7 @@ impl DrillServers {
         let mut entries = Vec::new();
         for node in &self.nodes {
             let mut entry = node_entry(node);
+            entry.restarts_as = self.restart_roles.get(&node.name).cloned();
 
             // A node has a `behaviour` only if its `INFO` or its image differs from the first node.
             let info = deployment
@@ -467,6 +474,7 @@ fn node_entry(node: &ImportedNode) -> NodeEntry {
     NodeEntry {
         name: node.name.clone(),
         replica_of: node.replica_of.clone(),
+        restarts_as: None,
         slots: slots.map(|ranges| ranges.iter().map(format_range).collect()),
         behaviour: None,
         config: node.settings.config.clone(),

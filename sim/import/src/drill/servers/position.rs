@@ -10,6 +10,7 @@ use crate::deployment::ImportedDeployment;
 use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
+use crate::report::SettingSource;
 
 /// Makes the node at `index` the primary of `shard`, and puts it first.
 fn promote(shard: &mut [ImportedNode], index: usize) {
@@ -42,14 +43,16 @@ impl DrillServers {
             return self.choose_shard(drill, options.position);
         }
 
-        // Otherwise, positions differ only in a drill that stops all pods, if the primary's is unknown.
+        self.fix_roles(deployment, drill, options, notes);
+
+        // Each pod is a position in a drill that stops all pods, if the primary's is unknown.
         let is_observed = !is_cluster && self.follow_replies(deployment, options, notes);
         let has_pods = self.containers().iter().any(|(_, facts)| facts.is_pod);
         // Start scripts choose the first primary themselves.
         let is_fixed =
             is_observed || options.has_scripts || self.mode == DeploymentMode::Standalone;
         if is_fixed || !has_pods || !stops_all {
-            return 1;
+            return self.choose_history(drill, options.position);
         }
 
         let mut positions = 1;
@@ -83,13 +86,38 @@ impl DrillServers {
         positions
     }
 
-    /// A scenario's nodes restart in their saved or initial roles, whatever a manifest says.
+    /// Adds the state after an earlier failover as position 1, if a restart would undo that failover.
+    fn choose_history(&mut self, drill: FailoverKind, position: usize) -> usize {
+        if !self.restarts_nodes(drill) || self.restarts_as_replica(0) {
+            return 1;
+        }
+        let is_exposed =
+            |index: &usize| self.restarts_as_replica(*index) && is_promotable(&self.nodes[*index]);
+        let Some(successor) = (1..self.nodes.len()).find(is_exposed) else {
+            return 1;
+        };
+
+        if position == 1 {
+            promote(&mut self.nodes, successor);
+        }
+        2
+    }
+
+    /// Reports a container that does not keep its role, if the drill does not know its next one.
     fn check_saved_roles(&self, options: &ImportOptions, notes: &mut ImportNotes) {
-        let mut containers = self.nodes.iter().flat_map(|node| &node.settings.container);
-        if options.has_scripts || containers.any(|facts| facts.resets_config) {
-            let text = "After an earlier failover, a restarted container returns to the role in its \
-                manifest, which is not simulated. Keep replicaof in a file on the data volume, and \
-                write that file only if it is missing.";
+        let has_open_role = |node: &ImportedNode| {
+            let settings = &node.settings;
+            let loses_role = settings.role_source == Some(SettingSource::Argument)
+                || settings
+                    .container
+                    .as_ref()
+                    .is_some_and(|facts| facts.resets_config);
+            loses_role && !self.restart_roles.contains_key(&node.name)
+        };
+        if options.has_scripts || self.nodes.iter().any(has_open_role) {
+            let text = "After an earlier failover, a restarted container can return to the role in \
+                its manifest, which is not simulated here. Keep replicaof in a file on the data \
+                volume, and write that file only if it is missing.";
             notes.unknown_within(UnknownScope::Restart, text);
         }
     }

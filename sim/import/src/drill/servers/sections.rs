@@ -4,7 +4,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::draft::ScenarioDraft;
-use rebound_sim::scenario::{ProxyHealthCheck, mask_passwords};
+use rebound_sim::scenario::{ProxyHealthCheck, RestartRole, mask_passwords};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -64,6 +64,8 @@ pub struct NodeEntry {
     pub name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica_of: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restarts_as: Option<RestartRole>,
     /// Ranges in the form `FIRST-LAST`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slots: Option<Vec<String>>,

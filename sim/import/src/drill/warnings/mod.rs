@@ -4,6 +4,8 @@ mod access;
 pub mod acl;
 
 use itertools::Itertools;
+use rebound_batch::advice::server::PROMPT_RISE;
+use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::Config;
 use rebound_trial::platform::Platform;
@@ -16,6 +18,7 @@ pub fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<String> {
     warnings.extend(of_quorum(plan, sentinels_down));
     warnings.extend(of_sentinel_settings(plan));
     warnings.extend(of_shards(plan));
+    warnings.extend(of_proxy(plan));
     if plan.nodes.len() > 1 {
         warnings.extend(plan.nodes.iter().find_map(of_replication_timers));
     }
@@ -74,19 +77,52 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<String> {
         ));
     }
 
+    // A Sentinel redials a node at most once a second, and each failover closes its connections.
+    if let Some(decisive) = timeouts.get(slowest_member)
+        && *decisive < Duration::secs(1)
+    {
+        warnings.push(format!(
+            "With a down-after-milliseconds of {}, the Sentinels can replace a healthy primary, even \
+             one that they have just promoted. Raise it to 5000.",
+            short_span(decisive.as_nanos())
+        ));
+    }
+
     if configs.iter().any(|config| config.parallel_syncs == 0) {
         warnings.push("With parallel-syncs 0, the other replicas follow a new primary only after failover-timeout. Set it to 1.".to_owned());
     }
     warnings
 }
 
+/// Reports a `rise` that takes longer than a usual failover.
+fn of_proxy(plan: &Plan) -> Option<String> {
+    let (_, check) = plan.extensions().proxies.first()?;
+    let wait = check.every.times(check.rise.into());
+    if !check.only_primary || check.rise <= PROMPT_RISE || wait < Duration::secs(10) {
+        return None;
+    }
+
+    Some(format!(
+        "With rise {}, the proxy has no backend for about {} after each promotion. A lower value \
+         shortens that, but can send writes to a former primary that returns.",
+        check.rise,
+        short_span(wait.as_nanos())
+    ))
+}
+
 /// Returns the first mistake of each kind among the primaries and their replicas.
 fn of_shards(plan: &Plan) -> Vec<String> {
+    // A primary without slots serves no client, and has no vote (`clusterUpdateState`).
+    let has_slots = |index: usize| {
+        plan.cluster
+            .as_ref()
+            .is_none_or(|cluster| !cluster.slots[index].is_empty())
+    };
     let primaries = plan
         .nodes
         .iter()
         .enumerate()
-        .filter(|(_, node)| node.replica_of.is_none());
+        .filter(|(index, node)| node.replica_of.is_none() && has_slots(*index));
     let shards: Vec<(&NodePlan, Vec<&Config>)> = primaries
         .map(|(index, primary)| {
             let is_replica =
@@ -98,9 +134,18 @@ fn of_shards(plan: &Plan) -> Vec<String> {
 
     let mut warnings = Vec::new();
     if plan.cluster.is_some() && Platform::of(plan).is_none() && shards.len() < 3 {
-        let text = "A cluster with fewer than 3 primaries has no majority once one fails, so it \
-                        never fails over. Add shards.";
-        warnings.push(text.to_owned());
+        let all = plan.nodes.iter().filter(|node| node.replica_of.is_none());
+        warnings.push(if all.count() > shards.len() {
+            format!(
+                "All slots are on {}, and a primary without slots has no vote, so the cluster never \
+                 fails over. Spread the slots over at least 3 primaries.",
+                shards.iter().map(|(primary, _)| &primary.name).join(" and ")
+            )
+        } else {
+            "A cluster with fewer than 3 primaries has no majority once one fails, so it never fails \
+             over. Add shards."
+                .to_owned()
+        });
     }
 
     for check in [of_candidates, of_min_replicas, of_persistence] {

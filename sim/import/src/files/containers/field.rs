@@ -127,6 +127,7 @@ pub fn parse_count(place: &InputPlace, key: &str, text: &str) -> Result<u64, Str
         place: place.clone(),
         name: key.to_owned(),
         arguments: Vec::new(),
+        source: None,
     };
     field.check_rendered(text)?;
     let most = if key == "replicas" {

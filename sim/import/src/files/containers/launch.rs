@@ -12,6 +12,7 @@ use crate::directive::{ConfigDirective, is_name};
 use crate::files::include;
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::process::{ContainerFacts, DataStorage, ProcessConfig, RestartPolicy, SigtermReceiver};
+use crate::report::SettingSource;
 use crate::source::{InputLine, is_listed};
 use crate::template::{UNKNOWN_OUTPUT, is_unknown};
 
@@ -97,6 +98,7 @@ impl ContainerLaunch<'_> {
 
             let mut facts = self.facts(notes);
             facts.process_index = index;
+            facts.program = Some(command[0].clone());
             facts.is_background = server.is_background;
             if server.is_background {
                 // The container outlives the process, so its policy does not apply.
@@ -244,8 +246,6 @@ impl ContainerLaunch<'_> {
         facts.directory.clone_from(&files.working_directory);
         facts.updates_own_address = files.updates_own_address;
         facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
-        // `--replicaof` overrides the role that the server has saved in its file.
-        facts.has_fresh_config = directives.iter().any(|directive| directive.is("replicaof"));
 
         let mut read = |path: &str| {
             if !path.contains('*') || files.exists(path) != Some(false) {
@@ -412,7 +412,7 @@ impl ContainerLaunch<'_> {
         let was_rewritten = saved
             .as_ref()
             .is_some_and(|(_, text)| text.concat().contains(REWRITE_MARK));
-        facts.has_fresh_config |= !was_rewritten;
+        facts.has_fresh_config = !was_rewritten;
         if let Some((path, mut text)) = saved {
             text.append(&FileText::new(place, REWRITE_MARK));
             files.write(path, text);
@@ -439,6 +439,7 @@ fn parse_arguments(arguments: &[InputLine], notes: &mut ImportNotes) -> Vec<Conf
                 Some([name, values @ ..]) if is_name(name) => {
                     directives.push(ConfigDirective {
                         arguments: values.to_vec(),
+                        source: Some(SettingSource::Argument),
                         ..ConfigDirective::new(place, name, &[])
                     });
                 }

@@ -17,6 +17,7 @@ use super::spec::{ContainerSpec, PodSpec};
 use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
 use crate::process::{DataStorage, ProcessConfig, SecondStart};
+use crate::report::SettingSource;
 use crate::source::InputLine;
 
 /// The result of one container's command.
@@ -360,5 +361,11 @@ fn compare_starts(first: &mut ProcessConfig, second: Option<&ProcessConfig>, is_
         facts.resets_config = second
             .and_then(|second| second.container.as_ref())
             .is_some_and(|later| later.has_fresh_config);
+
+        for directive in &mut first.directives {
+            if facts.resets_config && directive.source == Some(SettingSource::WritableFile) {
+                directive.source = Some(SettingSource::ReadOnlyFile);
+            }
+        }
     }
 }

@@ -13,7 +13,7 @@ use crate::report::InitInputFormat;
 use crate::source::{InputLine, InputPlace, is_listed};
 use settings::ProxySettings;
 
-const SECTIONS: &str =
+pub const SECTIONS: &str =
     "global defaults listen frontend backend resolvers peers userlist mailers cache program ring";
 /// These set up the process, its logs and its ciphers. `hard-stop-after` applies only to a reload.
 const HARMLESS_GLOBALS: &str = "ca-base chroot cpu-map crt-base daemon description gid group \
@@ -226,6 +226,13 @@ impl ImportedProxy {
             notes.unknown(format!(
                 "{place}: a server has no valid port. Write HOST:PORT."
             ));
+        }
+
+        if mentions(sections[index], "server* default-server", " resolvers ") {
+            notes.assume(
+                "The proxy knows each server's address at all times. With `resolvers`, a name that \
+                 stops resolving also changes the server's state, which is not simulated.",
+            );
         }
 
         let proxy = ImportedProxy::from_settings(place, &global, &frontends, &backend, notes);

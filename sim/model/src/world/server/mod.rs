@@ -165,11 +165,14 @@ impl Process for ServerHandle {
             run.random_start(id, sched)
         };
         let plan = &run.state.plan;
-        let primary = plan.nodes[usize::from(id.0)]
-            .replica_of
-            .map(AddressBook::of);
         let now = sched.now();
         let host = plan.node_host(id);
+
+        let mut primary = plan.nodes[usize::from(id.0)].replica_of;
+        if restarted && let Some(&fixed) = plan.extensions().restart_roles.get(&id) {
+            primary = fixed;
+            run.modelled_server(id).server.forget_saved_role();
+        }
 
         let listens = run.node_mut(id).refuse_faults == 0;
         run.state.net.listen(host, listens);
@@ -185,7 +188,7 @@ impl Process for ServerHandle {
         model.slots.push(None);
         model.server.limit_fan_out(limit);
 
-        run.run_first_turn(id, primary, start, sched);
+        run.run_first_turn(id, primary.map(AddressBook::of), start, sched);
     }
 
     #[expect(

@@ -110,6 +110,7 @@ fn plan_with_phases(
     // The settings of real servers, and the fields that `Plan` itself lacks.
     let mut real = real::plan(scenario)?;
     real.extensions.proxies = nodes::proxies(scenario)?;
+    real.extensions.restart_roles = nodes::restart_roles(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
     real.extensions.is_on_request = scenario.on_request;
     real.extensions.platform = managed_service::resolve(scenario)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{FieldError, Result, check, names};
 use crate::scenario::ProxyHealthCheck;
-use crate::scenario::format::{NodeSection, ScenarioFile};
+use crate::scenario::format::{NodeSection, RestartRole, ScenarioFile};
 use crate::scenario::identity::NO_VOLUME;
 use crate::scenario::plan::NodePlan;
 use crate::scenario::string_or_object::{BehaviourName, ConfigOverrides};
@@ -94,6 +94,46 @@ pub(super) fn proxies(scenario: &ScenarioFile) -> Result<Vec<(usize, ProxyHealth
         }
     }
     Ok(checks)
+}
+
+/// Returns the primary, if any, of each node with `restarts_as`.
+pub(super) fn restart_roles(scenario: &ScenarioFile) -> Result<BTreeMap<NodeId, Option<NodeId>>> {
+    let names: Vec<&str> = scenario.nodes.iter().map(|node| &*node.name).collect();
+    let mut roles = BTreeMap::new();
+
+    for (id, node) in (0..).map(NodeId).zip(&scenario.nodes) {
+        let Some(role) = &node.restarts_as else {
+            continue;
+        };
+        let path = format!("nodes[{}].restarts_as", id.0);
+        if scenario.cluster.is_some() {
+            bail!(
+                path,
+                "a cluster node takes its role from nodes.conf: remove the field"
+            );
+        }
+
+        let primary = match role {
+            RestartRole::Primary => None,
+            RestartRole::ReplicaOf(wanted) if *wanted == node.name => {
+                bail!(
+                    path,
+                    "the node would replicate itself: expected another node, or \"primary\""
+                );
+            }
+            RestartRole::ReplicaOf(wanted) => {
+                let Some(index) = names.iter().position(|name| name == wanted) else {
+                    return Err(FieldError::new(
+                        path,
+                        no_such("node", "nodes", wanted, &names),
+                    ));
+                };
+                Some(NodeId(index as u16))
+            }
+        };
+        roles.insert(id, primary);
+    }
+    Ok(roles)
 }
 
 /// Returns the nodes whose `persistence` is `no-volume`. Their [`Config`] has [`Persistence::None`].

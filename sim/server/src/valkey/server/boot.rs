@@ -356,6 +356,12 @@ impl Server {
         self.disk.config = turn.config.clone();
     }
 
+    /// Discards the role that `CONFIG REWRITE` has saved, so that the next boot takes the given one.
+    #[doc(hidden)]
+    pub fn forget_saved_role(&mut self) {
+        self.disk.file = ReplicaOfLine::Initial;
+    }
+
     /// Generates the node's next replication ID.
     pub(super) fn new_replid(&mut self) -> ReplId {
         self.replid_count += 1;

@@ -388,6 +388,21 @@ impl RealServerInstance {
         Ok(())
     }
 
+    /// Writes the role of `restarts_as` over the one that an earlier process has saved.
+    fn restore_role(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
+        let roles = &plan.extensions().restart_roles;
+        let Some(&primary) = self.node().and_then(|node| roles.get(&node)) else {
+            return Ok(());
+        };
+
+        let path = directory.join(CONFIG_FILE);
+        let saved = fs::read(&path)?;
+        fs::write(
+            path,
+            config::with_role(&String::from_utf8_lossy(&saved), plan, primary),
+        )
+    }
+
     pub(super) fn prepare_start(
         &mut self,
         plan: &Plan,
@@ -396,6 +411,11 @@ impl RealServerInstance {
     ) -> Result<(), ServerError> {
         self.prepare_directory(plan, directory, method)
             .map_err(|error| write_error(&error))?;
+        // A start script chooses the role itself.
+        if self.starts > 0 && method == StartMethod::Direct {
+            self.restore_role(plan, directory)
+                .map_err(|error| write_error(&error))?;
+        }
         self.starts += 1;
         Ok(())
     }

@@ -1,0 +1,71 @@
+//! The facts about a deployment's own configuration on which the steps of a change depend.
+
+use rebound_sim::scenario::Plan;
+
+use super::runbook::{RunbookAction, manual};
+use super::topology::lacks_volume;
+
+/// The processes that must be replaced before an edit of the configuration lasts.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum RestartNeed {
+    /// Each process reads the edited file whenever it starts.
+    Nothing,
+    Nodes,
+    Sentinels,
+    /// No input shows how the nodes get their settings.
+    Unknown,
+}
+
+/// The place of one change in a deployment.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ChangeSite {
+    /// The edit of the owner's files, as sentences. `None` if no input shows its place.
+    pub edit: Option<String>,
+    /// The diff to which `edit` refers.
+    pub diff: Option<String>,
+    pub restarts: RestartNeed,
+    /// The way to replace one process and no other, as a sentence.
+    pub replacement: &'static str,
+    /// False if no node has a file that `CONFIG REWRITE` can change for good.
+    pub can_rewrite: bool,
+    /// The name of the node that is the primary after a restart of all, if the roles are not saved.
+    pub configured_primary: Option<String>,
+    /// Whether a replaced node finds its data directory again.
+    pub keeps_data: bool,
+    /// The command with which a container reaches its own server.
+    pub cli: String,
+}
+
+impl ChangeSite {
+    /// Returns the facts that a scenario shows.
+    pub fn of(plan: &Plan) -> ChangeSite {
+        let mut roles = plan.extensions().restart_roles.iter();
+        let configured = roles.next().map(|(node, primary)| primary.unwrap_or(*node));
+
+        ChangeSite {
+            edit: None,
+            diff: None,
+            restarts: RestartNeed::Nothing,
+            replacement: "The platform replaces a process only when you stop it, as with \
+                          `updateStrategy: OnDelete`.",
+            can_rewrite: true,
+            configured_primary: configured.map(|node| plan.node_name(node).to_owned()),
+            keeps_data: !lacks_volume(plan),
+            cli: "valkey-cli".to_owned(),
+        }
+    }
+
+    /// Returns the edit of the owner's files, or else the `general` instruction.
+    pub(super) fn edit_or(&self, general: impl Into<String>) -> RunbookAction {
+        manual(self.edit.clone().unwrap_or_else(|| general.into()))
+    }
+
+    /// Returns the `general` instruction, followed by the places to which it applies.
+    pub(super) fn edit_after(&self, general: &str) -> RunbookAction {
+        match &self.edit {
+            Some(places) => manual(format!("{general} {places}")),
+            None => manual(general),
+        }
+    }
+}
