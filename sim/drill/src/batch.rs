@@ -154,6 +154,10 @@ pub fn run(
         Ok(match prepared {
             Err(DrillError::DoesNotFit(_, why)) => skip(drill, None, why),
             Err(DrillError::Input(why)) => skip(drill, None, why),
+            Ok(_) if rehearsal.notes.is_on_other_service => {
+                let why = "Its figures would not apply to this service.";
+                skip(drill, Some(TrialResult::Inconclusive), why)
+            }
             Ok(_)
                 if is_upgrade_optional
                     && positions[index]

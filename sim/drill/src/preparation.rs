@@ -24,8 +24,7 @@ pub enum DrillSelection {
 
 impl DrillSelection {
     fn includes(self, drill: FailoverKind, is_managed: bool) -> bool {
-        // `PlannedReadonly` is the maintenance of a managed service.
-        let is_offered = is_managed || drill != FailoverKind::PlannedReadonly;
+        let is_offered = is_managed || !drill.needs_platform();
         match self {
             Self::One(named) => named == drill,
             Self::All => is_offered && drill.is_default_in(Init),

@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{ProxyHealthCheck, shell_word, truncate};
+use rebound_trial::platform::Platform;
 
 use crate::directive::ConfigDirective;
 use crate::options::FailoverKind;
@@ -132,6 +133,8 @@ pub struct ImportNotes {
     pub unknowns: Vec<ImportUnknown>,
     /// The unknowns that can reverse every result, and with which a report therefore begins.
     pub leading: Vec<String>,
+    /// True if the deployment is on a service that no drill imitates.
+    pub is_on_other_service: bool,
     /// Mistakes that prevent a scenario.
     pub errors: Vec<String>,
     /// Mistakes that make every drill inconclusive.
@@ -194,6 +197,23 @@ impl ImportNotes {
             self.unknown_within(UnknownScope::of_field(&name), text);
         } else {
             self.unknown(text);
+        }
+    }
+
+    /// Notes an unknown if `address` belongs to a managed service that no drill imitates.
+    pub(crate) fn check_service(&mut self, address: &str) {
+        let Some(service) = Platform::other_service_at(address) else {
+            return;
+        };
+
+        self.is_on_other_service = true;
+        let text = format!(
+            "The host name belongs to {service}, which Rebound does not imitate. The drills have \
+             ordinary nodes, so their figures do not apply to it."
+        );
+        if self.mark_reported(&text) {
+            self.unknown(&text);
+            self.leading.push(text);
         }
     }
 
@@ -397,6 +417,7 @@ impl ImportNotes {
             input.format = InitInputFormat::SentinelConf;
         }
         input.settings.push(SettingImportReport {
+            source: directive.source,
             line: directive.place.line,
             name: directive.name.clone(),
             treatment,

@@ -13,7 +13,7 @@ use rebound_drill::settings::DrillCommand;
 use crate::exit::Failure;
 use crate::output::{Output, print_message};
 use crate::render::ci::{self, markdown};
-use crate::render::html::Markup;
+use crate::render::html::{Markup, markup};
 use crate::render::report;
 use crate::render::text::recipe;
 use crate::render::text::row::{RowExplanation, RowFact, SharedExplanation, TrialRow};
@@ -83,6 +83,9 @@ pub fn markdown(advice: &[DrillAdvice], prose: fn(&str) -> String) -> String {
                 text += &format!("    - {}\n", prose(&action.to_string()));
             }
         }
+        if let Some(diff) = diff(change) {
+            text += &format!("\n{}", markdown::fenced("diff", diff));
+        }
     }
     text + &ci::trial::recipes(recipe_excerpts(advice))
 }
@@ -91,6 +94,9 @@ pub fn text(advice: &[DrillAdvice], out: &Output) -> String {
     let mut text = String::new();
     for change in distinct_changes(advice) {
         text += &SharedExplanation::text_of(&[row(change, advice)], out);
+        if let Some(diff) = diff(change) {
+            text += &format!("\n{diff}\n");
+        }
     }
     text + &recipe::text(out, recipe_excerpts(advice))
 }
@@ -99,6 +105,16 @@ pub fn html(advice: &[DrillAdvice]) -> Markup {
     let mut html = Markup::default();
     for change in distinct_changes(advice) {
         html.push(report::trial::explanations(&[row(change, advice)]));
+        if let Some(diff) = diff(change) {
+            let lines = diff.lines().map(|line| {
+                let parts = line.split('\t').map(|part| markup!("{}", part));
+                Markup::joined(&parts.collect_vec(), "\t")
+            });
+            html.push(markup!(
+                "<pre>{}</pre>\n",
+                Markup::joined(&lines.collect_vec(), "\n")
+            ));
+        }
     }
     html
 }
@@ -113,6 +129,9 @@ pub fn details_for(drill: &str, advice: &[DrillAdvice]) -> Vec<(&'static str, St
         let row = row(change, advice);
         details.push(("change", format!("{}: {}", row.name, change.with)));
         details.extend(row.facts().into_iter().map(|fact| (fact.label, fact.text)));
+        if let Some(diff) = diff(change) {
+            details.extend(diff.lines().map(|line| ("diff", line.to_owned())));
+        }
     }
     details
 }
@@ -122,6 +141,12 @@ fn runbook(change: &RecommendedChange) -> Option<&Runbook> {
         ChangeInstructions::Runbook(runbook) => Some(runbook),
         ChangeInstructions::ClientRecipe(_) => None,
     }
+}
+
+/// Returns the edit of the owner's files, without its last line break.
+fn diff(change: &RecommendedChange) -> Option<&str> {
+    let diff = runbook(change)?.diff.as_deref()?;
+    Some(diff.trim_end_matches('\n'))
 }
 
 /// Returns a row that the formats render as they do an explanation.

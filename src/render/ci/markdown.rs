@@ -72,11 +72,16 @@ fn with_code(text: &str, may_be_code: fn(char) -> bool) -> String {
 /// Returns a code block whose fence is longer than any run of backticks in `lines`.
 pub fn code_block(lines: &[String]) -> String {
     let text = lines.iter().map(|line| scenario::escape(line)).join("\n");
+    fenced("console", &text)
+}
+
+/// Like [`code_block`], for a `text` that must stay as it is, such as a diff with tabs.
+pub fn fenced(language: &str, text: &str) -> String {
     let mut fence = "```".to_owned();
     while text.contains(&fence) {
         fence.push('`');
     }
-    format!("{fence}console\n{text}\n{fence}\n")
+    format!("{fence}{language}\n{text}\n{fence}\n")
 }
 
 /// Returns a table. The cells must already be escaped.

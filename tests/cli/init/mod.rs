@@ -18,6 +18,7 @@ mod platforms;
 mod proxies;
 mod risks;
 mod rollouts;
+mod sources;
 mod trials;
 mod unknowns;
 

@@ -242,6 +242,8 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "cost:",
             "all-pods-restart",
             "CONFIG SET min-replicas-to-write 1",
+            "```diff --- aof",
+            "+min-replicas-to-write 1",
         ],
     );
 
@@ -377,4 +379,15 @@ fn a_checkpoint_serves_only_the_command_that_judged_it() {
 
     assert_eq!(drill(&lab, line), drill(&lab, line));
     assert_eq!(lab.shell(&format!("rebound init {line}")).code, 2);
+}
+
+#[test]
+fn the_longest_drill_has_a_sparse_load() {
+    let report = report(
+        &lab(),
+        "prod --set failover-timeout=10000 --drill lost-majority --seeds 1 --no-advice",
+    );
+
+    assert_eq!(report["scenario"]["clients"][0]["count"], 1);
+    assert!(report["drills"][0]["figures"]["outage_ns"].as_u64() > Some(200 * SECOND));
 }

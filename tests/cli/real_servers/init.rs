@@ -99,7 +99,7 @@ fn a_replica_that_keeps_reconnecting_stops_the_run() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_drill_with_accounts_uses_the_server_in_the_path() {
     let arguments = format!(
-        "init acl-state.txt acl-list.txt {LOAD} --drill primary-crash --max-outage 15s --seeds 1 --no-advice"
+        "init acl-state.txt acl-list.txt {LOAD} --drill primary-crash --max-outage 15s --seeds 1 --no-advice -v"
     );
     let ended = Command::new(crate::program::binary())
         .current_dir(concat!(

@@ -5,6 +5,8 @@ use std::sync::Arc;
 use rebound_batch::advice::client::RecipeChange;
 use rebound_batch::advice::rule::ChangedFigures;
 use rebound_batch::advice::server::{HarmSymptoms, ServerChange, SettingChange, TopologyChange};
+use rebound_import::changes;
+use rebound_import::deployment::ImportedDeployment;
 use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
 use rebound_import::variation::{AssumedRange, Variation};
 use rebound_sim::scenario::Plan;
@@ -38,9 +40,22 @@ impl DrillChange {
         }
     }
 
-    pub(super) fn instructions(&self, plan: &Plan) -> ChangeInstructions {
+    pub(super) fn instructions(
+        &self,
+        deployment: &ImportedDeployment,
+        earlier: &[DrillChange],
+        plan: &Plan,
+    ) -> ChangeInstructions {
+        let of_servers = earlier.iter().filter_map(|change| match change {
+            DrillChange::Server(change) => Some(*change),
+            DrillChange::Client(_) => None,
+        });
+        let earlier: Vec<ServerChange> = of_servers.collect();
+
         match self {
-            DrillChange::Server(change) => ChangeInstructions::Runbook(change.runbook(plan)),
+            DrillChange::Server(change) => {
+                ChangeInstructions::Runbook(changes::runbook(deployment, *change, &earlier, plan))
+            }
             DrillChange::Client(change) => ChangeInstructions::ClientRecipe(change.advice.clone()),
         }
     }
@@ -61,11 +76,17 @@ impl DrillChange {
 
     /// Returns whether it sets a time or a count that an assumed one may exceed or fall short of.
     pub fn sets_threshold(&self) -> bool {
-        use SettingChange::{DownAfter, FailoverTimeout, NodeTimeout, RequireReplicas};
+        use SettingChange::{
+            DownAfter, FailoverTimeout, LongerDownAfter, NodeTimeout, RequireReplicas,
+        };
         matches!(
             self,
             DrillChange::Server(ServerChange::Setting(
-                DownAfter { .. } | NodeTimeout { .. } | FailoverTimeout | RequireReplicas { .. }
+                DownAfter { .. }
+                    | LongerDownAfter
+                    | NodeTimeout { .. }
+                    | FailoverTimeout
+                    | RequireReplicas { .. }
             ))
         )
     }
@@ -122,8 +143,8 @@ impl DrillChange {
             SecondReplica => vec![Variation::Replicas(2)],
             FirstSentinels => vec![Variation::Mode(DeploymentMode::Sentinel)],
             SeparateHosts => vec![Variation::Placement(HostPlacement::SeparateHosts)],
-            CloseProxySessions | SentinelMajority | PersistentVolume | DirectReplicas
-            | OwnAddresses => settings.collect(),
+            CloseProxySessions | PromptProxyRise | SavedRoles | SentinelMajority
+            | PersistentVolume | DirectReplicas | OwnAddresses => settings.collect(),
         }
     }
 

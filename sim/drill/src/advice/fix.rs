@@ -144,6 +144,9 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         FewVoters { .. } => "spread the slots over three primaries, each with a replica",
         NoReplica => "add a replica, and outside a cluster three Sentinels",
         NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
+        RepeatedFailovers { .. } => {
+            "raise that time to 5s or more, once the servers restart with their data"
+        }
         SharedHost => "spread the processes over three hosts, in different zones",
         Restart {
             source: RestartSource::NoVolume,
@@ -152,7 +155,6 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
             "give each server a persistent volume. That restarts it empty, so back up the data first"
         }
         Restart { .. }
-        | RepeatedFailovers { .. }
         | StalePrimary
         | TwoPrimaries
         | Unreplicated

@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex};
 use rebound_batch::Error;
 use rebound_import::drill::approximate;
 use rebound_import::variation::Variation;
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::ScenarioDraft;
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::measure::Trial;
 
 use super::change::DrillChange;
@@ -31,6 +32,8 @@ pub struct AdviceRuns<'a> {
     pub rehearsal: &'a Rehearsal<'a>,
     /// The recommended changes, in the order of their numbers.
     pub earlier: Vec<DrillChange>,
+    /// The scenario of each drill without any change, by its name.
+    unchanged: BTreeMap<&'static str, Plan>,
     /// The answers of single runs, by the scenario's hash and the seed's offset.
     answers: Mutex<BTreeMap<(u128, u64), Option<DrillHarm>>>,
     /// Whole drills, by the hashes of their positions.
@@ -47,7 +50,13 @@ impl<'a> AdviceRuns<'a> {
             }
         }
 
+        let unchanged = FailoverKind::all_of(TrialCommand::Init).filter_map(|drill| {
+            let (built, _) = rehearsal.build(drill, &[]).ok()?;
+            Some((drill.name(), built.plan))
+        });
+
         AdviceRuns {
+            unchanged: unchanged.collect(),
             rehearsal,
             earlier: Vec::new(),
             answers: Mutex::default(),
@@ -60,15 +69,12 @@ impl<'a> AdviceRuns<'a> {
     }
 
     fn variations(&self, drill: FailoverKind, all: &[DrillChange]) -> Vec<Variation> {
-        if all.is_empty() {
-            return Vec::new();
-        }
-        let Ok((unchanged, _)) = self.rehearsal.build(drill, &[]) else {
+        let Some(unchanged) = self.unchanged.get(drill.name()) else {
             return Vec::new();
         };
 
         all.iter()
-            .flat_map(|change| change.variations(&unchanged.plan))
+            .flat_map(|change| change.variations(unchanged))
             .collect()
     }
 

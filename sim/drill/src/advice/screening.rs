@@ -134,6 +134,7 @@ impl AdviceTarget<'_> {
 
 pub(super) fn symptoms(target: AdviceTarget<'_>) -> HarmSymptoms {
     let mut symptoms = HarmSymptoms::default();
+    symptoms.fails_over_repeatedly = target.row.causes.repeated_failovers.is_some();
     let runs = target.row.evidence.iter();
 
     match target.kind {

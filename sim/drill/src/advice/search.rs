@@ -350,7 +350,7 @@ impl<'a> RemedySearch<'a> {
             number: self.runs.earlier.len() + 1,
             with: change.phrase(plan),
             condition: condition.map(|condition| condition.describe()),
-            instructions: change.instructions(current),
+            instructions: change.instructions(rehearsal.deployment, &self.runs.earlier, current),
             needs_order: change.needs_order(),
         }
     }

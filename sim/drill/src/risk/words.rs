@@ -11,12 +11,13 @@ use super::{RiskExample, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
 use crate::harm::SECOND;
 
-pub(super) const MISCONFIGURED: &str = "A mistake in the configuration breaks the deployment.";
+pub(super) const MISCONFIGURED: &str = "As given, the configuration does not work.";
 
 /// The fault of each drill, as the subject of a sentence.
-const SUBJECTS: [(FailoverKind, &str); 14] = [
+const SUBJECTS: [(FailoverKind, &str); 15] = [
     (PlannedFailover, "A planned failover"),
     (PlannedReadonly, "Maintenance that keeps connections open"),
+    (PlannedOnline, "Maintenance that goes on serving"),
     (Crash, "A crash of the primary"),
     (SilentHost, "Losing the primary's host"),
     (SplitBrain, "A primary that is cut off"),

@@ -61,7 +61,7 @@ pub fn with_sparse_load(drill: &Trial) -> Option<Trial> {
         // A library keeps its own retries.
         let mut policy = group.policy().clone();
         if policy["preset"] == super::clients::PROMPT_SENTINEL_PRESET {
-            let backoff = json!({"low": PAUSE, "base": PAUSE, "high": PAUSE});
+            let backoff = json!({"low": PAUSE, "base": PAUSE, "high": PAUSE, "factor": 1});
             policy["on_disconnect"] = json!({"rediscover": {"attempts": 60, "backoff": backoff}});
             group.set_policy(policy);
         }
