@@ -16,7 +16,9 @@ mod mistakes;
 mod observed;
 mod platforms;
 mod proxies;
+mod risks;
 mod rollouts;
+mod sources;
 mod trials;
 mod unknowns;
 

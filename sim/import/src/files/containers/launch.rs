@@ -12,6 +12,7 @@ use crate::directive::{ConfigDirective, is_name};
 use crate::files::include;
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::process::{ContainerFacts, DataStorage, ProcessConfig, RestartPolicy, SigtermReceiver};
+use crate::report::SettingSource;
 use crate::source::{InputLine, is_listed};
 use crate::template::{UNKNOWN_OUTPUT, is_unknown};
 
@@ -69,7 +70,7 @@ impl ContainerLaunch<'_> {
             && let Some(InputLine { place, text }) = &self.spec.variables.missing_source
         {
             notes.unknown(format!(
-                "{place}: the variables of {text} may configure the image. Pass it to init as \
+                "{place}: the variables of {text} may configure the image. Pass it as \
                  well."
             ));
         }
@@ -97,6 +98,7 @@ impl ContainerLaunch<'_> {
 
             let mut facts = self.facts(notes);
             facts.process_index = index;
+            facts.program = Some(command[0].clone());
             facts.is_background = server.is_background;
             if server.is_background {
                 // The container outlives the process, so its policy does not apply.
@@ -129,7 +131,7 @@ impl ContainerLaunch<'_> {
         if is_unknown(&image.name) {
             notes.unknown(format!(
                 "{}: the image {} is not in the files. Add .env, or run `docker compose config | \
-                 rebound init -`.",
+                 rebound drill -`.",
                 place.file, image.name
             ));
         } else if self.spec.entrypoint.is_empty()
@@ -244,8 +246,6 @@ impl ContainerLaunch<'_> {
         facts.directory.clone_from(&files.working_directory);
         facts.updates_own_address = files.updates_own_address;
         facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
-        // `--replicaof` overrides the role that the server has saved in its file.
-        facts.has_fresh_config = directives.iter().any(|directive| directive.is("replicaof"));
 
         let mut read = |path: &str| {
             if !path.contains('*') || files.exists(path) != Some(false) {
@@ -273,7 +273,7 @@ impl ContainerLaunch<'_> {
                 "a configuration file"
             };
             facts.missing_file = Some(missing.place.with_text(format!(
-                "{} reads {source}, which is not among the inputs. Pass it to init as well.",
+                "{} reads {source}, which is not among the inputs. Pass it as well.",
                 facts.workload
             )));
         }
@@ -412,7 +412,7 @@ impl ContainerLaunch<'_> {
         let was_rewritten = saved
             .as_ref()
             .is_some_and(|(_, text)| text.concat().contains(REWRITE_MARK));
-        facts.has_fresh_config |= !was_rewritten;
+        facts.has_fresh_config = !was_rewritten;
         if let Some((path, mut text)) = saved {
             text.append(&FileText::new(place, REWRITE_MARK));
             files.write(path, text);
@@ -439,6 +439,7 @@ fn parse_arguments(arguments: &[InputLine], notes: &mut ImportNotes) -> Vec<Conf
                 Some([name, values @ ..]) if is_name(name) => {
                     directives.push(ConfigDirective {
                         arguments: values.to_vec(),
+                        source: Some(SettingSource::Argument),
                         ..ConfigDirective::new(place, name, &[])
                     });
                 }
