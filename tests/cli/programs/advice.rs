@@ -20,38 +20,86 @@ fn advice(settings: &str, exit_code: i32) -> String {
     )
 }
 
-/// Returns the report of a failure with its recipe.
-#[track_caller]
-fn verbose_advice(settings: &str) -> String {
-    let command = format!("{TEST} --verbose -- python3 -S patient.py {settings}");
-    output(&lab(), &command, 1)
-}
-
 #[test]
 fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
-    let text = verbose_advice("library=redis-py block=3");
+    let text = advice("library=redis-py block=3", 1);
     assert_in_order(
         &text,
         &[
-            "takes over 4 s",
+            "takes over 8 s",
             "does not show whether",
+            "Options for redis-py",
+            "If a framework builds the client",
+            "READ_TIMEOUT_SECONDS = 8",
             "socket_timeout",
-            "The tested recipe for redis-py",
-            "Price:",
-            "LONGEST_COMMAND_SECONDS = 3",
         ],
     );
+    assert!(
+        !text.contains("[resend") && !text.contains("[readonly"),
+        "{text}"
+    );
 
-    let cured = advice("library=redis-py block=3 read=4 connect=1", 0);
+    let cured = advice("library=redis-py block=3 read=8 connect=5", 0);
     assert!(!cured.contains("recipe"), "{cured}");
 }
 
 #[test]
 fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
-    let text = verbose_advice("library=redis-py block=0");
+    let text = advice("library=redis-py block=0", 1);
+    assert_in_order(
+        &text,
+        &[
+            "without a limit",
+            "\"socket_timeout\": None",
+            "TCP_KEEPIDLE",
+        ],
+    );
+    assert!(!text.contains("READ_TIMEOUT"), "{text}");
+}
 
-    assert_in_order(&text, &["without a limit", "TCP_KEEPIDLE"]);
-    assert!(!text.contains("\"socket_timeout\":"), "{text}");
+#[test]
+fn keepalive_that_is_in_place_is_not_advised() {
+    let text = advice("library=redis-py keepalive=yes", 1);
+    assert_in_order(&text, &["already has TCP keepalive", "socket_timeout"]);
+    assert!(!text.contains("TCP_KEEPIDLE"), "{text}");
+}
+
+#[test]
+fn timeouts_that_did_not_suffice_are_not_advised_again() {
+    let program = "python3 -S patient.py library=redis-py read=5 connect=5";
+    let text = output(&lab(), &format!("{TEST} --max-outage 3s -- {program}"), 1);
+    assert_in_order(&text, &["already has its timeouts", "what remains"]);
+    assert!(!text.contains("socket_timeout"), "{text}");
+}
+
+#[test]
+fn an_upgrade_comes_before_an_option_that_the_version_lacks() {
+    let text = advice("library=ioredis version=5.3.2", 1);
+    assert_in_order(&text, &["remedy Upgrade ioredis to", "5.3.2", "keepAlive"]);
+    assert!(!text.contains("READ_TIMEOUT_SECONDS ="), "{text}");
+}
+
+#[test]
+fn a_framework_gets_its_own_settings_and_a_timeout_above_its_longest_block() {
+    let text = advice("library=ioredis queue=bull:mail:marker block=1", 1);
+    assert_in_order(&text, &["Options for BullMQ", "READ_TIMEOUT_SECONDS = 15"]);
+    assert!(!text.contains("Options for ioredis"), "{text}");
+}
+
+#[test]
+fn a_cause_without_an_option_gets_the_limit_of_the_library() {
+    let text = advice("library=Lettuce", 1);
+    assert_in_order(&text, &["No option makes Lettuce leave a frozen server"]);
+    assert!(!text.contains("whose reply takes"), "{text}");
+}
+
+#[test]
+fn resends_are_turned_off_once_a_write_is_repeated() {
+    let command = "test --behaviour 9.1 --max-time 0 --failover closed-connection \
+                   -- python3 -S patient.py library=redis-py resend=eof";
+    let text = output(&lab(), command, 1);
+    assert_in_order(&text, &["duplicate-write", "# [resend"]);
+    assert!(!text.contains("socket_timeout"), "{text}");
 }
 
 #[test]
@@ -70,26 +118,26 @@ fn a_timeout_that_is_in_place_is_not_advised() {
 #[test]
 fn a_client_that_keeps_its_connection_is_told_to_close_it() {
     let text = advice("library=ioredis overlap=yes", 1);
-    assert_in_order(&text, &["keeps sending", "`socketTimeout: "]);
+    assert_in_order(&text, &["keeps sending", "socketTimeout: "]);
 }
 
 #[test]
 fn another_library_gets_a_general_remedy() {
     let text = advice("library=fred", 1);
 
-    assert_in_order(&text, &["takes over 3 s"]);
-    assert!(!text.contains("tested"), "{text}");
+    assert_in_order(&text, &["takes over 5 s"]);
+    assert!(!text.contains("Options for"), "{text}");
 }
 
 #[test]
 fn each_format_has_the_lines_of_the_recipes_file() {
     let lab = lab();
     let command = format!(
-        "{TEST} --html p.html --summary s.md --junit j.xml -- python3 -S patient.py library=valkey-py"
+        "{TEST} --html p.html --summary s.md --junit j.xml -- python3 -S patient.py library=valkey-py block=2"
     );
     let result = report(&lab, &command);
 
-    let file = include_str!("../../../sim/batch/recipes/valkey_py.py");
+    let file = include_str!("../../../sim/recipes/recipes/valkey_py.py");
     let printed = result["programs"][0]["recipes"][0]["text"]
         .as_str()
         .unwrap();

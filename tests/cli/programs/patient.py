@@ -1,8 +1,9 @@
 """A client of one address whose settings are its arguments, as NAME=VALUE.
 
-library   its LIB-NAME
+library   its LIB-NAME, and `version` its LIB-VER
+keepalive it turns on TCP keepalive
 read      its read timeout, and `connect` its connect timeout
-block     it also pops, with this limit
+block     it also pops from `queue`, with this limit
 retries   it exits after this many failures in a row
 resend    `eof` repeats a write after an orderly close, as Lettuce does
 backoff   it waits this long after each failure
@@ -19,6 +20,7 @@ import time
 
 OPTIONS = dict(argument.split("=", 1) for argument in sys.argv[1:])
 ADDRESS = (os.environ["REBOUND_HOST"], int(os.environ["REBOUND_PORT"]))
+QUEUE = OPTIONS.get("queue", "jobs")
 
 
 def seconds(name):
@@ -40,7 +42,13 @@ def call(link, line):
 def connect():
     link = socket.create_connection(ADDRESS, seconds("connect"))
     link.settimeout(seconds("read"))
+    if "keepalive" in OPTIONS:
+        link.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 2)
+        link.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPINTVL, 1)
     call(link, f"CLIENT SETINFO LIB-NAME {OPTIONS.get('library', 'own')}")
+    if "version" in OPTIONS:
+        call(link, f"CLIENT SETINFO LIB-VER {OPTIONS['version']}")
     return link
 
 
@@ -60,8 +68,8 @@ def main():
             link = link or connect()
             call(link, f"INCR visits:{number}")
             if "block" in OPTIONS:
-                call(link, f"RPUSH jobs {number}")
-                call(link, f"BLPOP jobs {OPTIONS['block']}")
+                call(link, f"RPUSH {QUEUE} {number}")
+                call(link, f"BLPOP {QUEUE} {OPTIONS['block']}")
             failures = 0
         except (OSError, EOFError) as error:
             if link:

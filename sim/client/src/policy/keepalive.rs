@@ -17,6 +17,11 @@ pub struct KeepalivePolicy {
     pub interval: Duration,
     /// The unanswered probes after which the connection fails (`TCP_KEEPCNT`).
     pub count: u32,
+    /// The longest wait for the acknowledgement of data or of probes (`TCP_USER_TIMEOUT`); `null` for
+    /// the kernel's limits.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub user_timeout: Option<Duration>,
     /// If `on_timeout` is `keep`, a timeout still closes a connection that has owed a reply for this
     /// long; `null` for never.
     #[doc(hidden)]
@@ -42,6 +47,7 @@ impl KeepalivePolicy {
             idle: Duration::secs(idle),
             interval: Duration::secs(interval),
             count,
+            user_timeout: None,
             max_silence: None,
             lookup_every: None,
         }
@@ -53,6 +59,7 @@ impl KeepalivePolicy {
     /// A description of the valid values.
     pub fn check(&self) -> Result<(), String> {
         for (name, time) in [
+            ("user_timeout", self.user_timeout),
             ("max_silence", self.max_silence),
             ("lookup_every", self.lookup_every),
         ] {

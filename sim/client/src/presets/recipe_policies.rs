@@ -1,48 +1,53 @@
 //! The changes that each recipe makes to its library's defaults.
 //!
-//! `init` promises the outages of these policies. Where a recipe's time varies, they take the longest.
+//! Drills promise the outages of these policies. Where a recipe's time varies, they take the longest.
 
-use super::neutral::retries_and_redirects;
 use crate::policy::{
     Backoff, DisconnectAction, ErrorAction, KeepalivePolicy, Policy, RefreshPolicy, RetryTarget,
     TimeoutAction,
 };
 use rebound_engine::Duration;
 
-const SECOND: Duration = Duration::secs(1);
+/// The read timeout of an excerpt for a program without blocking calls.
+const READ_TIMEOUT: Duration = Duration::secs(5);
 
-/// One second more than the longest command that the recipes assume.
-const REPLY_TIMEOUT: Duration = Duration::secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::secs(5);
 
-/// A check that runs once a second notices a silent server up to that much later.
-const POLLED_TIMEOUT: Duration = Duration::secs(4);
+/// Node.js lets a library choose only the idle time.
+const NODE_KEEPALIVE: KeepalivePolicy = KeepalivePolicy::from_secs(1, 1, 10);
 
-const REFRESH_INTERVAL: Duration = Duration::secs(3);
+const GO_KEEPALIVE: KeepalivePolicy = KeepalivePolicy::from_secs(4, 2, 3);
 
-/// Applies what the recipes share: short timeouts that close the connection, and no resending.
-fn common(defaults: Policy) -> Policy {
+/// Adds timeouts that close the connection.
+fn with_timeouts(defaults: Policy) -> Policy {
     Policy {
-        dial_timeout: SECOND,
-        command_timeout: Some(REPLY_TIMEOUT),
+        dial_timeout: CONNECT_TIMEOUT,
+        command_timeout: Some(READ_TIMEOUT),
         on_timeout: TimeoutAction::Close,
-        timeout_resends: Some(0),
-        resubscribe: true,
         ..defaults
     }
 }
 
-fn is_standalone(policy: &Policy) -> bool {
-    policy.cluster.is_none() && policy.sentinel.is_none()
+/// Sets the wait before each new connection, which may begin with a query to a Sentinel.
+fn set_reconnect_backoff(policy: &mut Policy, wait: Backoff) {
+    policy.dial_backoff = wait;
+    if let DisconnectAction::Rediscover { backoff, .. } = &mut policy.on_disconnect {
+        *backoff = wait;
+    }
 }
 
 /// The recipe of redis-py and valkey-py.
 pub(super) fn python(defaults: Policy) -> Policy {
     let mut policy = Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(2, 1, 3)),
+        keepalive: Some(KeepalivePolicy {
+            user_timeout: Some(Duration::secs(8)),
+            ..KeepalivePolicy::from_secs(4, 1, 9)
+        }),
+        timeout_resends: Some(0),
         dial_attempts: Some(1),
         on_readonly: ErrorAction::Leave,
         on_loading: Some(ErrorAction::Leave),
-        ..common(defaults)
+        ..with_timeouts(defaults)
     };
 
     // The library refreshes its slot map after a failure, even if it does not retry.
@@ -53,9 +58,35 @@ pub(super) fn python(defaults: Policy) -> Policy {
     policy
 }
 
-/// Unlike iovalkey's recipe, this one listens for `+switch-master`.
+/// Applies what the recipes of ioredis and its fork share.
+fn ioredis_family(defaults: Policy, growth: Backoff) -> Policy {
+    let mut policy = with_timeouts(defaults);
+    policy.keepalive = Some(NODE_KEEPALIVE);
+
+    if let Some(cluster) = &mut policy.cluster {
+        cluster.every = Some(Duration::secs(30));
+        return policy;
+    }
+
+    let backoff = Backoff {
+        jitter: Some(Duration::millis(200)),
+        ..growth
+    };
+    set_reconnect_backoff(&mut policy, backoff);
+    policy.timeout_resends = Some(0);
+    policy.on_readonly = ErrorAction::Reconnect {
+        attempts: u32::MAX,
+        backoff,
+    };
+    policy
+}
+
 pub(super) fn ioredis(defaults: Policy) -> Policy {
-    let mut policy = iovalkey(defaults);
+    let growth = Backoff::exponential(Duration::millis(50), Duration::secs(2));
+    let mut policy = ioredis_family(defaults, growth);
+
+    policy.timeout_resends = Some(0);
+    policy.dial_attempts = Some(if policy.cluster.is_some() { 1 } else { 40 });
     if let Some(sentinel) = &mut policy.sentinel {
         sentinel.on_switch = Some(Duration::ZERO);
     }
@@ -63,139 +94,112 @@ pub(super) fn ioredis(defaults: Policy) -> Policy {
 }
 
 pub(super) fn iovalkey(defaults: Policy) -> Policy {
-    let mut policy = common(defaults);
-    policy.keepalive = Some(KeepalivePolicy::from_secs(1, 1, 10));
+    let growth = Backoff::linear(Duration::millis(50), Duration::secs(2));
+    let mut policy = ioredis_family(defaults, growth);
 
-    if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(REFRESH_INTERVAL);
+    // `maxRetriesPerRequest: 0` rejects every waiting call when a connection closes.
+    if policy.cluster.is_none() {
         policy.dial_attempts = Some(1);
-        return policy;
-    }
-
-    let attempts = u32::MAX;
-    let backoff = Backoff::linear(Duration::millis(100), Duration::millis(500));
-    policy.dial_attempts = None;
-    policy.dial_backoff = backoff;
-    policy.resend_delay = backoff;
-    policy.on_readonly = ErrorAction::Reconnect { attempts, backoff };
-
-    if policy.sentinel.is_some() {
-        policy.on_disconnect = DisconnectAction::Rediscover { attempts, backoff };
+        policy.on_readonly = ErrorAction::Leave;
     }
     policy
 }
 
+/// Each write restarts `socketTimeout`, so a client whose calls overlap never times out. The policy
+/// therefore has no read timeout, although a sequential caller recovers by it.
 pub(super) fn node_redis(defaults: Policy) -> Policy {
-    let pause = Duration::millis(250);
     let mut policy = Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(1, 1, 10)),
-        command_timeout: Some(POLLED_TIMEOUT),
-        dial_backoff: Backoff::constant(pause),
-        ..common(defaults)
+        keepalive: Some(NODE_KEEPALIVE),
+        ..defaults
     };
 
     if let Some(cluster) = &mut policy.cluster {
-        cluster.on_trouble = RefreshPolicy::After(pause);
-    } else if policy.sentinel.is_some() {
-        policy.refresh = Some(REFRESH_INTERVAL);
-    } else {
-        policy.on_readonly = ErrorAction::Leave;
+        cluster.on_trouble = RefreshPolicy::After(Duration::secs(1));
+        policy.dial_timeout = Duration::millis(3500);
     }
     policy
 }
 
 pub(super) fn go_redis(defaults: Policy) -> Policy {
     let mut policy = Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(2, 1, 3)),
-        dial_attempts: Some(1),
+        keepalive: Some(GO_KEEPALIVE),
         dial_round: None,
-        ..common(defaults)
+        ..defaults
     };
 
+    // A cluster client keeps its four tries, which it needs for redirects.
     if let Some(cluster) = &mut policy.cluster {
-        // The recipe's interval is 1 s, but only a new call starts a reload, and does not wait for it.
-        cluster.every = Some(REFRESH_INTERVAL);
-    } else {
-        policy.on_readonly = ErrorAction::Leave;
-        policy.on_loading = None;
-        policy.on_masterdown = None;
-        policy.on_noreplicas = ErrorAction::Surface;
+        cluster.every = Some(Duration::secs(5));
+        policy.dial_attempts = Some(4);
+        return policy;
     }
+
+    policy.dial_attempts = Some(1);
+    policy.timeout_resends = Some(0);
+    policy.on_readonly = ErrorAction::Leave;
+    policy.on_loading = None;
+    policy.on_masterdown = None;
+    policy.on_noreplicas = ErrorAction::Surface;
     policy
 }
 
-/// The library still retries reads.
+/// The standalone policy is the recipe's form for a DNS name, which follows no redirect.
 pub(super) fn valkey_go(defaults: Policy) -> Policy {
     let mut policy = Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(2, 1, 3)),
-        timeout_resends: None,
-        ..common(defaults)
+        keepalive: Some(GO_KEEPALIVE),
+        ..defaults
     };
 
-    if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(REFRESH_INTERVAL);
-    }
-    if is_standalone(&policy) {
-        policy.on_readonly = ErrorAction::Leave;
+    if policy.sentinel.is_some() {
+        policy.refresh = Some(Duration::secs(5));
     }
     policy
 }
 
+/// Only TCP closes a connection, so the client leaves a lost host but not a frozen server.
 pub(super) fn lettuce(defaults: Policy) -> Policy {
     let mut policy = Policy {
-        keepalive: Some(KeepalivePolicy::from_secs(3, 1, 3)),
-        command_timeout: Some(POLLED_TIMEOUT),
-        on_readonly: ErrorAction::Leave,
-        ..common(defaults)
+        dial_timeout: Duration::secs(2),
+        keepalive: Some(KeepalivePolicy {
+            user_timeout: Some(Duration::secs(7)),
+            ..KeepalivePolicy::from_secs(4, 1, 3)
+        }),
+        ..defaults
     };
-    policy.dial_backoff.high = SECOND;
-    if let DisconnectAction::Rediscover { backoff, .. } = &mut policy.on_disconnect {
-        backoff.high = SECOND;
-    }
+    let backoff = Backoff::capped(Duration::millis(100), Duration::secs(4));
+    set_reconnect_backoff(&mut policy, backoff);
 
     // The node filter reroutes the commands that wait for a dead node.
     if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(REFRESH_INTERVAL);
+        cluster.every = Some(Duration::secs(60));
         cluster.retry_at = RetryTarget::Owner;
+    } else {
+        policy.timeout_resends = Some(0);
+        policy.dial_attempts = Some(1);
     }
     policy
 }
 
-pub(super) fn jedis(defaults: Policy) -> Policy {
-    let mut policy = common(defaults);
-
+pub(super) fn jedis(mut policy: Policy) -> Policy {
     if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(REFRESH_INTERVAL);
-        policy.dial_backoff = Backoff::constant(Duration::millis(500));
-        policy.dial_attempts = Some(20);
-        policy.max_redirects = Some(19);
-        policy.retry_budget = retries_and_redirects(19);
-    }
-    if is_standalone(&policy) {
-        policy.on_readonly = ErrorAction::Leave;
+        cluster.every = Some(Duration::secs(30));
+    } else if policy.sentinel.is_none() {
         policy.keepalive = Some(KeepalivePolicy {
-            lookup_every: Some(SECOND),
+            lookup_every: Some(Duration::secs(5)),
             ..KeepalivePolicy::of_kernel()
         });
     }
     policy
 }
 
-/// Only an unanswered ping closes a connection, which takes up to two timeouts. The standalone policy
-/// is the recipe's form for a DNS name.
+/// Only an unanswered ping closes a connection, which takes up to its interval and a timeout.
 pub(super) fn redisson(defaults: Policy) -> Policy {
-    let mut policy = Policy {
+    Policy {
+        dial_timeout: CONNECT_TIMEOUT,
         keepalive: Some(KeepalivePolicy {
-            max_silence: Some(REPLY_TIMEOUT.times(2)),
-            lookup_every: is_standalone(&defaults).then_some(SECOND),
-            ..KeepalivePolicy::of_kernel()
+            max_silence: Some(Duration::secs(13)),
+            ..defaults.keepalive.unwrap_or(KeepalivePolicy::of_kernel())
         }),
-        on_timeout: TimeoutAction::Keep,
-        ..common(defaults)
-    };
-
-    if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(SECOND);
+        ..defaults
     }
-    policy
 }

@@ -1,4 +1,4 @@
-//! The catalogue of libraries with their recipes, which `sim/batch/recipes` holds.
+//! The catalogue of libraries with their recipes, which `sim/recipes/recipes` holds.
 //!
 //! A preset's name followed by `-recipe` names its counterpart here. Older releases and other
 //! constructors are aliases, because a recipe is tested only with the current release.
@@ -16,7 +16,7 @@ macro_rules! recipe {
             aliases: &$aliases,
             id: $base.id,
             represents: concat!($library, $mode, " with the settings of its recipe"),
-            source: concat!("sim/batch/recipes/", $file),
+            source: concat!("sim/recipes/recipes/", $file),
             release: Some(concat!($library, " ", $version)),
             read: &[concat!($file, ", or else as in ", $library, $mode, ": *")],
             build: || $apply($base.policy()),

@@ -5,7 +5,9 @@ use super::process::SocketOwner;
 use super::{ActiveRun, ScheduledEvent, Scheduler, set_slot, transmit};
 use rebound_client::{Client, ClientId, ClientRandomStreams, ConnSlot, Context, Effect, Input};
 use rebound_engine::Time;
-use rebound_net::{CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent};
+use rebound_net::{
+    CloseReason, ConnId, ConnectFailure, ConnectionSide, HostId, TcpEvent, TcpTimeLimits,
+};
 use rebound_scenario::scenario::programs::sockets::PeerArrival;
 use rebound_server::valkey::{Addr, Message, Reply, Request, RequestTag};
 
@@ -260,12 +262,17 @@ impl ActiveRun<'_> {
 
         let group = self.state.clients[id.0 as usize].group;
         if let Some(keepalive) = self.state.client_specs[group].policy.keepalive {
-            self.state.net.set_keepalive(
-                sched,
-                conn,
-                ConnectionSide::Initiator,
-                keepalive.options(),
-            );
+            let side = ConnectionSide::Initiator;
+            let net = &mut self.state.net;
+            net.set_keepalive(sched, conn, side, keepalive.options());
+
+            if keepalive.user_timeout.is_some() {
+                let limits = TcpTimeLimits {
+                    user_timeout: keepalive.user_timeout,
+                    syn_retries: None,
+                };
+                net.set_time_limits(sched, conn, side, limits);
+            }
         }
 
         let slots = &mut self.state.clients[id.0 as usize].slots;

@@ -70,10 +70,13 @@ impl ProgramRemedy {
                 let own_limits = limits_for(cause).collect_vec();
                 limits.extend(&own_limits);
 
-                // The limit says what to do if the user cannot do what the sentence asks.
-                let is_hidden = recipes.iter().all(FittedRecipe::is_of_framework);
-                let is_out_of_reach = is_hidden || !has_option_for(cause);
-                if is_out_of_reach && !own_limits.is_empty() {
+                // A framework's user can only set its options. A limit says what to do without one.
+                let is_replaced = if has_option_for(cause) {
+                    recipes.iter().all(FittedRecipe::is_of_framework)
+                } else {
+                    !own_limits.is_empty()
+                };
+                if is_replaced {
                     continue;
                 }
             }

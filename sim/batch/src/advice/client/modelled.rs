@@ -57,9 +57,11 @@ impl RecipeChange {
         // The excerpt adapts its timeouts to a blocking call, so the simulation must do that too.
         let mut overrides = vec![format!("{}:preset={}", group.name, improved.name)];
         let is_long = usage.read_timeout() > RecipeUse::default().read_timeout();
+        let sets_timeout = recipe.printed_purposes().contains(&RecipeTag::Timeout)
+            && improved.policy().command_timeout.is_some();
         if usage.blocks_endlessly {
             overrides.push(format!("{}:command_timeout=null", group.name));
-        } else if is_long && recipe.printed_purposes().contains(&RecipeTag::Timeout) {
+        } else if is_long && sets_timeout {
             let timeout = usage.read_timeout();
             overrides.push(format!("{}:command_timeout={timeout}", group.name));
         }
@@ -396,6 +398,17 @@ mod tests {
             for attempt in 0..20 {
                 let (_, longest) = after.groups[0].policy.dial_backoff.bounds(attempt);
                 assert!(longest <= SECOND, "{backoff}: {longest}");
+            }
+        }
+    }
+
+    #[test]
+    fn each_recipe_preset_has_the_version_of_its_recipe() {
+        let usage = usage_of(&plan("no-capa", "{}").groups[0]);
+        for library in KnownLibrary::all() {
+            if let Some(preset) = preset(&format!("{}-recipe", library.name)) {
+                let recipe = FittedRecipe::new(library, usage.clone()).unwrap();
+                assert_eq!(preset.release, Some(&*recipe.title().to_lowercase()));
             }
         }
     }

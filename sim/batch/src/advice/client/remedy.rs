@@ -71,6 +71,10 @@ impl ProgramRemedy {
                  ask for the primary or the slot map again. The nodes agree after the failover.",
                 &[],
             ),
+            // The consumer may also have stopped because its library gave up.
+            Self::Diagnosed(remedy @ ClientRemedy::RestartConsumer) => {
+                return vec![diagnosed(remedy), ("", &[RecipeTag::Reconnect])];
+            }
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),
@@ -294,7 +298,7 @@ fn diagnosed(remedy: ClientRemedy) -> GeneralRemedy {
         ),
         Remedy::RestartConsumer => (
             "Catch the consumer's errors, and pop or subscribe again.",
-            &[Tag::Subscriber],
+            &[],
         ),
         Remedy::MoveConsumer => (
             "Connect the consumer to another node when its own is down, and pop or subscribe \
