@@ -5,8 +5,8 @@
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, readonly): No option leaves a demoted primary. When a call fails
-//   with READONLY, call client.destroy() and client.connect(). Or end your failover with
-//   CLIENT KILL TYPE normal on the old primary, after the name has moved.
+//   with READONLY and client.isReady, call client.destroy() and client.connect(). That
+//   rejects the other calls in flight.
 //   Fails: planned, failback, slow-hand-over
 // Limit (dns, standalone, cluster, timeout): No option makes a client that keeps sending
 //   leave a silent server, because each write restarts socketTimeout. A publisher can thus
