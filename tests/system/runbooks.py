@@ -281,14 +281,15 @@ def passes(server: Path, case: RunbookCase) -> bool:
 
 
 def main() -> int:
-    """Returns the exit code. The cases mostly wait, so all run at once."""
+    """Returns the exit code."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", type=Path)
     parser.add_argument("server", type=Path)
+    parser.add_argument("--jobs", type=int, default=8, help="cases at a time, which mostly wait")
     arguments = parser.parse_args()
 
     cases = [RunbookCase(**fields) for fields in json.loads(arguments.cases.read_text())]
-    with ThreadPoolExecutor(len(cases)) as pool:
+    with ThreadPoolExecutor(arguments.jobs) as pool:
         results = list(pool.map(partial(passes, arguments.server.absolute()), cases))
     return 0 if all(results) else 1
 
