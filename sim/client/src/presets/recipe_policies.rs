@@ -145,15 +145,10 @@ pub(super) fn go_redis(defaults: Policy) -> Policy {
 
 /// The standalone policy is the recipe's form for a DNS name, which follows no redirect.
 pub(super) fn valkey_go(defaults: Policy) -> Policy {
-    let mut policy = Policy {
+    Policy {
         keepalive: Some(GO_KEEPALIVE),
         ..defaults
-    };
-
-    if policy.sentinel.is_some() {
-        policy.refresh = Some(Duration::secs(5));
     }
-    policy
 }
 
 /// Only TCP closes a connection, so the client leaves a lost host but not a frozen server.

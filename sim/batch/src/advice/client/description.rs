@@ -31,8 +31,9 @@ impl ProgramRemedy {
             .collect();
 
         // A JVM that leaves its server would dial the cached address of that server next.
-        let leaves_server =
-            causes.contains(&RecipeTag::DeadConnection) || causes.contains(&RecipeTag::Readonly);
+        let gains_keepalive = causes.contains(&RecipeTag::DeadConnection)
+            && !profile.usage.in_place.contains(&RecipeTag::DeadConnection);
+        let leaves_server = gains_keepalive || causes.contains(&RecipeTag::Readonly);
         if profile.is_jvm && leaves_server {
             causes.insert(RecipeTag::Dns);
         }

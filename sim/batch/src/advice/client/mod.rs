@@ -83,6 +83,9 @@ impl ClientAdviser<'_> {
         {
             remedies.push(remedy);
         }
+        if remedies.is_empty() && is_about_time && self.has_waited_for_timeouts() {
+            remedies.push(ProgramRemedy::TimeoutsInPlace);
+        }
         if let Some(remedy) = self.of_rule(remark) {
             remedies.push(remedy);
         }
@@ -225,11 +228,26 @@ impl ClientAdviser<'_> {
                 return Some(ProgramRemedy::Diagnosed(self.fit_to_mode(candidate)));
             }
         }
+        None
+    }
 
-        // The diagnosis asks only for timeouts, and no stall has lacked one.
-        let has_timed_out = self.stalls().iter().any(|stall| stall.is_abandoned);
-        let is_in_place = candidates.contains(&ClientRemedy::SetTimeout) && has_timed_out;
-        is_in_place.then_some(ProgramRemedy::TimeoutsInPlace)
+    /// Returns whether no timeout is missing, and the waits that they ended make up most of the
+    /// client's longest delay.
+    fn has_waited_for_timeouts(&self) -> bool {
+        let delays = self
+            .outages
+            .iter()
+            .map(|outage| outage.owned_ns(Owner::Client));
+        let delay = delays.max().unwrap_or(0);
+        let waited: u64 = self
+            .stalls()
+            .iter()
+            .filter(|stall| stall.is_abandoned)
+            .map(|stall| stall.length().as_nanos())
+            .sum();
+
+        let explains_delay = delay >= NEGLIGIBLE_DELAY.as_nanos() && waited > delay / 2;
+        explains_delay && self.missing_timeouts().is_none()
     }
 
     fn missing_timeouts(&self) -> Option<MissingTimeouts> {

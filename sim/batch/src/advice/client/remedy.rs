@@ -240,12 +240,20 @@ fn timeouts_in_place(usage: &RecipeUse) -> Vec<GeneralRemedy> {
          calls in a brief stall.",
         &[],
     )];
+    parts.push(("", &[RecipeTag::DeadConnection]));
     parts.extend(rediscovery(usage));
     parts
 }
 
 /// Returns the options with which a client that has left a silent node finds the new primary.
+///
+/// The traffic does not show them. They are always printed with keepalive, so a program that has
+/// keepalive gets them only if a diagnosis asks for them.
 fn rediscovery(usage: &RecipeUse) -> Option<GeneralRemedy> {
+    if usage.in_place.contains(&RecipeTag::DeadConnection) {
+        return None;
+    }
+
     match usage.mode.as_str() {
         "sentinel" => Some((
             "Unless the client does so already, leave a node as soon as Sentinel names another.",
