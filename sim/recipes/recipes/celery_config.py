@@ -13,7 +13,6 @@
 # Limit (job): No setting helps, not even task_acks_late. A worker pops a task before it
 #   records it, so a broken connection can lose the task. Keep your own record of important
 #   tasks, and send them again.
-#   Fails: lost-reply, closed-connection
 # Limit (reconnect): No setting shortens a worker's pauses between attempts to connect,
 #   which grow by 2 s to about 30 s. Tasks wait in the queue meanwhile.
 # Limit (resend): delay() sends a task again if its reply is lost, so make tasks idempotent.

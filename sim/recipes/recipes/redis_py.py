@@ -1,6 +1,7 @@
 # Recipe: redis-py 8.2.1
 # Requires: 5.0
 # Recovery: 10 s
+# Recovery (cluster): 15 s
 # Price: Without retries, calls raise errors during a failover, and a write that failed may
 #   have run. An idle connection sends a keepalive probe every 4 s.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
@@ -12,6 +13,8 @@
 # Limit (cluster, subscriber): A PubSub reconnects only to its first node. After an error,
 #   subscribe on a new client.
 #   Fails: crash, silent-host, partition, lagging-replica, long-outage, retired-node
+# Limit (cluster, topology): A pipeline can wait for a silent node twice, so it can take two
+#   timeouts to recover.
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
 # Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a

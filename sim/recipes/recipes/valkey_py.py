@@ -17,6 +17,8 @@
 #   ValkeyClusterException.
 # Limit (dns, standalone, sentinel, resend): The client resends only after the errors that
 #   you name. Remove retry_on_timeout, and any network errors from retry_on_error.
+# Limit (cluster, topology): A pipeline can wait for a silent node twice, so it can take two
+#   timeouts to recover.
 # Limit (reconnect): A call raises an error once it has no retries left. Catch the error and
 #   keep the client, which connects again at the next call.
 # Limit (job): No option recovers a popped job whose reply is lost. Use a stream with a
