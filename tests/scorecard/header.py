@@ -22,7 +22,7 @@ class Field:
         """A limit of subscribers, jobs or resends must not hide a stuck writer."""
         narrow = {
             "subscriber": workload == "subscriber",
-            "job": workload == "worker",
+            "job": failure == "lost job",
             "resend": failure == "duplicate",
         }
         tags = set(self.scope) - MODES

@@ -91,7 +91,8 @@ def describe_bounds(library: Library) -> str:
 
 def section(library: Library, lookup: Lookup) -> str:
     paragraphs = [f"## {library.label}"]
-    for field in library.header.find("Price") + library.header.find("Limit"):
+    header = library.header
+    for field in header.find("Price") + header.find("Subscription") + header.find("Limit"):
         label = f"{field.name} ({', '.join(field.scope)})" if field.scope else field.name
         paragraphs.append(f"**{label}:** {field.text}")
     if set(library.workloads) != set(WORKLOADS):

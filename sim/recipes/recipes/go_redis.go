@@ -39,7 +39,7 @@ import (
 func connect(options *redis.Options) *redis.Client {
 	// [dead-connection, subscriber] Notices a lost host after 10 s.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [connect, dead-connection, subscriber, since 9.17] Dials once for each try of a call.
+	// [dead-connection, connect, subscriber, since 9.17] Dials once for each try of a call.
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
@@ -53,7 +53,7 @@ func connect(options *redis.Options) *redis.Client {
 func connectSentinel(options *redis.FailoverOptions) *redis.Client {
 	// [dead-connection, subscriber] Notices a lost host after 10 s.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [connect, dead-connection, subscriber, since 9.17.3] Dials once for each try of a call.
+	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
@@ -67,7 +67,7 @@ func connectSentinel(options *redis.FailoverOptions) *redis.Client {
 func connectCluster(options *redis.ClusterOptions) *redis.ClusterClient {
 	// [dead-connection, subscriber] Notices a lost host after 10 s.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [connect, dead-connection, subscriber, since 9.17.3] Dials once for each try of a call.
+	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1
 	// [topology, subscriber, since 9.18] A timeout reloads no slot map, so
 	// this limits the outage. A client that is in use asks one node this often.

@@ -4,6 +4,8 @@
 # Recovery (cluster): 15 s
 # Price: Without retries, calls raise errors during a failover, and a write that failed may
 #   have run. An idle connection sends a keepalive probe every 4 s.
+# Subscription (since 8.1): Before 8.1, socket_timeout also ends PubSub.listen() on a quiet
+#   channel. Set it only on clients that do not listen, to 5 s more than their longest call.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 #   that moves.
 # Limit (subscriber): No option makes a subscriber leave a frozen server, because

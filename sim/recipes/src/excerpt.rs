@@ -36,11 +36,23 @@ pub struct FittedRecipe {
 
 impl FittedRecipe {
     /// Returns `None` if the library has no recipe for the program's mode.
-    pub fn new(library: &'static KnownLibrary, usage: RecipeUse) -> Option<FittedRecipe> {
+    pub fn new(library: &'static KnownLibrary, mut usage: RecipeUse) -> Option<FittedRecipe> {
         let file = library.recipe?;
-        let recipe = file.parse();
+        let mut recipe = file.parse();
         if !recipe.header.modes.has_mode(&usage.mode) {
             return None;
+        }
+
+        // The traffic does not show how a subscriber reads, so it may wait without a limit.
+        if usage.subscribes
+            && let Some(mut limit) = recipe.header.subscription.take()
+        {
+            let is_fixed = limit.scope.since.is_some() && usage.version >= limit.scope.since;
+            if !is_fixed {
+                usage.blocks_endlessly = true;
+                limit.scope.tags.insert(RecipeTag::Timeout);
+                recipe.header.limits.push(limit);
+            }
         }
 
         Some(FittedRecipe {

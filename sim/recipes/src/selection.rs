@@ -39,9 +39,7 @@ impl RecipeOption<'_> {
             let first = self.comments[0];
             let (comment_start, _) = first.split_once('[').unwrap_or_default();
             return vec![
-                format!(
-                    "{comment_start}Set this only on the client whose call blocks without a limit."
-                ),
+                format!("{comment_start}Set this only on the client that waits without a limit."),
                 format!("{}{code}", indentation(first)),
             ];
         }

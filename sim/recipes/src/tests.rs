@@ -223,3 +223,30 @@ fn the_oldest_installed_copy_decides_and_its_upgrade_comes_first() {
     assert!(excerpt.text.contains("reconnectOnError"), "{excerpt:?}");
     assert!(!excerpt.text.contains("socketTimeout"), "{excerpt:?}");
 }
+
+#[test]
+fn a_subscriber_gets_no_timeout_that_would_end_a_quiet_subscription() {
+    for (library, version, subscribes, has_timeout) in [
+        ("redis-py", "6.4.0", true, false),
+        ("redis-py", "6.4.0", false, true),
+        ("redis-py", "8.1.0", true, true),
+        ("valkey-py", "6.2.0", true, false),
+    ] {
+        let mut program = usage("dns", &[Timeout, DeadConnection]);
+        program.subscribes = subscribes;
+        let recipes = detect(&[(library, version)], &[], "").recipes(&program);
+
+        let text = recipes[0].excerpt().unwrap().text;
+        assert_eq!(
+            text.contains("READ_TIMEOUT"),
+            has_timeout,
+            "{library} {version}"
+        );
+        assert!(
+            has_timeout
+                || recipes[0]
+                    .limits_for(Timeout)
+                    .any(|limit| limit.contains("quiet"))
+        );
+    }
+}

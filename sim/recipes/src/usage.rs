@@ -71,6 +71,8 @@ impl RecipeTag {
 pub struct RecipeUse {
     /// The value of `--mode`.
     pub mode: String,
+    /// True if it subscribes to a channel.
+    pub subscribes: bool,
     /// The longest time for which a healthy server may hold one of its calls that have a limit.
     pub longest_command: Duration,
     /// True if it has a blocking call without a limit, which any read timeout would break.

@@ -58,6 +58,15 @@ fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
 }
 
 #[test]
+fn a_long_blocking_call_is_told_to_block_for_less() {
+    let command =
+        format!("{TEST} -- python3 -S patient.py library=redis-py block=400 read=405 connect=5");
+    let text = output(&lab(), &command, 1);
+    assert_in_order(&text, &["405 s", "TCP_KEEPIDLE"]);
+    assert!(!text.contains("already has its timeouts"), "{text}");
+}
+
+#[test]
 fn keepalive_that_is_in_place_is_not_advised() {
     let text = advice("library=redis-py keepalive=yes", 1);
     assert_in_order(&text, &["already has TCP keepalive", "socket_timeout"]);

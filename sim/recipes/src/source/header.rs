@@ -13,6 +13,8 @@ pub(crate) struct RecipeHeader {
     pub modes: RecipeScope,
     pub prices: Vec<RecipeRemark>,
     pub limits: Vec<RecipeRemark>,
+    /// Present if the read timeout ends a quiet subscription. Its `since` is the release with the fix.
+    pub subscription: Option<RecipeRemark>,
     pub longest_block: Duration,
     pub markers: Vec<String>,
 }
@@ -63,6 +65,7 @@ impl RecipeHeader {
                 text: value.to_owned(),
             }),
             "Limit" => self.limits.push(read_limit(scope, value)),
+            "Subscription" => self.subscription = Some(read_limit(scope, value)),
             "Blocks" => self.longest_block = parse_seconds(value)?,
             "Marker" => self.markers.push(value.to_owned()),
             // Only the scorecard reads the bound.

@@ -10,6 +10,7 @@
 //! | `Recovery (cluster): 10 s` | The bound against which the scorecard judges |
 //! | `Price: …` | The cost of the whole recipe |
 //! | `Limit (dns, readonly): …` | What no option fixes, for these modes and causes. After `Fails:`, it lists the failovers that the scorecard expects to fail. |
+//! | `Subscription (since 8.1): …` | The read timeout ends a quiet subscription, unless the library has this version. A program that subscribes gets this limit instead. |
 //! | `Blocks: 10 s` | A framework's longest blocking call |
 //! | `Marker: bull:*:marker` | The keys that wake a framework's workers, which identify it |
 //!

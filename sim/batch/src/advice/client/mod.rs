@@ -227,6 +227,16 @@ impl ClientAdviser<'_> {
             if candidate != ClientRemedy::SetTimeout {
                 return Some(ProgramRemedy::Diagnosed(self.fit_to_mode(candidate)));
             }
+
+            // A call that is still within its own limit is no stall, and no timeout may end it.
+            let longest = self.profile.usage.longest_command;
+            if self
+                .run
+                .patience()
+                .is_some_and(|patience| longest > patience)
+            {
+                return Some(ProgramRemedy::ShortenBlock);
+            }
         }
         None
     }

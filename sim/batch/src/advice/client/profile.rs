@@ -45,16 +45,22 @@ impl ClientProfile {
     }
 
     fn observe(&mut self, plan: &Plan, used: &ProgramDependencies, healthy_until: Time) {
-        let queues = plan
+        let mut queues = BTreeSet::new();
+        for request in plan
             .visit
             .iter()
             .flat_map(|clients| clients.program_requests())
-            .filter(|request| request.risk == RequestRisk::Consumes)
-            .map(|request| request.key);
+        {
+            self.usage.subscribes |= request.risk == RequestRisk::Subscribes;
+            if request.risk == RequestRisk::Consumes {
+                queues.insert(request.key);
+            }
+        }
+
         self.libraries.observe(&LibraryEvidence {
             declared: &used.libraries,
             opened_files: &used.files,
-            queues: queues.collect(),
+            queues,
         });
         self.is_jvm |= used.files.iter().any(|file| file.ends_with("libjvm.so"));
 
@@ -83,6 +89,7 @@ impl ClientProfile {
         let usage = &mut self.usage;
         usage.causes.extend(&other.usage.causes);
         usage.in_place.extend(&other.usage.in_place);
+        usage.subscribes |= other.usage.subscribes;
         usage.blocks_endlessly |= other.usage.blocks_endlessly;
         usage.longest_command = usage.longest_command.max(other.usage.longest_command);
     }

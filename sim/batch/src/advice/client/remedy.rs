@@ -20,6 +20,8 @@ pub enum ProgramRemedy {
     SetTimeouts(MissingTimeouts),
     /// The delay consists of waits that the program's timeouts have ended.
     TimeoutsInPlace,
+    /// A blocking call's own limit outlasts the patience of `stuck-client`.
+    ShortenBlock,
     Authenticate,
     /// The warning about a TLS handshake that kept failing.
     FixTls(String),
@@ -64,6 +66,12 @@ impl ProgramRemedy {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
             Self::TimeoutsInPlace => return timeouts_in_place(usage),
+            Self::ShortenBlock => {
+                let sentence = "The program blocks for so long that its read timeout must be \
+                    {timeout} s. Give the blocking call a limit of a few seconds, and test again. \
+                    Otherwise only TCP keepalive ends it early, and not at a frozen server.";
+                return vec![(sentence, &[]), ("", &[RecipeTag::DeadConnection])];
+            }
             Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::RetryInTest(needed) => return retry_in_test(needed),
             Self::PauseBetweenRedirects => (
