@@ -20,7 +20,7 @@
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
 //   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
 //   each healthy node.
-//   Fails: lost-reply, closed-connection
+//   Fails: closed-connection
 
 // --- all
 import io.lettuce.core.RedisURI;

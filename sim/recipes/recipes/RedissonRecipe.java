@@ -4,6 +4,8 @@
 //   to reconnect more often during a long outage.
 // Limit (standalone, redirect, readonly): useSingleServer() stays with a demoted primary.
 //   List all nodes in useReplicatedServers(), and set its ReadMode to MASTER.
+// Limit (dns, cluster, readonly, topology): Redisson finds a new primary by polling, every
+//   5 s by default. A shorter dnsMonitoringInterval or scanInterval adds constant load.
 // Limit (resend): Redisson repeats a script or a batch whose reply is lost or late, so make
 //   them idempotent. setRetryAttempts(0) would also fail calls that wait for a connection.
 

@@ -17,10 +17,12 @@
 //   even spring.data.redis.timeout keeps the connection. Call the factory's
 //   resetConnection() after a QueryTimeoutException, or kill the frozen process.
 //   Fails: frozen-primary
+// Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
+//   connection by the command timeout of 60 s. Lower that if all your calls are shorter.
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
 //   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
 //   each healthy node.
-//   Fails: lost-reply, closed-connection
+//   Fails: closed-connection
 
 // --- dns, standalone, sentinel, dead-connection, resend
 import io.lettuce.core.RedisClient;
