@@ -4,7 +4,11 @@ use itertools::Itertools;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::DrillCommand;
-use rebound_import::variation::AssumedRange;
+use rebound_import::options::HostPlacement;
+use rebound_import::variation::Variation;
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::NodeId;
+use rebound_trial::site::replicas_of;
 
 use super::InitReport;
 use crate::render::text::format::count;
@@ -72,13 +76,6 @@ impl InitReport {
 /// Names the guesses that matter most, and the inputs that would replace them.
 pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> Option<String> {
     let deployment = rehearsal.deployment;
-    let is_assumed = |subject| {
-        prepared
-            .notes
-            .ranges
-            .iter()
-            .any(|range| range.subject == subject)
-    };
     let mut guesses = Vec::new();
 
     // One typical setting shows whether the servers' settings were read, and one the Sentinels'.
@@ -95,9 +92,18 @@ pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) 
     {
         guesses.push(("default Sentinels".to_owned(), input));
     }
-    if is_assumed(AssumedRange::REPLICAS) {
-        guesses.push(("the number of servers".to_owned(), "--replicas"));
+
+    let ranges = prepared
+        .notes
+        .ranges
+        .iter()
+        .unique_by(|range| range.subject);
+    for extreme in ranges.filter_map(|range| range.extremes.first()) {
+        if let Some(guess) = guess_behind(extreme, &prepared.plan) {
+            guesses.push(guess);
+        }
     }
+
     if let Some(library) = &prepared.guessed_library {
         let client = match rehearsal.settings.command {
             DrillCommand::Drill => "a client that retries promptly".to_owned(),
@@ -117,6 +123,24 @@ pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) 
         list(&facts, ", and ")?,
         list(&inputs, " and ")?
     ))
+}
+
+/// Returns the guess to which `extreme` is an alternative, and its option, if a fix can depend on it.
+fn guess_behind(extreme: &Variation, plan: &Plan) -> Option<(String, &'static str)> {
+    if let Variation::Placement(other) = extreme {
+        let assumed = match other {
+            HostPlacement::OneHost => "separate hosts",
+            HostPlacement::SeparateHosts => "one host",
+        };
+        Some((assumed.to_owned(), "--placement"))
+    } else if matches!(extreme, Variation::Replicas(_)) {
+        let replicas = replicas_of(plan, NodeId(0)).count() as u64;
+        Some((count(replicas, "replica"), "--replicas"))
+    } else if matches!(extreme, Variation::Version(_)) {
+        Some((format!("version {}", plan.behaviour.name), "--from"))
+    } else {
+        None
+    }
 }
 
 fn list(items: &[&str], before_last: &str) -> Option<String> {

@@ -121,7 +121,8 @@ impl InitReport {
             .platform
             .as_ref()
             .map(|platform| platform.sentences().join(" "));
-        for warning in &self.notes.warnings {
+        let problems = self.notes.problems.iter().map(|problem| &problem.warning);
+        for warning in problems.chain(&self.notes.warnings).unique() {
             let is_stated = self.risks.iter().any(|risk| warning.starts_with(&risk.why));
             if !is_stated && Some(warning) != of_platform.as_ref() {
                 text += &note("warning:", warning);

@@ -172,7 +172,7 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
             &text,
             &[
                 "found 1 risk.",
-                "stops the service until",
+                "stops the service",
                 cause,
                 fix,
                 "lost writes",
@@ -233,6 +233,7 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "Trade-off: `min-replicas-to-write 1`",
             "It then loses",
             "It worsens",
+            "With --replicas 1, primary-crash",
             "rebound-drill/changes.md",
         ],
     );

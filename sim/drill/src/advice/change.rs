@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use rebound_batch::advice::client::RecipeChange;
 use rebound_batch::advice::rule::ChangedFigures;
-use rebound_batch::advice::server::{HarmSymptoms, ServerChange, SettingChange, TopologyChange};
+use rebound_batch::advice::server::{
+    HandOverProcedure, HarmSymptoms, ServerChange, SettingChange, TopologyChange,
+};
 use rebound_import::changes;
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
@@ -117,6 +119,18 @@ impl DrillChange {
             DrillChange::Server(
                 ServerChange::Setting(SettingChange::AppendOnly)
                     | ServerChange::Topology(TopologyChange::PersistentVolume)
+            )
+        )
+    }
+
+    /// Returns whether only Valkey 9.0 and later have it.
+    pub fn needs_valkey_9(&self) -> bool {
+        use HandOverProcedure::{Coordinated, CoordinatedBeforeStop};
+        matches!(
+            self,
+            DrillChange::Server(
+                ServerChange::Procedure(Coordinated | CoordinatedBeforeStop)
+                    | ServerChange::Setting(SettingChange::FailoverOnSigterm)
             )
         )
     }

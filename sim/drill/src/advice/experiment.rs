@@ -3,8 +3,8 @@
 use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect};
-use rebound_batch::advice::search::ChangeExperiment;
-use rebound_batch::advice::server::ServerChange;
+use rebound_batch::advice::search::{self, ChangeExperiment, ChangeProposal};
+use rebound_batch::advice::server::{ServerChange, TopologyChange};
 use rebound_sim::scenario::Plan;
 
 use super::change::DrillChange;
@@ -35,6 +35,28 @@ pub(super) fn in_order(changes: &[DrillChange]) -> Vec<DrillChange> {
 }
 
 impl DrillExperiment<'_> {
+    /// Returns the best changes that are safe.
+    pub fn find(&mut self) -> Result<Option<ChangeProposal<DrillChange>>, Error> {
+        let found = search::find(self)?;
+        let is_withheld =
+            found.is_none() && matches!(self.obstacle, Some(AdviceObstacle::Unsafe { .. }));
+        let saved_roles = DrillChange::Server(ServerChange::Topology(TopologyChange::SavedRoles));
+        if !is_withheld || !self.candidates.contains(&saved_roles) {
+            return Ok(found);
+        }
+
+        // Nodes that restart in an old role can make a sound change lose writes in another drill.
+        let best = search::propose(self)?.into_iter().next();
+        let Some(mut proposal) = best.filter(|best| !best.changes.contains(&saved_roles)) else {
+            return Ok(None);
+        };
+        proposal.changes.push(saved_roles);
+        proposal.assessment = self
+            .confirm(&proposal.changes)?
+            .unwrap_or(ChangeAssessment::NO_GAIN);
+        Ok(proposal.assessment.is_accepted().then_some(proposal))
+    }
+
     fn check_safety(&self, changes: &[DrillChange]) -> Result<SafetyFindings, Error> {
         let AdviceTarget { kind, harm, .. } = self.target;
         let safety = self.safety;

@@ -82,6 +82,7 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     if !worse.is_empty() {
         sentences.push(format!("It worsens {worse}."));
     }
+    sentences.extend(remedy.cautions.iter().cloned());
     sentences.join(" ")
 }
 
@@ -132,7 +133,11 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
             general_remedy: Some(remedy),
             ..
         }) => remedy.clone(),
-        Some(advice) => format!("No fix was found. {}", advice.why_no_remedy()),
+        Some(advice) => format!(
+            "No fix was found for {}. {}",
+            advice.drill,
+            advice.why_no_remedy()
+        ),
         None => "No fix is known.".to_owned(),
     }
 }

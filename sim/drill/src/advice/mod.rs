@@ -99,6 +99,9 @@ pub struct DrillRemedy {
     is_trade_off: bool,
     /// True if its figures hold only if the unknowns of the drill are harmless.
     has_unknowns: bool,
+    /// The sentences without which its brief form would be unsafe to follow.
+    #[serde(skip)]
+    cautions: Vec<String>,
     /// True if an earlier harm has the same remedy, and has stated its cost.
     #[serde(skip)]
     is_repeated: bool,

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeEffect, HarmKind, worsens};
-use rebound_batch::advice::search::{self, ChangeProposal};
+use rebound_batch::advice::search::ChangeProposal;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
 
@@ -220,7 +220,7 @@ impl<'a> RemedySearch<'a> {
             candidates,
             obstacle: None,
         };
-        let Some(mut found) = search::find(&mut experiment)? else {
+        let Some(mut found) = experiment.find()? else {
             advice.obstacle = experiment.obstacle;
             return Ok(None);
         };
@@ -289,7 +289,13 @@ impl<'a> RemedySearch<'a> {
             self.runs.earlier.push(change.clone());
         }
 
+        let mut cautions: Vec<String> = findings.describe_grave_cost().into_iter().collect();
+        if found.changes.iter().any(DrillChange::needs_valkey_9) {
+            cautions.push("It needs Valkey 9.".to_owned());
+        }
+
         let remedy = DrillRemedy {
+            cautions,
             set,
             costs_at_extremes: findings.describe_light_costs(&costs),
             costs,

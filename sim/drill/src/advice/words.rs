@@ -70,6 +70,21 @@ impl RemedyObjection {
 }
 
 impl SafetyFindings {
+    /// Describes the first wrong assumption with which the changes would keep the service down.
+    pub(super) fn describe_grave_cost(&self) -> Option<String> {
+        self.costs.iter().find_map(|(case, [before, after])| {
+            let (_, value) = case.extreme.as_ref()?;
+            let is_grave = after.outage().needs_repair() && !before.outage().needs_repair();
+            is_grave.then(|| {
+                format!(
+                    "With {value}, {} then {}.",
+                    case.drill.drill_name(),
+                    after.describe_outage()
+                )
+            })
+        })
+    }
+
     /// Describes one cost under a light load for each drill that has no `measured` one.
     pub(super) fn describe_light_costs(&self, measured: &[RemedyCost]) -> Vec<String> {
         let mut sentences = Vec::new();
@@ -128,6 +143,7 @@ impl DrillRemedy {
             is_trade_off: false,
             has_unknowns: false,
             is_repeated: false,
+            cautions: Vec::new(),
             is_withheld: false,
             changes,
         }
@@ -201,7 +217,7 @@ impl DrillAdvice {
         if let Some(obstacle) = &self.obstacle {
             obstacle.describe()
         } else if self.tried_changes.is_empty() {
-            "No change that Rebound knows acts on its cause.".to_owned()
+            "Rebound has no safe change to try for it.".to_owned()
         } else {
             format!(
                 "There was no safe gain of a fifth or more with {}.",

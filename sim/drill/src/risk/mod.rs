@@ -203,7 +203,8 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
         }
     }
 
-    let mistakes = problems.iter().map(|problem| &problem.warning).unique();
+    // One mistake often recurs in several files, so the others stay warnings.
+    let mistakes = problems.iter().take(1).map(|problem| &problem.warning);
     let mistakes = mistakes.map(|text| DrillRisk {
         kind: RiskKind::Misconfigured,
         cause: Some(RiskCause::Mistake { text: text.clone() }),
