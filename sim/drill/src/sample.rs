@@ -116,6 +116,11 @@ impl DrillSample {
             .reduce(DrillHarm::worst)
     }
 
+    pub(crate) fn worst_in(&self, position: usize) -> Option<DrillHarm> {
+        let runs = self.runs.iter().filter(|run| run.position == position);
+        runs.map(|run| run.harm).reduce(DrillHarm::worst)
+    }
+
     /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.
     pub fn describe(&self) -> Vec<String> {
         let total = self.runs.len();

@@ -72,8 +72,22 @@ impl DrillChange {
         ChangedFigures {
             before,
             after,
-            enables_failover: changes.iter().any(enables_failover),
+            enables_failover: changes
+                .iter()
+                .any(|change| enables_failover(change) || change.restores_failover()),
         }
+    }
+
+    /// Returns whether it replaces an extreme time with a usual one. The deployment then has an
+    /// ordinary failover, with that one's loss of recent writes.
+    fn restores_failover(&self) -> bool {
+        matches!(
+            self,
+            DrillChange::Server(
+                ServerChange::Setting(SettingChange::LongerDownAfter)
+                    | ServerChange::Topology(TopologyChange::PromptProxyRise)
+            )
+        )
     }
 
     /// Returns whether it sets a time or a count that an assumed one may exceed or fall short of.
@@ -107,7 +121,7 @@ impl DrillChange {
             DrillChange::Server(ServerChange::Setting(SettingChange::RequireReplicas {
                 ..
             })) => true,
-            DrillChange::Server(change) => change.risks_data(),
+            DrillChange::Server(change) => change.risks_data() || self.restores_failover(),
             DrillChange::Client(_) => false,
         }
     }

@@ -4,12 +4,12 @@ use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect};
 use rebound_batch::advice::search::{self, ChangeExperiment, ChangeProposal};
-use rebound_batch::advice::server::{ServerChange, TopologyChange};
+use rebound_batch::advice::server::{ServerChange, SettingChange, TopologyChange};
 use rebound_sim::scenario::Plan;
 
 use super::change::DrillChange;
 use super::runs::AdviceRuns;
-use super::safety::{SafetyCheck, SafetyFindings};
+use super::safety::{RemedyObjection, SafetyCheck, SafetyFindings};
 use super::screening::HarmScreening;
 use super::{AdviceObstacle, AdviceTarget};
 
@@ -37,24 +37,44 @@ pub(super) fn in_order(changes: &[DrillChange]) -> Vec<DrillChange> {
 impl DrillExperiment<'_> {
     /// Returns the best changes that are safe.
     pub fn find(&mut self) -> Result<Option<ChangeProposal<DrillChange>>, Error> {
-        let found = search::find(self)?;
-        let is_withheld =
-            found.is_none() && matches!(self.obstacle, Some(AdviceObstacle::Unsafe { .. }));
-        let saved_roles = DrillChange::Server(ServerChange::Topology(TopologyChange::SavedRoles));
-        if !is_withheld || !self.candidates.contains(&saved_roles) {
-            return Ok(found);
+        if let Some(found) = search::find(self)? {
+            return Ok(Some(found));
         }
-
-        // Nodes that restart in an old role can make a sound change lose writes in another drill.
-        let best = search::propose(self)?.into_iter().next();
-        let Some(mut proposal) = best.filter(|best| !best.changes.contains(&saved_roles)) else {
+        let Some(safeguard) = self.safeguard() else {
             return Ok(None);
         };
-        proposal.changes.push(saved_roles);
+
+        let best = search::propose(self)?.into_iter().next();
+        let Some(mut proposal) = best.filter(|best| !best.changes.contains(&safeguard)) else {
+            return Ok(None);
+        };
+        proposal.changes.insert(0, safeguard);
         proposal.assessment = self
             .confirm(&proposal.changes)?
             .unwrap_or(ChangeAssessment::NO_GAIN);
         Ok(proposal.assessment.is_accepted().then_some(proposal))
+    }
+
+    /// Returns a change that may make a withheld one safe, because restarts then keep the data or the roles.
+    fn safeguard(&self) -> Option<DrillChange> {
+        let Some(AdviceObstacle::Unsafe {
+            objection: RemedyObjection::Withheld(_, answers),
+            ..
+        }) = &self.obstacle
+        else {
+            return None;
+        };
+
+        let [_, after] = **answers;
+        let change = if after.measured.loses_old_data {
+            ServerChange::Setting(SettingChange::AppendOnly)
+        } else {
+            ServerChange::Topology(TopologyChange::SavedRoles)
+        };
+        let applicable = ServerChange::applicable(self.plan, self.plan.behaviour);
+        applicable
+            .contains(&change)
+            .then_some(DrillChange::Server(change))
     }
 
     fn check_safety(&self, changes: &[DrillChange]) -> Result<SafetyFindings, Error> {

@@ -76,6 +76,7 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     let worse = remedy
         .costs
         .iter()
+        .filter(|cost| cost.position.is_none())
         .map(|cost| cost.drill)
         .filter(|drill| *drill != advice.drill)
         .join(", ");

@@ -127,6 +127,9 @@ fn serialize_with_losses<S: Serializer>(
 struct RemedyCost {
     /// The drill's name.
     drill: &'static str,
+    /// Present if only this position gets worse, and the drill's worst case does not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    position: Option<usize>,
     /// Its answer with only the earlier changes.
     before: DrillHarm,
     /// Its answer after the change.

@@ -64,7 +64,7 @@ impl<'a> AdviceRuns<'a> {
         }
     }
 
-    fn after_earlier(&self, changes: &[DrillChange]) -> Vec<DrillChange> {
+    pub fn after_earlier(&self, changes: &[DrillChange]) -> Vec<DrillChange> {
         [&self.earlier, changes].concat()
     }
 

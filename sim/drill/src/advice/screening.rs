@@ -10,6 +10,7 @@ use rebound_trial::measure::Trial;
 use super::change::DrillChange;
 use super::runs::{AdviceRuns, ScreeningCase};
 use super::{AdviceTarget, client};
+use crate::cause::RiskCause;
 use crate::harm::DrillHarm;
 use crate::settings::FIRST_SEED;
 
@@ -100,6 +101,14 @@ impl<'a> HarmScreening<'a> {
 }
 
 impl AdviceTarget<'_> {
+    pub(super) fn is_due_to_repetition(self) -> bool {
+        self.kind == HarmKind::Loss
+            && matches!(
+                self.row.causes.loss,
+                Some(RiskCause::RepeatedFailovers { .. })
+            )
+    }
+
     /// Returns the effect of `changes` with which the drill has the answer `after`.
     pub(super) fn effect_of(self, changes: &[DrillChange], after: DrillHarm) -> ChangeEffect {
         self.assess(changes, self.harm.measured, after.measured)
@@ -116,10 +125,14 @@ impl AdviceTarget<'_> {
         let figures = DrillChange::figures(changes, before, after);
         let of_whole = figures.assess(self.kind.amounts(before, after));
 
-        // A recipe is measured against the client's own part of an outage.
+        // A recipe is measured against the client's own part of an outage, if that is the larger one.
+        let avoidable_ns = before
+            .outage_ns
+            .saturating_sub(self.row.causes.imposed_outage_ns);
         let is_recipe = |change: &DrillChange| matches!(change, DrillChange::Client(_));
         if changes.iter().all(is_recipe)
             && let Some(outage) = client::own_outage(self)
+            && outage.owned_ns(Owner::Client) > avoidable_ns / 2
         {
             let part_ns = outage.owned_ns(Owner::Client);
             let amounts = HarmAmounts::of_client(before.outage(), after.outage(), part_ns);
@@ -143,6 +156,8 @@ pub(super) fn symptoms(target: AdviceTarget<'_>) -> HarmSymptoms {
                 symptoms.add_outage(outage);
             }
         }
+        // Only an end to those failovers is a cure.
+        HarmKind::Loss if target.is_due_to_repetition() => {}
         HarmKind::Loss => {
             let blames_restart = runs.flat_map(|run| &run.reasons).any(|reason| {
                 reason.check == CheckId::LostWrite.name() && reason.cause == Cause::Restart.name()

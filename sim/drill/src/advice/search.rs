@@ -257,7 +257,8 @@ impl<'a> RemedySearch<'a> {
         }
 
         advice.general_remedy = client::general_remedy(target, plan);
-        if target.harm.measured.loses_old_data && advice.is_for_loss() {
+        let loses_old_data = target.harm.measured.loses_old_data && advice.is_for_loss();
+        if loses_old_data || target.is_due_to_repetition() {
             return Vec::new();
         }
         client::recipes(plan).map(DrillChange::Client).collect()
@@ -319,17 +320,33 @@ impl<'a> RemedySearch<'a> {
             .costs
             .iter()
             .filter(|(case, _)| case.extreme.is_none());
-        for drill in as_assumed.map(|(case, _)| case.drill).dedup() {
-            if let Some(before) = self.runs.measure(drill, &[])?
-                && let Some(after) = self.runs.measure(drill, changes)?
-                && worsens(before.measured, after.measured)
-            {
-                let drill = drill.drill_name();
-                costs.push(RemedyCost {
-                    drill,
-                    before,
-                    after,
-                });
+
+        for (case, _) in as_assumed.unique_by(|(case, _)| case.drill.name()) {
+            let old = self.runs.row_with_only(case.drill, &self.runs.earlier)?;
+            let new = self
+                .runs
+                .row_with_only(case.drill, &self.runs.after_earlier(changes))?;
+            let Some((old, new)) = old.zip(new) else {
+                continue;
+            };
+
+            let overall = old.harm().zip(new.harm());
+            let in_position = old
+                .sample
+                .worst_in(case.position)
+                .zip(new.sample.worst_in(case.position));
+            for (position, answers) in [(None, overall), (Some(case.position), in_position)] {
+                if let Some((before, after)) = answers
+                    && worsens(before.measured, after.measured)
+                {
+                    costs.push(RemedyCost {
+                        drill: case.drill.drill_name(),
+                        position,
+                        before,
+                        after,
+                    });
+                    break;
+                }
             }
         }
         Ok(costs)

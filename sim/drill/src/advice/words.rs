@@ -280,9 +280,12 @@ impl RecommendedChange {
         if let Some((_, remedy)) = uses.first() {
             for cost in &remedy.costs {
                 let effect = remedy.effect(cost.drill, cost.after);
+                let scope = cost.position.map_or(String::new(), |position| {
+                    format!(" That is for --position {position}; its worst case does not grow.")
+                });
                 facts.push((
                     "cost",
-                    format!("{effect} Before, it {}.", cost.before.describe()),
+                    format!("{effect} Before, it {}.{scope}", cost.before.describe()),
                 ));
             }
             for cost in &remedy.costs_at_extremes {
