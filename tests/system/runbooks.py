@@ -285,7 +285,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", type=Path)
     parser.add_argument("server", type=Path)
-    parser.add_argument("--jobs", type=int, default=8, help="cases at a time, which mostly wait")
+    parser.add_argument("--jobs", type=int, default=4, help="cases at a time, which mostly wait")
     arguments = parser.parse_args()
 
     cases = [RunbookCase(**fields) for fields in json.loads(arguments.cases.read_text())]

@@ -17,6 +17,7 @@ use rebound_sim::scenario::Plan;
 
 use crate::deployment::ImportedDeployment;
 use crate::files::InfoOutput;
+use crate::files::containers::path_below;
 use crate::process::{ContainerFacts, DataStorage};
 use crate::report::SettingSource;
 use draft::EditedInputs;
@@ -166,6 +167,38 @@ fn describe_edit(
     Some(sentences.join(" "))
 }
 
+/// Returns whether `path` outlives its container. An `emptyDir`, or Docker's own file system, survives
+/// the restart in a drill, but not a replacement.
+fn is_on_volume(draft: &EditedInputs, facts: &ContainerFacts, path: &str) -> bool {
+    let mounts = draft
+        .spec_of(facts)
+        .into_iter()
+        .flat_map(|spec| &spec.mounts);
+    mounts
+        .filter(|mount| path_below(path, &mount.target).is_some())
+        .max_by_key(|mount| mount.target.len())
+        .is_some_and(|mount| mount.storage == DataStorage::Persistent)
+}
+
+/// Returns the container without `replicaof`, if a replacement discards the file with a saved role.
+fn primary_after_replacement(draft: &EditedInputs) -> Option<String> {
+    let loses_file = |facts: &ContainerFacts| {
+        facts
+            .config_file
+            .as_ref()
+            .is_some_and(|path| !is_on_volume(draft, facts, path))
+    };
+    if !draft.containers(false).any(loses_file) {
+        return None;
+    }
+
+    let primaries = draft
+        .processes(false)
+        .filter(|process| !process.sets("replicaof"));
+    let facts = primaries.exactly_one().ok()?.container.as_ref()?;
+    Some(facts.host.clone())
+}
+
 /// Returns the facts that do not depend on the change itself.
 fn site_of(
     deployment: &ImportedDeployment,
@@ -180,11 +213,11 @@ fn site_of(
 
     if let Some(first) = containers.first() {
         site.can_rewrite = containers.iter().any(|facts| !facts.resets_config);
-        // An `emptyDir` survives the crash of a drill, but not the replacement of its pod.
         site.keeps_data = has_made(TopologyChange::PersistentVolume)
             || containers
                 .iter()
-                .all(|facts| facts.storage == DataStorage::Persistent);
+                .all(|facts| is_on_volume(draft, facts, &facts.directory));
+        site.configured_primary = site.configured_primary.or(primary_after_replacement(draft));
         site.replacement = if first.is_pod {
             "No edit starts a rollout, as with `updateStrategy: OnDelete`. Apply the edited manifests, \
              and restart a process with `kubectl delete pod`."

@@ -172,3 +172,14 @@ fn servers_without_a_file_fail_back_first_and_restart_only_with_a_current_aof() 
         }
     }
 }
+
+#[test]
+fn a_primary_without_a_volume_is_replaced_only_as_a_replica() {
+    let with_volumes = input("arguments.yaml");
+    let without = with_volumes.replace("one:/data", "one:/other");
+    assert!(steps(&OwnerProject::new(&with_volumes), AOF).contains("`SAVE`"));
+    assert!(!steps(&OwnerProject::new(&without), AOF).contains("`SAVE`"));
+
+    let alone = service("valkey/valkey:9.1", "restart: always");
+    assert!(!steps(&OwnerProject::new(&alone), AOF).contains("Stop it"));
+}
