@@ -45,7 +45,7 @@ pub fn runbook(
     let manual_edits = edit(&mut draft, change, plan);
     site.diff = draft.diff();
     site.restarts = restart_need(deployment, &draft, change, plan);
-    site.edit = describe_edit(&draft, change, &manual_edits);
+    site.edit = describe_edit(&draft, change, site.restarts, &manual_edits);
     change.runbook_at(plan, &site)
 }
 
@@ -139,6 +139,7 @@ fn name_field(
 fn describe_edit(
     draft: &EditedInputs,
     change: ServerChange,
+    restarts: RestartNeed,
     manual_edits: &[String],
 ) -> Option<String> {
     let mut sentences = Vec::new();
@@ -151,16 +152,11 @@ fn describe_edit(
         return None;
     }
 
-    // The inputs may be a template, or a sample of the files in which the processes save their roles.
-    if let ServerChange::Setting(setting) = change
-        && draft
-            .containers(setting.is_for_sentinels())
-            .next()
-            .is_none()
-    {
+    // An input may be a template, or the very file in which a process has just saved the value.
+    if matches!(change, ServerChange::Setting(_)) && restarts == RestartNeed::Nothing {
         sentences.push(
-            "Make the same edit in the file of each process that has not saved the value itself. \
-             Never replace a file that a process has rewritten, because it holds the current roles."
+            "Skip a file in which a process has already saved the value, and never replace it, \
+             because it holds the current roles. Make the same edit in any other copy."
                 .to_owned(),
         );
     }

@@ -127,8 +127,7 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
         return None;
     }
 
-    // For `printf` and `echo -e`, the next line begins within the word.
-    let password = password.split("\\n").next()?.trim_end_matches([';', ')']);
+    let password = password.trim_end_matches([';', ')']);
     (!password.is_empty()).then_some(password)
 }
 
@@ -250,6 +249,15 @@ impl PasswordPlaceholders {
             let delimiters = expression_delimiters(rest);
             if !delimiters.is_empty() {
                 masked += &self.mask_expression(rest, &delimiters);
+                continue;
+            }
+
+            // The argument of `printf` or `echo -e` can have several lines.
+            if rest.contains("\\n") && !rest.contains(['"', '\'']) {
+                masked += &rest
+                    .split("\\n")
+                    .map(|line| self.mask_text(line))
+                    .join("\\n");
                 continue;
             }
 
