@@ -37,15 +37,18 @@ impl InitReport {
             .iter()
             .filter(|row| row.figures.is_some())
             .count() as u64;
-        let open = self.drills.iter().filter(|row| row.is_open()).count() as u64;
+        let open = self
+            .drills
+            .iter()
+            .filter(|row| row.figures.is_some() && row.is_open())
+            .count() as u64;
         match (ran, open) {
             (0, _) if self.risks.is_empty() => format!("{deployment}. No drill could run."),
             (0, _) => format!("{deployment}. No drill could run, and the inputs show {risks}."),
             (_, 0) => format!("{deployment}. {} found {risks}.", count(ran, "drill")),
             (_, _) => format!(
-                "{deployment}. {} found {risks}, with no firm answer for {}.",
+                "{deployment}. {} found {risks}, but {open} had no firm answer.",
                 count(ran, "drill"),
-                count(open, "drill")
             ),
         }
     }
@@ -60,6 +63,18 @@ impl InitReport {
         }
         if let Some(assumptions) = &self.main_assumptions {
             lines.push(assumptions.clone());
+        }
+
+        let unrun = self
+            .drills
+            .iter()
+            .filter(|row| row.figures.is_none() && row.is_open())
+            .count() as u64;
+        if unrun > 0 && self.drills.iter().any(|row| row.figures.is_some()) {
+            lines.push(format!(
+                "{} did not run, so the worst risk may be missing. Read the notes below the table.",
+                count(unrun, "more drill")
+            ));
         }
 
         let unknowns = self.unknowns().len() as u64;

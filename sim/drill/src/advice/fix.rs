@@ -148,7 +148,9 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
     use RiskCause::*;
     Some(match cause {
         FewVoters { .. } => "spread the slots over three primaries, each with a replica",
-        NoReplica => "add a replica, and outside a cluster three Sentinels",
+        NoReplica => {
+            "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels"
+        }
         NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
         RepeatedFailovers { .. } => {
             "raise that time to 5s or more, once the servers restart with their data"

@@ -225,7 +225,7 @@ fn of_persistence(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Opti
 
     Some(format!(
         "{} saves nothing. If it restarts before a failover, its replicas lose their data too. Set \
-             appendonly yes, or delay its restart.",
+             appendonly yes with CONFIG SET before you edit any file, because a restart loses the data.",
         primary.name
     ))
 }
