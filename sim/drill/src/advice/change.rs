@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use rebound_batch::advice::client::RecipeChange;
 use rebound_batch::advice::rule::ChangedFigures;
-use rebound_batch::advice::server::{HarmSymptoms, ServerChange, SettingChange, TopologyChange};
+use rebound_batch::advice::server::{
+    HandOverProcedure, HarmSymptoms, ServerChange, SettingChange, TopologyChange,
+};
 use rebound_import::changes;
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::options::{DeploymentMode, FailoverKind, HostPlacement, RolloutPace};
@@ -70,8 +72,22 @@ impl DrillChange {
         ChangedFigures {
             before,
             after,
-            enables_failover: changes.iter().any(enables_failover),
+            enables_failover: changes
+                .iter()
+                .any(|change| enables_failover(change) || change.restores_failover()),
         }
+    }
+
+    /// Returns whether it replaces an extreme time with a usual one. The deployment then has an
+    /// ordinary failover, with that one's loss of recent writes.
+    fn restores_failover(&self) -> bool {
+        matches!(
+            self,
+            DrillChange::Server(
+                ServerChange::Setting(SettingChange::LongerDownAfter)
+                    | ServerChange::Topology(TopologyChange::PromptProxyRise)
+            )
+        )
     }
 
     /// Returns whether it sets a time or a count that an assumed one may exceed or fall short of.
@@ -105,7 +121,7 @@ impl DrillChange {
             DrillChange::Server(ServerChange::Setting(SettingChange::RequireReplicas {
                 ..
             })) => true,
-            DrillChange::Server(change) => change.risks_data(),
+            DrillChange::Server(change) => change.risks_data() || self.restores_failover(),
             DrillChange::Client(_) => false,
         }
     }
@@ -117,6 +133,18 @@ impl DrillChange {
             DrillChange::Server(
                 ServerChange::Setting(SettingChange::AppendOnly)
                     | ServerChange::Topology(TopologyChange::PersistentVolume)
+            )
+        )
+    }
+
+    /// Returns whether only Valkey 9.0 and later have it.
+    pub fn needs_valkey_9(&self) -> bool {
+        use HandOverProcedure::{Coordinated, CoordinatedBeforeStop};
+        matches!(
+            self,
+            DrillChange::Server(
+                ServerChange::Procedure(Coordinated | CoordinatedBeforeStop)
+                    | ServerChange::Setting(SettingChange::FailoverOnSigterm)
             )
         )
     }

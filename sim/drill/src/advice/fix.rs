@@ -76,12 +76,14 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
     let worse = remedy
         .costs
         .iter()
+        .filter(|cost| cost.position.is_none())
         .map(|cost| cost.drill)
         .filter(|drill| *drill != advice.drill)
         .join(", ");
     if !worse.is_empty() {
         sentences.push(format!("It worsens {worse}."));
     }
+    sentences.extend(remedy.cautions.iter().cloned());
     sentences.join(" ")
 }
 
@@ -132,7 +134,11 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
             general_remedy: Some(remedy),
             ..
         }) => remedy.clone(),
-        Some(advice) => format!("No fix was found. {}", advice.why_no_remedy()),
+        Some(advice) => format!(
+            "No fix was found for {}. {}",
+            advice.drill,
+            advice.why_no_remedy()
+        ),
         None => "No fix is known.".to_owned(),
     }
 }
@@ -142,7 +148,9 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
     use RiskCause::*;
     Some(match cause {
         FewVoters { .. } => "spread the slots over three primaries, each with a replica",
-        NoReplica => "add a replica, and outside a cluster three Sentinels",
+        NoReplica => {
+            "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels"
+        }
         NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
         RepeatedFailovers { .. } => {
             "raise that time to 5s or more, once the servers restart with their data"

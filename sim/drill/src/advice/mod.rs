@@ -99,6 +99,9 @@ pub struct DrillRemedy {
     is_trade_off: bool,
     /// True if its figures hold only if the unknowns of the drill are harmless.
     has_unknowns: bool,
+    /// The sentences without which its brief form would be unsafe to follow.
+    #[serde(skip)]
+    cautions: Vec<String>,
     /// True if an earlier harm has the same remedy, and has stated its cost.
     #[serde(skip)]
     is_repeated: bool,
@@ -124,6 +127,9 @@ fn serialize_with_losses<S: Serializer>(
 struct RemedyCost {
     /// The drill's name.
     drill: &'static str,
+    /// Present if only this position gets worse, and the drill's worst case does not.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    position: Option<usize>,
     /// Its answer with only the earlier changes.
     before: DrillHarm,
     /// Its answer after the change.
