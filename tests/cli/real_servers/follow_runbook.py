@@ -272,7 +272,9 @@ class Operator:
 
     def take_step(self, number, step):
         """Returns the number of the next step."""
-        for process, action in itertools.product(self.processes(step["on"]), step["actions"]):
+        # A runbook that begins with a hand-over calls the present primary the old one.
+        target = "primary" if number == 1 and step["on"] == "old-primary" else step["on"]
+        for process, action in itertools.product(self.processes(target), step["actions"]):
             if action["action"] == "skip-if-primary":
                 if process == current_primary():
                     return action["to_step"]
@@ -281,7 +283,7 @@ class Operator:
             elif IS_SUPERVISED:
                 notify("edit", step=number)
 
-        if step["on"] == "old-primary":
+        if target == "old-primary":
             self.is_paused = self.is_failing_over = False
         return number + 1
 

@@ -215,8 +215,9 @@ fn site_of(
                 .all(|facts| is_on_volume(draft, facts, &facts.directory));
         site.configured_primary = site.configured_primary.or(primary_after_replacement(draft));
         site.replacement = if first.is_pod {
-            "No edit starts a rollout, as with `updateStrategy: OnDelete`. Apply the edited manifests, \
-             and restart a process with `kubectl delete pod`."
+            "Before any edit, set `updateStrategy: OnDelete` in each StatefulSet, or the edit starts \
+             a rollout in an unsafe order. Then restart a process with `kubectl delete pod`. A \
+             Deployment restarts when its edit is applied, so apply that only at its restart step."
         } else {
             "You restart one container at a time, with `docker compose up -d --no-deps --build \
              --force-recreate SERVICE`. A plain `up` would replace all at once."

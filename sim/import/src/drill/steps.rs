@@ -116,19 +116,14 @@ pub fn timeline(
     // The seconds within which the primary is replaced, or 0 if nothing replaces it.
     let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
 
-    // Processes in the background of the primary's container end with it.
     let containers = &parameters.containers;
     let container = containers
         .iter()
         .find(|(process, _)| process == name)
         .map(|(_, facts)| facts);
-    let ends_too = |other: &ContainerFacts| {
-        container.is_some_and(|facts| {
-            let is_same_container = facts.host == other.host && facts.container == other.container;
-            is_same_container && !facts.is_background && other.is_background
-        })
-    };
-    let companions = containers.iter().filter(|(_, other)| ends_too(other));
+    let companions = containers
+        .iter()
+        .filter(|(_, other)| container.is_some_and(|facts| ends_with(other, facts)));
 
     // Without an automatic failover or a proxy, the clients follow a name that the drill moves.
     let is_hand_over = matches!(
@@ -256,6 +251,12 @@ pub fn resync_seconds(node: &NodePlan) -> u64 {
 /// Returns the seconds in which a former primary becomes a replica, with some to spare for clients.
 fn recovery_seconds(plan: &Plan, node: &NodePlan) -> u64 {
     plan.sentinel.as_ref().map_or(0, |_| seconds(DEMOTION_TIME)) + resync_seconds(node) + SPARE
+}
+
+/// Returns whether `process` runs in the background of the container that `main` keeps alive.
+fn ends_with(process: &ContainerFacts, main: &ContainerFacts) -> bool {
+    let is_same_container = main.host == process.host && main.container == process.container;
+    is_same_container && !main.is_background && process.is_background
 }
 
 /// Returns the further seconds that a slow proxy needs, and a primary that restarts as a replica.

@@ -7,8 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
+use rebound_sim::client::CommandOutcome;
 use rebound_sim::results::ReadOrWrite;
-use rebound_sim::valkey::CommandKind;
+use rebound_sim::valkey::{CommandKind, ErrorKind};
 
 use super::rhythm::UsualIntervals;
 use super::senders::ConnectionSender;
@@ -17,6 +18,9 @@ use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt, TrafficObserver
 
 /// The longest expected wait before a resend. valkey-swift waits 1.28 s.
 pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
+
+/// The longest expected wait before a thread that has gone on resends a request after `READONLY`.
+const MAX_DEFERRED_RESEND: Duration = Duration::secs(10);
 
 /// The limit on earlier attempts that are examined for one attempt, latest first.
 const MAX_CANDIDATES: usize = 1_000;
@@ -324,6 +328,13 @@ impl<'a> ResendFinder<'a> {
         let pause = later.begun.since(earlier.ended);
         let is_prompt = pause <= MAX_RESEND_DELAY;
         if !self.is_repetitive(later) {
+            // A clean-up that failed can recur much later, as when a Celery worker shuts down. The
+            // first one never ran, so taking the second for a new command hides no duplicate.
+            let readonly = AttemptOutcome::Failed(CommandOutcome::Error(ErrorKind::ReadOnly));
+            if earlier.outcome == readonly && went_on && pause > MAX_DEFERRED_RESEND {
+                return None;
+            }
+
             // An application reads the same key again sooner or later.
             let is_write = ReadOrWrite::of(later.kind) == ReadOrWrite::Write;
             return (is_prompt || is_write || !went_on).then_some(true);

@@ -127,6 +127,17 @@ fn an_error_that_is_overcome_has_not_surfaced() {
 }
 
 #[test]
+fn a_refused_write_that_recurs_much_later_is_a_new_command() {
+    for (again_at, expected) in [(9_000, [2, 0, 0]), (25_000, [2, 1, 0])] {
+        let mut script = switch_over();
+        let on = script.open(1, "DEL k");
+        script.at(2_100).say(on, "SET other v");
+        let (run, _) = script.at(again_at).say(on, "DEL k").judge();
+        assert_eq!(commands(&run), expected, "{again_at}");
+    }
+}
+
+#[test]
 fn commands_repeated_in_a_loop_are_not_resends() {
     let mut script = switch_over();
     let on = script.open(0, "");

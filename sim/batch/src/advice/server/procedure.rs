@@ -242,7 +242,13 @@ fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
         "`<run-id>` is the primary's `run_id` before the pause, which a restart would end.",
     );
 
-    runbook.add(Primary, [run(PAUSE)]);
+    // After an earlier hand-over or restart, "the old primary" would be another node.
+    let target = if runbook.steps.is_empty() {
+        OldPrimary
+    } else {
+        Primary
+    };
+    runbook.add(target, [run(PAUSE)]);
     runbook.add(EachReplica, [RunbookAction::AwaitCatchUp]);
     let is_paused = confirm(Primary, "INFO server", &["run_id:<run-id>"]);
     runbook.add(
