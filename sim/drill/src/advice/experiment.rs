@@ -55,7 +55,8 @@ impl DrillExperiment<'_> {
         Ok(proposal.assessment.is_accepted().then_some(proposal))
     }
 
-    /// Returns a change that may make a withheld one safe, because restarts then keep the data or the roles.
+    /// Returns a change that may make a withheld one safe: restarts then keep the data or the roles, or
+    /// clients leave a former primary.
     fn safeguard(&self) -> Option<DrillChange> {
         let Some(AdviceObstacle::Unsafe {
             objection: RemedyObjection::Withheld(_, answers),
@@ -66,15 +67,23 @@ impl DrillExperiment<'_> {
         };
 
         let [_, after] = **answers;
-        let change = if after.measured.loses_old_data {
-            ServerChange::Setting(SettingChange::AppendOnly)
-        } else {
-            ServerChange::Topology(TopologyChange::SavedRoles)
-        };
+        let mut changes = Vec::new();
+        if after.measured.loses_old_data {
+            changes.push(ServerChange::Setting(SettingChange::AppendOnly));
+        }
+        changes.extend(
+            [
+                TopologyChange::SavedRoles,
+                TopologyChange::CloseProxySessions,
+            ]
+            .map(ServerChange::Topology),
+        );
+
         let applicable = ServerChange::applicable(self.plan, self.plan.behaviour);
-        applicable
-            .contains(&change)
-            .then_some(DrillChange::Server(change))
+        changes
+            .into_iter()
+            .find(|change| applicable.contains(change))
+            .map(DrillChange::Server)
     }
 
     fn check_safety(&self, changes: &[DrillChange]) -> Result<SafetyFindings, Error> {
