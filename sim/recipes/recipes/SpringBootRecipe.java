@@ -14,8 +14,8 @@
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
 // Limit (timeout, subscriber): No setting makes Lettuce leave a frozen server promptly:
-//   even spring.data.redis.timeout keeps the connection. Call the factory's
-//   resetConnection() after a QueryTimeoutException, or kill the frozen process.
+//   even spring.data.redis.timeout keeps the connection. Kill the frozen process. Or lower
+//   that timeout from 60 s, and call the factory's resetConnection() when it expires.
 //   Fails: frozen-primary
 // Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
 //   connection by the command timeout of 60 s. Lower that if all your calls are shorter.

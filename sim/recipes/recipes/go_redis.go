@@ -37,7 +37,7 @@ import (
 
 // --- dns, standalone
 func connect(options *redis.Options) *redis.Client {
-	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
 	// [dead-connection, connect, subscriber, since 9.17] Dials once for each try of a call.
 	options.DialerRetries = 1
@@ -51,7 +51,7 @@ func connect(options *redis.Options) *redis.Client {
 
 // --- sentinel
 func connectSentinel(options *redis.FailoverOptions) *redis.Client {
-	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
 	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1
@@ -65,7 +65,7 @@ func connectSentinel(options *redis.FailoverOptions) *redis.Client {
 
 // --- cluster
 func connectCluster(options *redis.ClusterOptions) *redis.ClusterClient {
-	// [dead-connection, subscriber] Notices a lost host after 10 s.
+	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
 	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1

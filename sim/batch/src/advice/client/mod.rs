@@ -71,6 +71,11 @@ impl ClientAdviser<'_> {
         }
         if is_about_time {
             remedies = self.of_delays();
+        } else if reason.kind() == ReasonKind::StoppedEarly
+            && let Some(missing) = self.missing_timeouts()
+        {
+            // A thread that waits for good also stops its work, while the others are served.
+            remedies.push(ProgramRemedy::SetTimeouts(missing));
         }
 
         if remedies.is_empty()
@@ -264,9 +269,12 @@ impl ClientAdviser<'_> {
         let usage = &self.profile.usage;
         let mut missing = MissingTimeouts::find(&self.stalls(), usage)?;
 
-        // Without such a limit, the connection that kept waiting belongs to another client.
+        // Without such a limit, the connection that kept waiting belongs to another client. One
+        // closed connection is too little evidence to withhold a timeout, so the program must also
+        // have the keepalive that is printed with it.
         missing.is_read_exhausted = missing.read
             && usage.in_place.contains(&RecipeTag::Timeout)
+            && usage.in_place.contains(&RecipeTag::DeadConnection)
             && self.profile.has_limit_for(RecipeTag::Timeout);
 
         let patience = self.run.patience();

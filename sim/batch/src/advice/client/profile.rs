@@ -40,7 +40,11 @@ impl ClientProfile {
     pub fn add_run(&mut self, run: &TrialRun) {
         for execution in run.executions() {
             self.observe(&run.plan, &execution.dependencies, run.began_at());
-            self.usage.in_place = settings_in_place(&execution.dependencies, &self.usage);
+            self.usage.in_place = settings_in_place(
+                &execution.dependencies,
+                &self.usage,
+                run.plan.limits.load_until,
+            );
         }
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rebound_engine::Duration;
+use rebound_engine::{Duration, Time};
 use rebound_recipes::{CONNECT_TIMEOUT, RecipeTag, RecipeUse};
 use rebound_sim::scenario::programs::{ConnectionStall, ProgramDependencies, StallKind};
 
@@ -100,17 +100,24 @@ impl MissingTimeouts {
 /// Returns the settings that a run shows the program to have.
 ///
 /// Only ordinary calls count, because a library may not apply its timeout to a blocking call or to a
-/// connection that keeps sending.
+/// connection that keeps sending. From `load_until` on, a program closes its connections in order to
+/// exit, which shows no timeout.
 pub(super) fn settings_in_place(
     used: &ProgramDependencies,
     usage: &RecipeUse,
+    load_until: Time,
 ) -> BTreeSet<RecipeTag> {
-    let stalls: Vec<&ConnectionStall> = used
+    let stalls: Vec<ConnectionStall> = used
         .waits
         .iter()
         .filter(|waits| waits.longest_block == Duration::ZERO && !waits.blocks_endlessly)
         .filter_map(|waits| waits.longest_stall.as_ref())
+        .map(|stall| ConnectionStall {
+            is_abandoned: stall.is_abandoned && stall.period.end < load_until,
+            ..stall.clone()
+        })
         .collect();
+    let stalls: Vec<&ConnectionStall> = stalls.iter().collect();
 
     let mut settings = BTreeSet::new();
     if evidence(&stalls, &[StallKind::Reply], usage.read_timeout()) == TimeoutEvidence::InPlace {
@@ -130,7 +137,6 @@ pub(super) fn settings_in_place(
 
 #[cfg(test)]
 mod tests {
-    use rebound_engine::Time;
     use rebound_sim::scenario::programs::ConnectionWaits;
 
     use super::StallKind::{Dial, QueuedReplies, Reply, Sentinel};
@@ -203,14 +209,17 @@ mod tests {
         };
         let usage = RecipeUse::default();
         assert_eq!(
-            settings_in_place(&used, &usage),
+            settings_in_place(&used, &usage, Time::NEVER),
             [RecipeTag::Timeout].into()
         );
+
+        let before_close = Time::ZERO + Duration::secs(4);
+        assert!(settings_in_place(&used, &usage, before_close).is_empty());
 
         used.waits.push(waits(0, abandoned(Reply, 50)));
         used.slowest_keepalive = Some(Duration::secs(11));
         assert_eq!(
-            settings_in_place(&used, &usage),
+            settings_in_place(&used, &usage, Time::NEVER),
             [RecipeTag::DeadConnection].into()
         );
     }

@@ -382,7 +382,7 @@ fn warn_of_others(
     if !others.is_empty() {
         notes.warn(format!(
             "The drill leaves out the servers that do not replicate {primary}: {others}. A replica \
-             needs replicaof.",
+             needs replicaof, which erases its own data, so first check that no client writes to it.",
         ));
     }
 }
