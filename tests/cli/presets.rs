@@ -58,7 +58,8 @@ fn a_command_timeout_does_not_free_lettuce_or_ioredis_but_the_recipe_does() {
         assert!(outage(silent_host(), with_timeout) > STUCK, "{preset}");
 
         let recipe = json!(format!("{preset}-recipe"));
-        assert!(outage(silent_host(), recipe) < 10.0, "{preset}");
+        // A read timeout and a connect timeout can follow each other.
+        assert!(outage(silent_host(), recipe) < 12.0, "{preset}");
     }
 }
 

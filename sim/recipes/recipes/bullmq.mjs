@@ -37,7 +37,8 @@ export const options = {
   // [connect] Gives up on an address that does not answer.
   connectTimeout: 5000,
   // --- dns, standalone, sentinel
-  // [readonly, dns] Leaves a demoted primary, and sends the refused command again.
+  // [readonly, dns, timeout] Leaves a demoted primary, and resends the refused command.
+  // A frozen primary can return as a replica before socketTimeout expires.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
   // [reconnect] Caps BullMQ's backoff at 5 s instead of 20 s, and adds jitter.
   retryStrategy: (attempt) =>

@@ -3,8 +3,9 @@
 // Recovery: 15 s
 // Recovery (cluster): 35 s
 // Price: A call in flight is rejected when its connection closes, and its write may have
-//   run. Each idle connection sends a keepalive probe every second. A Sentinel client stays
-//   connected to two Sentinels, and a cluster client opens a short connection every 30 s.
+//   run. Each idle connection sends a keepalive probe every second.
+// Price (sentinel): The client stays connected to two Sentinels.
+// Price (cluster): The client opens a short connection every 30 s.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, subscriber): No option makes a subscriber leave a frozen server,

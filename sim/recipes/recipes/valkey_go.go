@@ -1,7 +1,8 @@
 // Recipe: valkey-go 1.0.80
 // Recovery: 15 s
 // Recovery (sentinel): 25 s
-// Price: A Sentinel client sends its Sentinel a PING every second.
+// Price: An idle connection sends a keepalive probe every 4 s.
+// Price (sentinel): The client sends its Sentinel a PING every second.
 // Limit (sentinel, readonly): A client that misses Sentinel's announcement keeps the old
 //   primary. Create a new client after READONLY. TopologyRefreshInterval would ask again,
 //   but its retries multiply while the primary is down, and flood the Sentinels.

@@ -1,5 +1,7 @@
 //! The report for a terminal.
 
+use std::cmp::Reverse;
+
 use itertools::Itertools;
 use rebound_drill::risk::DrillRisk;
 use rebound_import::report::SettingTreatment;
@@ -170,9 +172,12 @@ impl InitReport {
             .drills
             .iter()
             .filter_map(|row| Some(format!("{}: {}", row.drill, row.description.as_ref()?)));
+
+        let mut rows = self.table(true).rows;
+        rows.sort_by_key(|row| Reverse(row.severity));
         format!(
             "{}\nThe drills:\n{}\n{}",
-            SharedExplanation::text_of(&self.table(true).rows, out),
+            SharedExplanation::text_of(&rows, out),
             bullets(&faults.collect_vec()),
             self.scenario_text(out)
         )

@@ -132,6 +132,12 @@ fn warnings(report: &Value) -> String {
         .join("\n")
 }
 
+#[track_caller]
+fn assert_only_warning(report: &Value, part: &str) {
+    let text = warnings(report);
+    assert!(text.lines().count() == 1 && text.contains(part), "{text}");
+}
+
 fn names(scenario: &Value) -> Vec<&str> {
     let nodes = scenario["nodes"].as_array().expect("nodes").iter();
     nodes.filter_map(|node| node["name"].as_str()).collect()

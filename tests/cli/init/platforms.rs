@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{LIGHT_LOAD, init, lab, names, warnings};
+use super::{LIGHT_LOAD, assert_only_warning, init, lab, names, warnings};
 
 const SENTINEL: &str = "sentinel resolve-hostnames yes\nsentinel monitor m a 6379 2\n";
 
@@ -81,9 +81,9 @@ fn sidecars_ordinals_and_images_are_read_as_their_platform_does() {
         scenario("bitnami-overrides.yml")["nodes"][1]["config"]["replica-priority"],
         0
     );
-    assert_eq!(
-        warnings(&init(&lab, "fixed-myid.yaml --drill zone-loss")),
-        ""
+    assert_only_warning(
+        &init(&lab, "fixed-myid.yaml --drill zone-loss"),
+        "db-1 takes its role from its arguments",
     );
 }
 
@@ -136,7 +136,11 @@ fn a_script_can_calculate_hash_and_start_two_processes() {
     );
 
     let mut report = init(&lab, "two-processes.yml --drill primary-crash");
-    assert!(warnings(&report).lines().all(|line| line.contains("TILT")));
+    assert!(
+        warnings(&report)
+            .lines()
+            .all(|line| line.contains("TILT") || line.contains("takes its role from"))
+    );
     let both = report["scenario"].take();
     assert_eq!(names(&both), ["a", "b-1", "b-2"]);
     assert_eq!(both["sentinel"]["count"], 3);

@@ -40,7 +40,7 @@ fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
     );
 
     let cured = advice("library=redis-py block=3 read=8 connect=5", 0);
-    assert!(!cured.contains("recipe"), "{cured}");
+    assert!(!cured.contains("socket_timeout"), "{cured}");
 }
 
 #[test]

@@ -66,8 +66,8 @@ fn a_failure_has_its_phases_a_tested_setting_and_an_option_that_accepts_it() {
             "phase",
             "had not recovered after",
             "remedy",
-            "\"socket_timeout\": 2 + 1",
             "--accept silent-host:stuck-client",
+            "\"socket_timeout\": READ_TIMEOUT_SECONDS",
         ],
     );
     assert_test(

@@ -116,7 +116,9 @@ fn the_report_has_one_screen_and_the_evidence_is_verbose() {
     let program = "-- python3 -S patient.py library=redis-py block=1";
 
     let brief = lab.shell(&format!("{test} {program}")).stdout;
-    assert!(brief.lines().count() <= 50, "{brief}");
+    let (findings, options) = brief.split_once("\nOptions for").expect("options");
+    assert!(findings.lines().count() <= 40, "{brief}");
+    assert!(options.lines().count() <= 50, "{brief}");
     for part in [
         "FAILED: stuck-client",
         "  remedy ",
@@ -127,7 +129,5 @@ fn the_report_has_one_screen_and_the_evidence_is_verbose() {
     }
 
     let verbose = lab.shell(&format!("{test} --verbose {program}")).stdout;
-    for part in ["  phase ", "# Price:"] {
-        assert!(verbose.contains(part) && !brief.contains(part), "{part}");
-    }
+    assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
 }

@@ -165,7 +165,7 @@ fn a_frozen_sentinel_stops_a_client_that_asks_no_other() {
 pub fn check_slow_server(servers: &str, mode: &str) {
     let lab = lab();
     let options = format!("{servers} --mode {mode} --failover slow-server");
-    let remedy = "Wait 3 s for a reply";
+    let remedy = "Wait 5 s for a reply";
 
     let parts = ["FAILED: duplicate-write", remedy, "1 counted twice"];
     assert_test(&lab, &options, "read=1 resend=yes", 1, &parts);
