@@ -24,6 +24,15 @@ INTERRUPTION_SECONDS = 2
 CLIENTS_PER_PRESET = 3
 # Counters are numbered from the largest `keys` of any group. This one has the slot of the drivers' keys.
 FIRST_COUNTER = 14_998
+# The presets of these recipes have the read timeout of a program without blocking calls.
+WITH_READ_TIMEOUT = ("redis-py", "valkey-py", "ioredis", "iovalkey")
+
+
+def policy_of(preset: str) -> Json:
+    """Returns the preset with the read timeout that the drivers' BLPOP of 2 s gives its excerpt."""
+    if preset.endswith("-recipe") and preset.startswith(WITH_READ_TIMEOUT):
+        return {"preset": preset, "command_timeout": "7s"}
+    return {"preset": preset}
 
 
 def with_presets(scenario: Json, presets: list[str]) -> Json:
@@ -37,10 +46,8 @@ def with_presets(scenario: Json, presets: list[str]) -> Json:
         program | {"name": "keys", "workload": {"keys": FIRST_COUNTER, "commands": 1}},
     ]
     for name in presets:
-        groups.append(
-            program
-            | {"name": name, "policy": name, "count": CLIENTS_PER_PRESET, "workload": workload}
-        )
+        group = {"name": name, "policy": policy_of(name), "count": CLIENTS_PER_PRESET}
+        groups.append(program | group | {"workload": workload})
     return scenario | {"clients": groups}
 
 

@@ -195,10 +195,13 @@ def main() -> int:
 
     rebound = options.rebound.resolve()
     policies = read_policies(rebound)
+    modes = json.loads(MEASUREMENTS.read_text())
     if options.cache:
-        modes = collect(Runner(rebound, Path("valkey-server"), options.cache), policies)
-    else:
-        modes = json.loads(MEASUREMENTS.read_text())
+        # A partial run of the scorecard replaces only the figures that it has measured.
+        cached = collect(Runner(rebound, Path("valkey-server"), options.cache), policies)
+        for mode, failovers in cached.items():
+            for failover, figures in failovers.items():
+                modes.setdefault(mode, {}).setdefault(failover, {}).update(figures)
 
     by_preset = compare(rebound, modes, policies)
     tables = render(by_preset)

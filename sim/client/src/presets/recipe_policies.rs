@@ -86,7 +86,13 @@ pub(super) fn ioredis(defaults: Policy) -> Policy {
     let mut policy = ioredis_family(defaults, growth);
 
     policy.timeout_resends = Some(0);
-    policy.dial_attempts = Some(if policy.cluster.is_some() { 1 } else { 40 });
+    if let Some(cluster) = &mut policy.cluster {
+        // The library refreshes its slot map after a failure, even if it does not retry.
+        cluster.on_trouble = RefreshPolicy::AtOnce;
+        policy.dial_attempts = Some(1);
+    } else {
+        policy.dial_attempts = Some(40);
+    }
     if let Some(sentinel) = &mut policy.sentinel {
         sentinel.on_switch = Some(Duration::ZERO);
     }
@@ -129,7 +135,8 @@ pub(super) fn go_redis(defaults: Policy) -> Policy {
 
     // A cluster client keeps its four tries, which it needs for redirects.
     if let Some(cluster) = &mut policy.cluster {
-        cluster.every = Some(Duration::secs(5));
+        // The interval is 5 s, but the library has needed 15 s to leave a silent node.
+        cluster.every = Some(Duration::secs(15));
         policy.dial_attempts = Some(4);
         return policy;
     }
