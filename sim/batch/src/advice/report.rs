@@ -102,6 +102,7 @@ pub struct SuggestedScenarioChange {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub closes_sessions: bool,
     /// The new `rise` of each proxy's `health_check`.
+    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy_rise: Option<u8>,
     /// The instructions for making its changes to running servers.
