@@ -85,7 +85,7 @@ pub enum SettingSource {
     /// A file in which the process saves its changes. A file without a manifest is assumed to be one.
     #[strum(to_string = "a writable file")]
     WritableFile,
-    /// A file that the process cannot replace, or that is written anew for each start.
+    /// A file that the process cannot replace, or that is regenerated at each start.
     #[strum(to_string = "a read-only or regenerated file")]
     ReadOnlyFile,
     /// The command line, or a variable of the image.

@@ -56,7 +56,7 @@ pub struct DrillRisk {
     pub title: String,
     /// The cause, as sentences.
     pub why: String,
-    /// The change and its effect, or the reason why there is none. Null if no search has run.
+    /// The change and its effect, or why no fix was found. Null if no search has run.
     pub fix: Option<String>,
 }
 
@@ -184,7 +184,7 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
     let mut all = rows.iter().flat_map(examples).collect_vec();
     all.sort_by_key(RiskExample::rank);
 
-    // A drill that stays down for want of a failover shows the same risk, and also its cause.
+    // A drill that stays down because no failover happens shows the same risk, and its cause.
     if all
         .iter()
         .any(|example| example.kind == RiskKind::NoRecovery && example.row.causes.lacks_failover)
