@@ -3,6 +3,8 @@
 # Recovery: 10 s
 # Price: A call that exceeds the read timeout raises an error, as by default since
 #   redis-py 8. After a planned failover, one write fails on each connection.
+# Subscription (since 8.1): Before redis-py 8.1, SOCKET_TIMEOUT also ends PubSub.listen() on
+#   a quiet channel. Upgrade, or set it only on the caches whose pool no subscriber uses.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so LOCATION needs a name
 #   that moves.
 # Limit (resend): The cache resends only if CONNECTION_POOL_KWARGS asks for that. Set

@@ -11,6 +11,10 @@ use crate::source::{ClientRecipe, RecipeOption};
 use crate::usage::{RecipeTag, RecipeUse};
 use crate::version::LibraryVersion;
 
+/// A preset imitates the whole recipe, and a modelled client does not show which writes are idempotent.
+const OPTIONAL_RESEND: &str = "Set the options marked [resend] only if a write must never run \
+    twice, because they turn resends into errors. The figures were measured with them.";
+
 /// The lines of a recipe that apply to one program.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -210,7 +214,11 @@ impl FittedRecipe {
             .unique()
             .map(|limit| format!("Limit: {limit}"));
 
-        self.excerpt_with(prices.chain(limits))
+        let mut notes = prices.chain(limits).collect_vec();
+        if self.printed_purposes().contains(&RecipeTag::Resend) {
+            notes.insert(0, OPTIONAL_RESEND.to_owned());
+        }
+        self.excerpt_with(notes)
     }
 
     fn excerpt_with(&self, notes: impl IntoIterator<Item = String>) -> RecipeExcerpt {

@@ -28,6 +28,7 @@ impl ProgramRemedy {
             .into_iter()
             .flat_map(|(_, tags)| tags)
             .copied()
+            .chain(self.related_cause())
             .collect();
 
         // A JVM that leaves its server would dial the cached address of that server next.
@@ -64,9 +65,6 @@ impl ProgramRemedy {
         }
 
         for (sentence, tags) in self.parts(&profile.usage) {
-            if sentence.is_empty() {
-                continue;
-            }
             if let Some(&cause) = tags.first() {
                 let own_limits = limits_for(cause).collect_vec();
                 limits.extend(&own_limits);

@@ -46,7 +46,7 @@ pub enum ProgramRemedy {
 }
 
 /// A sentence for any library, and the tags of the options that do what it says. The first tag is
-/// the cause itself, and the others are needed with it. An empty sentence only selects options.
+/// the cause itself, and the others are needed with it.
 type GeneralRemedy = (&'static str, &'static [RecipeTag]);
 
 impl ProgramRemedy {
@@ -62,16 +62,35 @@ impl ProgramRemedy {
         )
     }
 
+    /// Returns a cause whose options are printed with it, although no sentence asks for them.
+    pub(super) fn related_cause(&self) -> Option<RecipeTag> {
+        let waits_for_reply = matches!(
+            self,
+            Self::ShortenBlock
+                | Self::TimeoutsInPlace
+                | Self::SetTimeouts(MissingTimeouts { read: true, .. })
+        );
+
+        if waits_for_reply {
+            Some(RecipeTag::DeadConnection)
+        } else if *self == Self::Diagnosed(ClientRemedy::RestartConsumer) {
+            // The consumer may also have stopped because its library gave up.
+            Some(RecipeTag::Reconnect)
+        } else {
+            None
+        }
+    }
+
     pub(super) fn parts(&self, usage: &RecipeUse) -> Vec<GeneralRemedy> {
         let part: GeneralRemedy = match *self {
             Self::SetTimeouts(missing) => return timeouts(missing, usage),
             Self::TimeoutsInPlace => return timeouts_in_place(usage),
-            Self::ShortenBlock => {
-                let sentence = "The program blocks for so long that its read timeout must be \
-                    {timeout} s. Give the blocking call a limit of a few seconds, and test again. \
-                    Otherwise only TCP keepalive ends it early, and not at a frozen server.";
-                return vec![(sentence, &[]), ("", &[RecipeTag::DeadConnection])];
-            }
+            Self::ShortenBlock => (
+                "The program blocks for so long that its read timeout must be {timeout} s. Give \
+                 the blocking call a limit of a few seconds, and test again. Otherwise only TCP \
+                 keepalive ends it early, and not at a frozen server.",
+                &[],
+            ),
             Self::Untested(_) | Self::FixTls(_) => return Vec::new(),
             Self::RetryInTest(needed) => return retry_in_test(needed),
             Self::PauseBetweenRedirects => (
@@ -79,10 +98,6 @@ impl ProgramRemedy {
                  ask for the primary or the slot map again. The nodes agree after the failover.",
                 &[],
             ),
-            // The consumer may also have stopped because its library gave up.
-            Self::Diagnosed(remedy @ ClientRemedy::RestartConsumer) => {
-                return vec![diagnosed(remedy), ("", &[RecipeTag::Reconnect])];
-            }
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),
@@ -186,7 +201,7 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
 
 fn read_timeout(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
     use RecipeTag::{DeadConnection, Timeout};
-    let mut parts: Vec<GeneralRemedy> = vec![("", &[DeadConnection])];
+    let mut parts: Vec<GeneralRemedy> = Vec::new();
 
     if usage.blocks_endlessly {
         parts.push((
@@ -248,7 +263,6 @@ fn timeouts_in_place(usage: &RecipeUse) -> Vec<GeneralRemedy> {
          calls in a brief stall.",
         &[],
     )];
-    parts.push(("", &[RecipeTag::DeadConnection]));
     parts.extend(rediscovery(usage));
     parts
 }
