@@ -12,11 +12,11 @@ use rebound_trial::judge::{JUDGE_VERSION, TrialResult};
 use rebound_trial::measure::Trial;
 use serde::{Deserialize, Serialize};
 
-use crate::guess;
 use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 use crate::settings::{DrillCommand, RehearsalSettings};
+use crate::{estimate, guess};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
 #[derive(Serialize, Deserialize)]
@@ -168,6 +168,12 @@ pub fn run(
             }
             Ok(_) => {
                 let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, settings);
+                if settings.command == DrillCommand::Drill
+                    && let Some(outcome) = estimate::loss_without_volume(&positions[index], run)?
+                {
+                    return Ok(DrillRow { outcome });
+                }
+
                 let row = run(&positions[index])?;
                 let outcome = match settings.command {
                     DrillCommand::Drill => guess::doubt_pass(row, rehearsal, run)?,

@@ -83,7 +83,7 @@ pub enum RestartSource {
 }
 
 impl RestartSource {
-    fn of(plan: &Plan, index: usize) -> RestartSource {
+    pub(crate) fn of(plan: &Plan, index: usize) -> RestartSource {
         let config = &plan.nodes[index].config;
         let own = plan.written["nodes"][index]["config"].get("persistence");
         let persistence = own.unwrap_or(&plan.written["config"]["persistence"]);

@@ -13,6 +13,7 @@ pub mod advice;
 pub mod batch;
 #[doc(hidden)]
 pub mod cause;
+mod estimate;
 #[doc(hidden)]
 pub mod evidence;
 mod guess;

@@ -362,6 +362,20 @@ impl DrillOutcome {
         }
     }
 
+    /// Takes away the row's firm answer. A failure stays one.
+    pub(crate) fn doubt(&mut self, reason: &str) {
+        self.reason = Some(reason.to_owned());
+        if let Some(figures) = &mut self.figures {
+            figures.is_conclusive = false;
+        }
+
+        if self.result != Some(TrialResult::Failed) {
+            self.result = Some(TrialResult::Inconclusive);
+            self.summary = TrialResult::Inconclusive.word().to_owned();
+            self.short_summary.clone_from(&self.summary);
+        }
+    }
+
     /// Lists the checks that the guessed library failed, although they decide nothing in this row.
     pub fn keep_client_findings(&mut self, guessed: &DrillOutcome) {
         let client = Owner::Client.name();

@@ -354,6 +354,13 @@ impl ImportNotes {
         self.warnings.push(text.into());
     }
 
+    /// Warns that `message` holds for `subject`, unless that was said of another one.
+    pub(crate) fn warn_of_first(&mut self, subject: &str, message: &str) {
+        if self.mark_reported(message) {
+            self.warn(format!("{subject} {message}"));
+        }
+    }
+
     pub fn assume(&mut self, text: impl Into<String>) {
         self.assumptions.push(text.into());
     }

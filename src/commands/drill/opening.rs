@@ -95,12 +95,14 @@ pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) 
 
     // One typical setting shows whether the servers' settings were read, and one the Sentinels'.
     if let Some(input) = deployment.missing_source("save") {
-        let input = if deployment.platform.is_some() {
-            input
+        let (guess, input) = if deployment.platform.is_some() {
+            ("default settings", input)
+        } else if deployment.has_uncertain_start() {
+            ("the settings that the servers start with", "--cli")
         } else {
-            "valkey.conf"
+            ("default settings", "valkey.conf")
         };
-        guesses.push(("default settings".to_owned(), input));
+        guesses.push((guess.to_owned(), input));
     }
     if prepared.plan.sentinel.is_some()
         && let Some(input) = deployment.missing_source("down-after-milliseconds")

@@ -160,7 +160,8 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
             source: RestartSource::NoVolume,
             ..
         } => {
-            "give each server a persistent volume. That restarts it empty, so back up the data first"
+            "give each server a persistent volume, and keep an AOF on it. That restarts the server \
+             empty, so back up the data first"
         }
         Restart { .. }
         | StalePrimary

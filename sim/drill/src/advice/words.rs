@@ -220,7 +220,7 @@ impl DrillAdvice {
             "Rebound has no safe change to try for it.".to_owned()
         } else {
             format!(
-                "There was no safe gain of a fifth or more with {}.",
+                "It did not improve safely, and by at least 20%, with {}.",
                 self.tried_changes.join(", or with ")
             )
         }

@@ -180,6 +180,12 @@ impl ImportedDeployment {
         (is_modelled(name) && !is_read).then_some(self.settings_input())
     }
 
+    /// Returns whether a server gets its settings from a start script that was not fully understood.
+    pub fn has_uncertain_start(&self) -> bool {
+        let mut containers = self.servers().flat_map(|server| &server.container);
+        containers.any(|facts| facts.is_uncertain && facts.missing_file.is_none())
+    }
+
     /// Returns the input that shows the settings of the servers.
     pub fn settings_input(&self) -> &'static str {
         self.platform.map_or(

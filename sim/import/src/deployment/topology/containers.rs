@@ -293,6 +293,7 @@ pub fn nodes(
     );
     let order = replication_tree(&parents, primary);
     warn_of_others(&servers, &order, &names[primary], notes);
+    check_proxied_primaries(deployment, &servers, &order, notes);
 
     let node = |index: usize| ImportedNode {
         name: names[index].clone(),
@@ -384,6 +385,39 @@ fn warn_of_others(
             "The drill leaves out the servers that do not replicate {primary}: {others}. A replica \
              needs replicaof, which erases its own data, so first check that no client writes to it.",
         ));
+    }
+}
+
+/// Reports a proxy that lists a server of the replication tree `order`, and a primary outside it.
+/// Both pass any health check, so clients see two sets of data.
+fn check_proxied_primaries(
+    deployment: &ImportedDeployment,
+    servers: &[&ImportedSettings],
+    order: &[usize],
+    notes: &mut ImportNotes,
+) {
+    let Some(proxy) = &deployment.proxy else {
+        return;
+    };
+    let (inside, outside): (Vec<_>, Vec<_>) = proxy
+        .servers
+        .iter()
+        .filter_map(|(host, _)| Some((host, find_by_name(servers, host)?.0)))
+        .partition(|(_, index)| order.contains(index));
+    if inside.is_empty() {
+        return;
+    }
+
+    let primary = container_name(servers, order[0]);
+    for (host, index) in outside {
+        if !servers[index].is_replica() && !notes.is_ignored(host) {
+            notes.topology_problem(format!(
+                "The proxy leads to {primary} and {host}, which are both primaries with their own \
+                 data. Take {host} out of the proxy, and copy the keys that you need to {primary}. \
+                 Then give it replicaof, which erases its data, and list it again with a health \
+                 check that expects role:master. If it is a replica already, pass --ignore {host}."
+            ));
+        }
     }
 }
 

@@ -1,5 +1,7 @@
 //! Finds the processes that fail together, because they share a pod or an address.
 
+use std::net::IpAddr;
+
 use itertools::Itertools;
 
 use super::{DrillServers, ServerSections, ZONES};
@@ -22,6 +24,15 @@ fn find_crowded_host<'h>(hosts: &[&'h str], total: usize) -> Option<&'h str> {
             && !["0.0.0.0", "::"].contains(host)
             && hosts.iter().filter(|other| *other == host).count() > total.div_ceil(ZONES.len())
     })
+}
+
+/// Returns whether the `hosts` of the nodes, with the primary's first, show a single host.
+///
+/// Only processes of its own host reach a primary at a loopback address. A replica's name may be
+/// invented, so only another IP address speaks against that.
+fn are_on_one_host(hosts: &[&str]) -> bool {
+    let is_remote = |host: &&str| host.parse::<IpAddr>().is_ok() && !is_loopback(host);
+    is_loopback(hosts[0]) && !hosts.iter().any(is_remote)
 }
 
 impl DrillServers {
@@ -107,7 +118,13 @@ impl DrillServers {
     }
 
     fn declared_placement(&self) -> Option<HostPlacement> {
-        self.nodes[0].settings.container.as_ref()?.placement
+        let primary = &self.nodes[0];
+        if let Some(facts) = &primary.settings.container {
+            return facts.placement;
+        }
+
+        let hosts = self.nodes.iter().map(|node| host_in(&node.name));
+        are_on_one_host(&hosts.collect_vec()).then_some(HostPlacement::OneHost)
     }
 
     pub fn has_one_host(&self) -> bool {
@@ -117,9 +134,14 @@ impl DrillServers {
     /// States the placement for a drill that loses a host. One host for all is written as a zone, because
     /// the processes of a machine also share their loopback interface.
     pub fn assign_hosts(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
+        let has_containers = self.nodes[0].settings.container.is_some();
         let mut assume =
             |other, text| notes.assume_within("the placement", [Variation::Placement(other)], text);
         match (self.placement, self.declared_placement()) {
+            (None, Some(HostPlacement::OneHost)) if !has_containers => assume(
+                HostPlacement::SeparateHosts,
+                "The primary has a loopback address, so all processes are on one host (--placement).",
+            ),
             (None, Some(HostPlacement::OneHost)) => assume(
                 HostPlacement::SeparateHosts,
                 "All containers of the Compose file are on one host (--placement).",
@@ -174,6 +196,14 @@ impl DrillServers {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_primary_at_a_loopback_address_shares_its_host_unless_a_replica_is_elsewhere() {
+        assert!(are_on_one_host(&["127.0.0.1", "replica-1"]));
+        assert!(are_on_one_host(&["localhost", "::1"]));
+        assert!(!are_on_one_host(&["127.0.0.1", "10.0.0.2"]));
+        assert!(!are_on_one_host(&["db", "127.0.0.1"]));
+    }
 
     #[test]
     fn a_host_may_have_only_one_zones_share_of_the_sentinels() {

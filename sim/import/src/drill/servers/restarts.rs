@@ -285,10 +285,11 @@ pub(super) fn loses_identity(
             ),
         );
     } else if !facts.is_uncertain {
-        notes.warn(format!(
-            "{name} does not keep its sentinel.conf, so a Sentinel restarts afresh, with a new \
-             ID. Put the file in a persistent directory, and write it only if it is missing."
-        ));
+        notes.warn_of_first(
+            name,
+            "does not keep its sentinel.conf, so a Sentinel restarts afresh, with a new ID. Put \
+             each Sentinel's file in a persistent directory, and write it only if it is missing.",
+        );
     }
     !has_fixed_id
 }
