@@ -61,7 +61,7 @@ impl<'a> Executable<'a> {
     }
 
     /// Returns the name of the function that contains `address`.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     pub(crate) fn function_at(&self, address: u64) -> Option<&'a str> {
         let mut symbols = self.0.symbols().chain(self.0.dynamic_symbols());
         let symbol = symbols.find(|symbol| {

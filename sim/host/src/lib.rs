@@ -22,14 +22,14 @@
 
 #[doc(hidden)]
 pub mod build_release;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod call_logs;
 #[doc(hidden)]
 pub mod cluster_nodes;
 pub mod config_files;
 pub mod coverage;
 mod debug_info;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod hosted;
 pub mod info;
 mod program;
@@ -43,7 +43,7 @@ mod selection;
 #[doc(hidden)]
 pub mod server_log;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 use rebound_preload::mapping_base::MappingBase;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
@@ -56,16 +56,16 @@ pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinar
 /// run can begin or end afterwards.
 #[doc(hidden)]
 pub fn remove_run_directories_before_exit() {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     rebound_kernel::directory::remove_all_before_exit();
 }
 
 /// Returns whether this system's limits change the addresses of servers and programs.
 #[doc(hidden)]
 pub fn limits_change_addresses() -> bool {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     return MappingBase::of_children() == MappingBase::High;
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(virtual_time))]
     false
 }
 
@@ -76,9 +76,9 @@ impl ServerBinarySelection {
     /// If a program is missing, is no server or is statically linked, or if this platform is not
     /// Linux on x86-64.
     pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(virtual_time)]
         return hosted::VerifiedBinarySet::probe(self).map(rebound_sim::real::register);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(virtual_time))]
         Err(ServerError::new(format!(
             "--server {}, or leave out --server to use the model",
             unsupported_platform()
@@ -87,7 +87,7 @@ impl ServerBinarySelection {
 }
 
 /// Explains that a server or a program, which is the subject, cannot run on this platform.
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(virtual_time))]
 fn unsupported_platform() -> String {
     use std::env::consts::{ARCH, OS};
     format!(

@@ -191,7 +191,7 @@ pub fn field(fields: &[Resp], name: &str) -> Option<String> {
 }
 
 /// Returns the array that follows `name` in a flat list of names and values.
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 pub(crate) fn field_items<'a>(fields: &'a [Resp], name: &str) -> Option<&'a [Resp]> {
     let mut pairs = fields.chunks_exact(2);
     pairs.find(|pair| pair[0].text().as_deref() == Some(name))?[1].items()

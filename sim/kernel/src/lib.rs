@@ -13,6 +13,7 @@
 #![doc(hidden)]
 
 pub mod affinity;
+mod arch;
 mod calls;
 #[cfg(test)]
 mod comparison;

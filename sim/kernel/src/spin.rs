@@ -11,6 +11,7 @@ use std::os::unix::fs::FileExt;
 use rebound_preload::traced::{Registers, Tracee, TraceeStatus};
 use xxhash_rust::xxh3::Xxh3;
 
+use crate::arch;
 use crate::memory::ProcessMemory;
 use crate::procfs;
 
@@ -57,14 +58,8 @@ impl From<io::Error> for ProbeEnd {
 
 fn step(tracee: Tracee, memory: &ProcessMemory) -> Result<Registers, ProbeEnd> {
     let registers = tracee.registers()?;
-    let is_in_call = registers.orig_rax as i64 >= 0;
-    // `syscall` and `int3` need the transport, and `pushf` would show the trap flag.
-    if is_in_call
-        || matches!(
-            memory.read(registers.rip, 2).as_deref(),
-            Ok([0x0f, 0x05] | [0xcc | 0x9c, _])
-        )
-    {
+    let is_in_call = registers.call_number() >= 0;
+    if is_in_call || !arch::can_step(memory, registers.instruction_pointer) {
         return Err(ProbeEnd::Progressing);
     }
     let status = tracee.step()?;

@@ -7,7 +7,9 @@
 
 use core::cell::UnsafeCell;
 use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
-use core::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU8, AtomicU32, AtomicU64};
+use core::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, AtomicU64};
+
+use crate::arch::{self, AtomicCodeUnit, copy_shared_bytes};
 
 /// The maximum number of live threads in a server and its children.
 pub const MAX_THREADS: usize = 64;
@@ -20,7 +22,7 @@ pub const JOURNAL_BYTES: usize = 1 << 18;
 /// The capacity of [`SharedMemoryLayout::breakpoints`].
 pub const MAX_BREAKPOINTS: usize = 1 << 19;
 /// The size of `struct epoll_event`, in bytes.
-pub const EPOLL_EVENT_BYTES: usize = 12;
+pub const EPOLL_EVENT_BYTES: usize = arch::EPOLL_DATA_OFFSET + size_of::<u64>();
 /// The path under which a server sees its private directory.
 pub const DATA_DIRECTORY: &str = "/data";
 /// Set in the length of a journal entry that records a read.
@@ -145,26 +147,6 @@ impl HandOffFutex {
     }
 }
 
-/// Copies `count` bytes as if by a relaxed atomic load and store of each.
-///
-/// A plain copy would be a data race if another mapping of the same memory were in use. The
-/// compiler assumes nothing about these accesses, and the processor makes each byte atomic.
-///
-/// # Safety
-/// `from` must be valid for reading `count` bytes, and `to` for writing them.
-unsafe fn copy_shared_bytes(from: *const u8, to: *mut u8, count: usize) {
-    // SAFETY: The instruction touches only the two ranges, for which the caller vouches.
-    unsafe {
-        core::arch::asm!(
-            "rep movsb",
-            inout("rsi") from => _,
-            inout("rdi") to => _,
-            inout("rcx") count => _,
-            options(nostack, preserves_flags),
-        );
-    }
-}
-
 /// An append-only byte buffer in shared memory.
 ///
 /// Its users take turns. If they do not, they see wrong bytes, but every access stays in bounds
@@ -259,8 +241,8 @@ pub struct SharedFdFastPathState {
 pub struct SharedBreakpoint {
     /// Its distance from `aeMain`, in bytes.
     pub offset: AtomicI32,
-    /// The byte of code that it has replaced.
-    pub original: AtomicU8,
+    /// The code that it has replaced.
+    pub original: AtomicCodeUnit,
     /// True if a process has hit it.
     pub hit: AtomicBool,
 }

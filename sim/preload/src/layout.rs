@@ -3,33 +3,35 @@
 //! All of it lies in the range that Linux uses for position-independent executables, because the
 //! sanitizers leave that range to the program.
 
+use crate::arch;
+
 /// The memory that traced processes share. Linux puts nothing of a new process here.
-pub const SHARED_MEMORY: u64 = 0x5500_0000_0000;
+pub const SHARED_MEMORY: u64 = arch::BELOW_EXECUTABLES;
 /// The size of that memory.
 pub const SHARED_MEMORY_BYTES: u64 = 4 << 20;
 /// A position-independent executable, which its heap follows.
-pub const EXECUTABLE: u64 = 0x5555_0000_0000;
+pub const EXECUTABLE: u64 = arch::EXECUTABLES;
 /// The dynamic loader.
-pub const INTERPRETER: u64 = 0x555f_0000_0000;
+pub const INTERPRETER: u64 = EXECUTABLE + (40 << 30);
 /// Shared libraries.
 pub const LIBRARY_AREA: MappingArea = MappingArea {
-    start: 0x5560_0000_0000,
-    bytes: 0x10_0000_0000,
+    start: INTERPRETER + (4 << 30),
+    bytes: 64 << 30,
 };
 /// Large allocations, such as the stacks of threads.
 pub const ALLOCATION_AREA: MappingArea = MappingArea {
-    start: 0x5570_0000_0000,
-    bytes: 0xf0_0000_0000,
+    start: LIBRARY_AREA.range().end,
+    bytes: 960 << 30,
 };
 /// The end of the main thread's stack. Everything above it is reserved, so Linux places the
 /// remaining mappings downwards from the stack, and not from its random base.
-pub const CEILING: u64 = 0x5670_0000_0000;
+pub const CEILING: u64 = ALLOCATION_AREA.range().end + (64 << 30);
 /// The default size of the main thread's stack.
 pub const STACK_BYTES: u64 = 8 << 20;
 /// Under `ulimit -v`, the room above [`CEILING`] for the libraries that Linux itself loads.
 pub const HEADROOM_BYTES: u64 = 128 << 20;
 /// The end of the addresses that Linux gives a process by default.
-pub const USER_SPACE_END: u64 = 0x7fff_ffff_f000;
+pub const USER_SPACE_END: u64 = arch::USER_SPACE_END;
 
 pub(crate) const HUGE_PAGE_BYTES: u64 = 2 << 20;
 
@@ -45,7 +47,7 @@ pub struct MappingArea {
 
 impl MappingArea {
     /// Returns its addresses.
-    pub fn range(self) -> core::ops::Range<u64> {
+    pub const fn range(self) -> core::ops::Range<u64> {
         self.start..self.start + self.bytes
     }
 

@@ -11,9 +11,20 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![cfg_attr(preload, no_std)]
 
+/// Defines constants of one type.
+macro_rules! constants {
+    ($type:ty: $($name:ident = $value:expr),* $(,)?) => {
+        $(pub(crate) const $name: $type = $value;)*
+    };
+}
+
 pub mod abi;
+#[doc(hidden)]
+pub mod arch;
 #[cfg(not(preload))]
 mod channel;
+#[cfg(not(preload))]
+mod clock_page;
 #[cfg(preload)]
 mod guest;
 #[doc(hidden)]

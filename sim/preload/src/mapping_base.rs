@@ -2,7 +2,7 @@
 //!
 //! Such a process cannot reserve everything above [`CEILING`]. Without randomization, however, the
 //! base of its mappings lies one stack limit below the end of user space (`mmap_base` in
-//! `arch/x86/mm/mmap.c` of Linux). A huge stack limit therefore brings the base near the ceiling.
+//! Linux). A huge stack limit therefore brings the base near the ceiling.
 
 use crate::layout::{CEILING, HEADROOM_BYTES, STACK_BYTES, USER_SPACE_END};
 use crate::syscall::{self as sys, syscall};

@@ -2,6 +2,7 @@
 
 #![allow(dead_code, reason = "the guest and the simulator each use a subset")]
 
+use crate::arch::ELF_MACHINE;
 use crate::layout::HUGE_PAGE_BYTES;
 use crate::syscall::{MMAP, PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
 
@@ -28,7 +29,8 @@ const ARCHITECTURE: u32 = 4;
 const INSTRUCTION_POINTER: u32 = 8;
 const FIRST_ARGUMENT: u32 = 16;
 
-const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+/// The native interface, with the flags for 64 bits and little-endian.
+const AUDIT_ARCH: u32 = 0xc000_0000 | ELF_MACHINE as u32;
 
 /// `struct sock_filter`: opcode, instructions to skip if true and if false, operand.
 #[derive(Copy, Clone)]
@@ -50,7 +52,7 @@ impl SeccompFilter {
         };
         empty.with([
             BpfInstruction(LOAD, 0, 0, ARCHITECTURE),
-            BpfInstruction(JUMP_IF_EQUAL, 1, 0, AUDIT_ARCH_X86_64),
+            BpfInstruction(JUMP_IF_EQUAL, 1, 0, AUDIT_ARCH),
             BpfInstruction(RETURN, 0, 0, KILL_PROCESS),
         ])
     }

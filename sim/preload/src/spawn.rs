@@ -224,7 +224,7 @@ pub(crate) fn inherit<const N: usize>(descriptors: [(BorrowedFd<'_>, u64); N]) -
     for (copy, target) in copies {
         // SAFETY: The child has its own descriptor table and is about to `exec`, so nothing uses
         // the replaced descriptor.
-        checked(unsafe { syscall(sys::DUP2, [checked(copy)?, target]) })?;
+        checked(unsafe { syscall(sys::DUP3, [checked(copy)?, target]) })?;
     }
     Ok(())
 }

@@ -88,7 +88,7 @@ impl WatchedFile {
 /// The lines of a [`LineSelection`] that have code in one binary.
 #[derive(Debug)]
 #[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
+    not(virtual_time),
     allow(dead_code, reason = "no server runs on this platform")
 )]
 pub struct WatchedLines {

@@ -4,19 +4,16 @@
 //! the caller gives it turns and inputs, and carries out its [`ProgramOutput`].
 
 mod command;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod export;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod history;
 mod listener;
-#[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64")),
-    path = "unavailable.rs"
-)]
+#[cfg_attr(not(virtual_time), path = "unavailable.rs")]
 mod machine;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod output_lines;
-#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(test, virtual_time))]
 mod tests;
 
 use std::fmt;
@@ -63,7 +60,7 @@ pub struct ProgramMachineOptions {
     /// a busy one.
     pub is_self_contained: bool,
     /// Replaces the caller's directories and account.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     pub container: Option<rebound_kernel::container::ContainerView>,
 }
 
@@ -81,7 +78,7 @@ impl ProgramMachineOptions {
             volume: None,
             intercepts_servers: false,
             is_self_contained: false,
-            #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+            #[cfg(virtual_time)]
             container: None,
         }
     }

@@ -4,13 +4,13 @@ use std::os::fd::RawFd;
 use std::path::Path;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::futex::FutexWaiter;
 use super::log::CallLog;
 use super::machine::{MACHINE_MEMORY_BYTES, ResourceLimits};
 use super::time::{NEVER, simulated_time};
 use super::{CallDisposition, CallResult, SUCCESS, returning};
+use crate::arch::Sysno;
 use crate::entropy::SeededEntropy;
 use crate::error::{CallError, KernelError, unsupported};
 use crate::files::{AttachmentId, FileId, OpenFileTable, SocketCredentials, WRITABLE};

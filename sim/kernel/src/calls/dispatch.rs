@@ -1,8 +1,7 @@
 //! Finds the handler of a system call, and gives it typed arguments.
 
-use syscalls::Sysno;
-
 use super::{CallResult, Caller};
+use crate::arch::Sysno;
 use crate::error::{CallError, unsupported};
 use crate::support::{self, Support};
 
@@ -34,7 +33,7 @@ pub(crate) struct CallHandler<C> {
 macro_rules! system_calls {
     ($caller:ident: $kind:ty; $($name:ident($($parameter:ident $(: $type:ty)?),*) => $serve:expr,)*) => {
         vec![$($crate::calls::CallHandler {
-            number: syscalls::Sysno::$name,
+            number: $crate::arch::Sysno::$name,
             parameters: &[$(stringify!($parameter)),*],
             serve: |$caller: &mut $kind, [$($parameter,)* ..]| {
                 // Not every handler needs the caller.

@@ -6,9 +6,9 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 
 use rebound_engine::Time;
-use syscalls::Sysno;
 
 use super::{CallDisposition, CallResult};
+use crate::arch::Sysno;
 use crate::error::{CallError, KernelError};
 
 /// The destination of one machine's log. The log has no paths and no data, which may be secret.

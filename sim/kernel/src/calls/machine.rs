@@ -2,6 +2,7 @@
 //! programs send them over the network.
 
 use std::collections::BTreeMap;
+use std::env::consts::ARCH;
 use std::os::unix::ffi::OsStrExt;
 
 use rebound_preload::abi::MAX_FDS;
@@ -89,7 +90,7 @@ fn exchange_limit(
 
 /// Returns a `struct utsname`.
 fn utsname_struct(host_name: &str) -> Vec<u8> {
-    let fields = ["Linux", host_name, "6.1.0", "#1", "x86_64", "(none)"];
+    let fields = ["Linux", host_name, "6.1.0", "#1", ARCH, "(none)"];
     (fields
         .iter()
         .flat_map(|field| field.bytes().take(64).chain([0; 65]).take(65)))

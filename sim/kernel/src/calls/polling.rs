@@ -3,6 +3,7 @@
 use std::os::fd::RawFd;
 
 use rebound_preload::abi::MAX_FDS;
+use rebound_preload::arch::EPOLL_DATA_OFFSET;
 use rustix::io::Errno;
 
 use self::PollTimeout::{Constant, Millis, Updated};
@@ -198,7 +199,9 @@ fn epoll_ctl(
         (libc::EPOLL_CTL_DEL, true) => None,
         _ if caller.files().encloses(file, epoll) => return Err(Errno::LOOP.into()),
         (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {
-            let [data] = caller.memory().read_words(event + 4)?;
+            let [data] = caller
+                .memory()
+                .read_words(event + EPOLL_DATA_OFFSET as u64)?;
             Some((caller.memory().read_u32(event)?, data))
         }
         _ => return Err(Errno::INVAL.into()),
@@ -226,8 +229,7 @@ fn epoll_wait(
     let mut bytes = Vec::new();
     for (fd, interest) in &ready {
         caller.files().mark_reported(epoll, *fd);
-        bytes.extend(interest.events.to_le_bytes());
-        bytes.extend(interest.data.to_le_bytes());
+        bytes.extend(interest.to_event());
     }
     caller.memory().write(to, &bytes)?;
     returning(ready.len() as i64)

@@ -1,5 +1,8 @@
 //! Epoll instances: their interest lists and ready lists.
 
+use rebound_preload::abi::EPOLL_EVENT_BYTES;
+use rebound_preload::arch::EPOLL_DATA_OFFSET;
+
 use super::{EmulatedFileKind, FileId, OpenFileTable};
 
 /// A descriptor's entry in the interest list of an epoll instance.
@@ -10,6 +13,16 @@ pub(crate) struct EpollInterest {
     pub(crate) data: u64,
     /// True if the descriptor is on the ready list.
     pub(crate) listed: bool,
+}
+
+impl EpollInterest {
+    /// Returns its `struct epoll_event`.
+    pub(crate) fn to_event(self) -> [u8; EPOLL_EVENT_BYTES] {
+        let mut event = [0; EPOLL_EVENT_BYTES];
+        event[..4].copy_from_slice(&self.events.to_le_bytes());
+        event[EPOLL_DATA_OFFSET..].copy_from_slice(&self.data.to_le_bytes());
+        event
+    }
 }
 
 /// An epoll instance.

@@ -15,10 +15,10 @@ use rebound_preload::layout::{
     ALLOCATION_AREA, CEILING, EXECUTABLE, HEADROOM_BYTES, INTERPRETER, SHARED_MEMORY,
     SHARED_MEMORY_BYTES, STACK_BYTES, USER_SPACE_END,
 };
-use syscalls::Sysno;
 
 use self::elf::{ElfImage, ElfSegment};
 use self::stack::InitialStack;
+use crate::arch::Sysno;
 use crate::error::{KernelError, MissingPrerequisite};
 use crate::memory::{Address, ProcessMemory, words_to_bytes};
 use crate::procfs;
@@ -196,7 +196,10 @@ impl ProgramLoader<'_> {
     /// Maps the ELF file that the C string `path` names, at `base` if it is position-independent.
     fn map_image(&mut self, path: &[u8], base: Address) -> Result<ElfImage, KernelError> {
         self.write(SCRATCH, path)?;
-        let fd = self.call(Sysno::open, &[SCRATCH, libc::O_RDONLY as u64])?;
+        let fd = self.call(
+            Sysno::openat,
+            &[libc::AT_FDCWD as u64, SCRATCH, libc::O_RDONLY as u64],
+        )?;
         let image = File::open(format!("/proc/{}/fd/{fd}", self.real_pid))
             .and_then(|file| ElfImage::read(&file, base))
             .map_err(KernelError::Spawn)?;

@@ -1,5 +1,6 @@
-//! The stack of a new process, as the System V ABI for x86-64 defines it.
+//! The stack of a new process, as the System V ABI defines it.
 
+use std::env::consts::ARCH;
 use std::ops::Range;
 use std::{fs, io};
 
@@ -12,7 +13,6 @@ use crate::memory::{Address, words_to_bytes};
 /// The strings and the vectors each take a multiple of this size, so that the length of a path or of
 /// the environment does not move the program's stack frames.
 const BLOCK_BYTES: u64 = 64 << 10;
-const PLATFORM: &[u8] = b"x86_64\0";
 
 /// The contents of a new stack, and their addresses.
 pub(super) struct InitialStack {
@@ -46,11 +46,12 @@ impl InitialStack {
 
         // The strings are at the top of the stack.
         let program = [values.program, b"\0"].concat();
+        let platform = [ARCH.as_bytes(), b"\0"].concat();
         let parts = [
             &argument_text,
             &environment_text,
             &program,
-            PLATFORM,
+            &platform,
             values.random_bytes,
         ];
         let strings = parts.concat();

@@ -2,6 +2,8 @@
 
 use std::sync::atomic::Ordering::Relaxed;
 
+use rebound_preload::arch::BREAKPOINT;
+
 use super::EmulatedKernel;
 
 impl EmulatedKernel {
@@ -17,7 +19,6 @@ impl EmulatedKernel {
     /// Returns whether the breakpoint at `index` has been hit, and if so sets it again in the server.
     /// No thread may be running.
     pub fn take_breakpoint_hit(&self, index: usize) -> bool {
-        const INT3: u8 = 0xcc;
         let breakpoint = &self.channel.breakpoints[index];
         let was_hit = breakpoint.hit.swap(false, Relaxed);
         if was_hit && let Some(server) = self.processes.get(&self.server_pid) {
@@ -25,7 +26,7 @@ impl EmulatedKernel {
                 .code_address
                 .wrapping_add_signed(breakpoint.offset.load(Relaxed).into());
             // The write fails only if the process has ended, and then it needs no breakpoint.
-            let _ = server.memory.write(address, &[INT3]);
+            let _ = server.memory.write(address, &BREAKPOINT.to_le_bytes());
         }
         was_hit
     }

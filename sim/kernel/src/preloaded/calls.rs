@@ -7,11 +7,11 @@ use std::sync::atomic::Ordering::Relaxed;
 use rebound_engine::Duration;
 use rebound_preload::abi::request;
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::process::SandboxedServerProcess;
 use super::scheduler::{SuspendedThread, ThreadWait};
 use super::{Delays, EmulatedKernel, ServerDiskOrLogEvent};
+use crate::arch::{self, Sysno};
 use crate::calls::descriptors::open_emulated;
 use crate::calls::polling::{PollTimeout, epoll_at};
 use crate::calls::time::NEVER;
@@ -65,12 +65,13 @@ impl EmulatedKernel {
     /// suspended or has ended.
     pub(super) fn serve(&mut self, delays: Delays<'_>) -> Result<Option<i64>, KernelError> {
         let call = self.thread().call;
+        // The numbers of requests lie above those of Linux.
+        let system_call = arch::call_of(call.number as i64);
         // An I/O thread reads what the main thread has polled, so a thread switch keeps the read-ahead.
-        if call.number != request::PREEMPTED && call.number != Sysno::futex as u64 {
+        if call.number != request::PREEMPTED && system_call != Some(Sysno::futex) {
             self.end_read_ahead();
         }
-        // The numbers of requests lie above those of Linux.
-        let result = match Sysno::new(call.number as usize) {
+        let result = match system_call {
             Some(number) => self.serve_system_call(number, call.arguments, delays),
             None => self.serve_request(self.current_pid, call, delays),
         };
@@ -112,7 +113,7 @@ impl EmulatedKernel {
                 self.log(&self.memory().gather(&buffers, 0)?, delays)
             }
             // This ends the turn, and its result goes through the guest's cache.
-            (Sysno::epoll_wait, fd) => {
+            (Sysno::epoll_pwait, fd) => {
                 let wait = ThreadWait::Epoll(epoll_at(self, fd)?);
                 Ok(self.suspend(wait, PollTimeout::Millis(timeout as i32).deadline(self)?))
             }

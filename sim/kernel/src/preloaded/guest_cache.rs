@@ -5,10 +5,10 @@
 use std::sync::atomic::Ordering::Relaxed;
 
 use rebound_preload::abi::{EPOLL_EVENT_BYTES, JOURNAL_EPOLL, JOURNAL_FILE, JOURNAL_READ};
-use syscalls::Sysno;
 
 use super::EmulatedKernel;
 use super::calls::Syscall;
+use crate::arch::Sysno;
 use crate::calls::{Caller, returning};
 use crate::error::KernelError;
 use crate::files::{FileId, encode_address};
@@ -58,8 +58,7 @@ impl EmulatedKernel {
         let capacity = (call.arguments[2] as u32 as usize).min(events.free() / EPOLL_EVENT_BYTES);
         for (fd, interest) in ready.iter().take(capacity) {
             self.files.consume_edge(epoll, *fd);
-            events.append(&interest.events.to_le_bytes());
-            events.append(&interest.data.to_le_bytes());
+            events.append(&interest.to_event());
 
             // Either all that a read can return is copied or nothing, so that the cache never
             // changes the length of a read.

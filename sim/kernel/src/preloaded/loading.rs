@@ -10,6 +10,7 @@ use rebound_preload::mapping_base::MappingBase;
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
 use super::{EmulatedKernel, process};
+use crate::arch;
 use crate::entropy::SeededEntropy;
 use crate::error::{KernelError, ProcessExit};
 use crate::loader::{self, AuxiliaryValues};
@@ -47,7 +48,7 @@ impl EmulatedKernel {
             address_salt,
             STACK_BYTES,
             &mut |number, arguments| {
-                self.instruct_guest(number.id() as u64, &arguments);
+                self.instruct_guest(arch::number_of(number), &arguments);
                 let [_, result, ..] = self.await_request(LOADING, directory)?;
                 Ok(result as i64)
             },

@@ -6,10 +6,10 @@ use rebound_engine::Time;
 use rebound_preload::abi::{HandOffFutex, MAX_THREADS, RESTART, request};
 use rustix::io::Errno;
 use rustix::thread::{futex, sched_yield};
-use syscalls::Sysno;
 
 use super::calls::Syscall;
 use super::{Delays, EmulatedKernel, process};
+use crate::arch::Sysno;
 use crate::calls::time::{NEVER, UPTIME};
 use crate::calls::{BlockedCallProgress, CallDisposition, Caller, returning};
 use crate::error::{KernelError, ProcessExit, errno_result};

@@ -8,9 +8,9 @@ mod table;
 use std::sync::LazyLock;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 pub use self::table::TABLE;
+use crate::arch::{self, Sysno};
 use crate::error::CallError;
 
 /// The treatment of an entry of the table.
@@ -107,7 +107,7 @@ pub(crate) fn of_call(number: Sysno) -> Option<Support> {
 pub(crate) fn absent_calls() -> Vec<u64> {
     let absent =
         Sysno::iter().filter(|number| of_call(*number) == Some(Support::Absent(Errno::NOSYS)));
-    absent.map(|number| number.id() as u64).collect()
+    absent.filter_map(arch::find_number).collect()
 }
 
 /// Passes each entry that a call uses to `visit`. Fails at the first that the table lacks.

@@ -1,11 +1,11 @@
 //! The table of system calls, flags and options. `docs/appendix/system-calls.md` is made from it.
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::Selector::{Bits, Number, SocketOption, Value};
 use super::Support::{Absent, Approximate, Exact};
 use super::{SupportRow, SupportSection, socket_option_key};
+use crate::arch::Sysno;
 
 /// The constants of `libc`, and those that it lacks.
 mod constants {

@@ -4,12 +4,12 @@ use std::os::fd::RawFd;
 use std::path::Path;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::descriptors::DescriptorTarget;
 use super::signals::QueuedSignal;
 use super::threads::TracedThreadState;
 use super::{TracedKernel, TracedOutput};
+use crate::arch::Sysno;
 use crate::calls::futex::FutexWaiter;
 use crate::calls::log::CallLog;
 use crate::calls::machine::{MACHINE_MEMORY_BYTES, ResourceLimits};
@@ -144,7 +144,7 @@ impl Caller for TracedKernel {
                 if self.process().signal_actions.restarts_calls(signal)
                     && matches!(self.progress().deadline, None | Some(NEVER)) =>
             {
-                returning(self.thread().rewind_call())
+                returning(self.thread().registers.rewind_call())
             }
             _ => self.block(event),
         }

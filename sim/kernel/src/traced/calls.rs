@@ -3,12 +3,12 @@
 use std::sync::LazyLock;
 
 use rebound_preload::layout::{ALLOCATION_AREA, LIBRARY_AREA};
-use syscalls::Sysno;
 
 use super::{
     TracedKernel, credentials, descriptors, filesystem, processes, shared_segments, signals,
     timers, waiting,
 };
+use crate::arch::{self, Sysno};
 use crate::calls::{
     CallHandler, CallResult, Caller, HandlerTable, PASS_TO_LINUX, SUCCESS, returning, system_calls,
 };
@@ -48,9 +48,9 @@ impl TracedKernel {
             return returning(length as i64);
         }
         let registers = self.thread().registers;
-        match Sysno::new(registers.orig_rax as usize) {
+        match arch::call_of(registers.call_number()) {
             Some(number) => HANDLERS.serve(self, number, registers.arguments()),
-            None => unsupported(format!("number {}", registers.orig_rax)),
+            None => unsupported(format!("number {}", registers.call_number())),
         }
     }
 
@@ -99,8 +99,11 @@ mod tests {
     #[test]
     fn the_table_lists_exactly_the_calls_that_are_served() {
         for number in Sysno::iter() {
+            let Some(real_number) = arch::find_number(number) else {
+                continue;
+            };
             let is_served =
-                HANDLERS.get(number).is_some() || UNTRAPPED_CALLS.contains(&(number.id() as u64));
+                HANDLERS.get(number).is_some() || UNTRAPPED_CALLS.contains(&real_number);
             let is_listed = matches!(
                 support::of_call(number),
                 Some(Support::Exact | Support::Approximate(_))

@@ -6,11 +6,11 @@
 use std::os::fd::RawFd;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::TracedKernel;
 use super::filesystem::OpenRealFile;
 use super::timers::KernelTimerId;
+use crate::arch::Sysno;
 use crate::calls::time::SECOND;
 use crate::calls::{
     AwaitedKernelEvent, CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning,

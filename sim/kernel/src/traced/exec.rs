@@ -12,20 +12,21 @@ use rebound_preload::layout::{SHARED_MEMORY, SHARED_MEMORY_BYTES};
 use rebound_preload::traced::{Registers, TraceeStatus, VirtualClockImage};
 use rustix::fs::{Access, MemfdFlags, access, memfd_create};
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::filesystem::{LastSymlink, OverlayFileSystem};
 use super::threads::TracedThreadState;
 use super::timers::KernelTimerId;
 use super::tracer::unexpected_stop;
 use super::{ProcessChange, TracedKernel, TracedOutput};
+use crate::arch::{self, Sysno};
 use crate::calls::{CallDisposition, CallResult, Caller};
 use crate::error::KernelError;
 use crate::loader::{self, AuxiliaryValues};
 use crate::memory::{Address, ProcessMemory, words_to_bytes};
 
 const SCRATCH_ADDRESS: u64 = SHARED_MEMORY + VirtualClockImage::BYTES;
-const SYSCALL_THEN_BREAKPOINT: &[u8] = &[0x0f, 0x05, 0xcc];
+/// The address of a system call instruction that a breakpoint follows.
+pub(super) const CALL_STUB: Address = SHARED_MEMORY + VirtualClockImage::CALL_STUB;
 
 /// The memory that all processes of a machine map: the vDSO, its clock, and scratch space for the
 /// arguments of rewritten calls.
@@ -239,20 +240,20 @@ impl TracedKernel {
         Ok(())
     }
 
-    /// Moves an image that has not run yet to fixed addresses, and traps its `cpuid`.
+    /// Moves an image that has not run yet to fixed addresses, and hides the processor's randomness.
     pub(super) fn prepare_image(
         &mut self,
         program: &Path,
         executable: PathBuf,
     ) -> Result<(), KernelError> {
-        const ARCH_SET_CPUID: u64 = 0x1012;
         let tracee = self.thread().tracee;
         let mut registers = tracee.registers()?;
         self.map_shared_memory(registers)?;
         // The loader may unmap the entry point.
-        registers.rip = self.shared.stage_string(SYSCALL_THEN_BREAKPOINT)?;
-        // Unless `cpuid` traps, the program can discover `RDRAND`, which no seed controls.
-        self.exposes_rdrand |= self.inject(registers, Sysno::arch_prctl, [ARCH_SET_CPUID, 0])? < 0;
+        registers.instruction_pointer = CALL_STUB;
+        if let Some((call, arguments)) = arch::HIDE_RANDOM_INSTRUCTIONS {
+            self.exposes_rdrand |= self.inject(registers, call, arguments)? < 0;
+        }
 
         let values = AuxiliaryValues {
             program: program.as_os_str().as_bytes(),
@@ -267,8 +268,8 @@ impl TracedKernel {
             self.process().limits.stack_bytes(),
             &mut |number, arguments| self.inject(registers, number, arguments),
         )?;
-        registers.rip = entry.instruction;
-        registers.rsp = entry.stack;
+        registers.instruction_pointer = entry.instruction;
+        registers.stack_pointer = entry.stack;
         tracee.set_registers(&registers)?;
 
         let process = self.process_mut();
@@ -288,13 +289,25 @@ impl TracedKernel {
             self.shared.file.as_raw_fd()
         );
         // The loader builds a new stack, and does not read the vectors of this one.
-        let path_address = entry.rsp;
+        let path_address = entry.stack_pointer;
         self.memory().write(path_address, path.as_bytes())?;
-        self.memory().write(entry.rip, SYSCALL_THEN_BREAKPOINT)?;
+        self.memory().write(
+            entry.instruction_pointer,
+            &VirtualClockImage::call_stub_code(),
+        )?;
         let mut call = |number: Sysno, arguments: [u64; 5]| {
             loader::require_success(number, self.inject(entry, number, arguments)?)
         };
-        let fd = call(Sysno::open, [path_address, libc::O_RDWR as u64, 0, 0, 0])?;
+        let fd = call(
+            Sysno::openat,
+            [
+                libc::AT_FDCWD as u64,
+                path_address,
+                libc::O_RDWR as u64,
+                0,
+                0,
+            ],
+        )?;
         call(
             Sysno::mmap,
             [
@@ -308,7 +321,7 @@ impl TracedKernel {
         call(Sysno::close, [fd, 0, 0, 0, 0]).map(drop)
     }
 
-    /// Makes a call through the [`SYSCALL_THEN_BREAKPOINT`] that `entry` points to.
+    /// Makes a call through the copy of [`CALL_STUB`] that `entry` points to.
     fn inject<const N: usize>(
         &mut self,
         entry: Registers,
@@ -316,7 +329,7 @@ impl TracedKernel {
         arguments: [u64; N],
     ) -> Result<i64, KernelError> {
         let tracee = self.thread().tracee;
-        tracee.set_registers(&entry.with_call(number.id() as u64, arguments))?;
+        tracee.set_registers(&entry.with_call(arch::number_of(number), arguments))?;
         let mut status = TraceeStatus::CallEntry;
         while status == TraceeStatus::CallEntry {
             status = self.tracer.resume(tracee, 0)?;
@@ -324,6 +337,6 @@ impl TracedKernel {
         if status != TraceeStatus::Signal(libc::SIGTRAP) {
             return Err(unexpected_stop(status));
         }
-        Ok(tracee.registers()?.rax as i64)
+        Ok(tracee.registers()?.result())
     }
 }

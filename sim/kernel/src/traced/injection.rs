@@ -2,10 +2,10 @@
 
 use rebound_preload::traced::TraceeStatus;
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::TracedKernel;
 use super::tracer::unexpected_stop;
+use crate::arch::{self, Sysno};
 use crate::error::{CallError, KernelError};
 
 impl TracedKernel {
@@ -17,11 +17,13 @@ impl TracedKernel {
     ) -> Result<TraceeStatus, KernelError> {
         let thread = self.thread();
         let tracee = thread.tracee;
-        let call = thread.registers.with_call(number.id() as u64, arguments);
+        let call = thread
+            .registers
+            .with_call(arch::number_of(number), arguments);
         if std::mem::replace(&mut thread.has_left_call, true) {
             // The filter need not trap `call`, so the thread enters one that it does trap.
             self.tracer
-                .enter_call_again(tracee, call.with_call(Sysno::getpid.id() as u64, []))?;
+                .enter_call_again(tracee, call.with_call(arch::number_of(Sysno::getpid), []))?;
         }
         self.tracer.start_call(tracee, &call)
     }
@@ -31,7 +33,7 @@ impl TracedKernel {
         if status != TraceeStatus::CallExit {
             return Err(unexpected_stop(status).into());
         }
-        match self.thread().tracee.registers()?.rax as i64 {
+        match self.thread().tracee.registers()?.result() {
             error @ -4_095..0 => Err(Errno::from_raw_os_error(-error as i32).into()),
             result => Ok(result),
         }

@@ -6,7 +6,6 @@ use std::path::PathBuf;
 
 use rebound_preload::traced::{Tracee, TraceeStatus};
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::descriptors::DescriptorTarget;
 use super::signals::{QueuedSignal, SignalActions};
@@ -14,6 +13,7 @@ use super::substitution::ImageRole;
 use super::threads::{TracedThread, TracedThreadState};
 use super::timers::KernelTimerId;
 use super::{ProcessChange, TracedKernel, TracedOutput, WORKING_DIRECTORY};
+use crate::arch::{self, Sysno};
 use crate::calls::machine::ResourceLimits;
 use crate::calls::time::simulated_time;
 use crate::calls::{
@@ -42,7 +42,8 @@ pub(super) fn handlers() -> Vec<CallHandler<TracedKernel>> {
             kernel.thread().clear_child_tid = address;
             returning(kernel.current_tid)
         },
-        clone(flags, stack, parent_tid, child_tid, tls) => {
+        clone(flags, stack, parent_tid, fourth, fifth) => {
+            let [child_tid, tls] = arch::reorder_clone_arguments([fourth, fifth]);
             kernel.clone_task(flags, [stack, parent_tid, child_tid, tls])
         },
         fork() => kernel.clone_task(0, [0; 4]),
@@ -225,8 +226,9 @@ impl TracedKernel {
 
         // `CLONE_PARENT` makes each real process a child of the simulator, which reaps it.
         let real_flags = flags & !EMULATED_FLAGS | if is_thread { 0 } else { libc::CLONE_PARENT };
+        let [fourth, fifth] = arch::reorder_clone_arguments([child_tid, tls]);
         let status =
-            self.start_on_linux(Sysno::clone, [real_flags as u64, stack, 0, child_tid, tls])?;
+            self.start_on_linux(Sysno::clone, [real_flags as u64, stack, 0, fourth, fifth])?;
         if status != TraceeStatus::Cloned {
             return self.result_from_linux(status).map(CallDisposition::Return);
         }
@@ -249,7 +251,7 @@ impl TracedKernel {
         thread.clear_child_tid = address_if(libc::CLONE_CHILD_CLEARTID, child_tid);
         thread.registers = tracee
             .registers()?
-            .with_call(call.orig_rax, call.arguments());
+            .with_call(call.call_number() as u64, call.arguments());
         thread.finish_call(0)?;
 
         let child_memory = &self.processes[&thread.pid].memory;

@@ -2,11 +2,11 @@
 
 use rebound_engine::Time;
 use rebound_preload::traced::{Tracee, TraceeStatus};
-use syscalls::Sysno;
 
 use super::threads::{TracedThread, TracedThreadState};
 use super::tracer::unexpected_stop;
 use super::{TracedKernel, TracedOutput};
+use crate::arch::{self, Sysno};
 use crate::calls::time::{NEVER, UPTIME};
 use crate::calls::{AwaitedKernelEvent, BlockedCallProgress, CallDisposition, Caller};
 use crate::error::{CallError, KernelError, errno_result};
@@ -142,7 +142,7 @@ impl TracedKernel {
 
         // The calls that load code must not count, because their number varies between installations.
         let is_noticeable = matches!(
-            Sysno::new(thread.registers.orig_rax as usize),
+            arch::call_of(thread.registers.call_number()),
             Some(
                 Sysno::write
                     | Sysno::writev
@@ -151,7 +151,7 @@ impl TracedKernel {
                     | Sysno::recvfrom
                     | Sysno::futex
                     | Sysno::kill
-                    | Sysno::rename
+                    | arch::RENAME
                     | Sysno::fsync
                     | Sysno::fdatasync
             )
@@ -246,7 +246,7 @@ impl TracedKernel {
             .yield_after(self.schedule.readings_per_switch);
 
         for traps in 0.. {
-            // A loop that polls `rdtsc` yields as one that polls the clock does.
+            // A loop that polls the processor's counter yields as one that polls the clock does.
             if traps >= self.schedule.readings_per_switch && signal == 0 && self.clock() > start {
                 self.shared
                     .clock
@@ -297,10 +297,10 @@ impl TracedKernel {
         thread.has_left_call = false;
         thread.spins = 0;
 
-        let charged = match Sysno::new(registers.orig_rax as usize) {
+        let charged = match arch::call_of(registers.call_number()) {
             // A server polls like this between two slices of a busy script. At the usual cost, a
             // test that waits for 200 ms would compute for many real seconds.
-            Some(Sysno::epoll_wait)
+            Some(arch::EPOLL_WAIT)
                 if registers.arguments()[3] as i32 == 0 && self.is_in_server() =>
             {
                 Sysno::sched_yield
@@ -325,7 +325,7 @@ impl TracedKernel {
             Ok(CallDisposition::Yield(result)) => (result, true),
             // Linux has executed another call in place of this one, so the thread must repeat it.
             Ok(CallDisposition::PassToLinux) if self.thread().has_left_call => {
-                (self.thread().rewind_call(), false)
+                (self.thread().registers.rewind_call(), false)
             }
             Ok(CallDisposition::PassToLinux) if !self.is_preempted() && self.clock() < end => {
                 return Ok(true);

@@ -7,10 +7,10 @@ use std::os::fd::AsRawFd;
 use rebound_preload::layout::LIBRARY_AREA;
 use rustix::fs::{MemfdFlags, memfd_create};
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::TracedKernel;
 use super::processes::TracedProcess;
+use crate::arch::Sysno;
 use crate::calls::{CallHandler, CallResult, Caller, SUCCESS, returning, system_calls};
 use crate::error::{CallError, unsupported};
 use crate::memory::{Address, words_to_bytes};
@@ -148,7 +148,9 @@ impl TracedKernel {
         };
 
         let path = self.shared.stage_string(link.as_bytes())?;
-        let fd = self.execute_on_linux(Sysno::open, [path, access as u64])? as u64;
+        let fd = self
+            .execute_on_linux(Sysno::openat, [libc::AT_FDCWD as u64, path, access as u64])?
+            as u64;
         let mapped = self.execute_on_linux(
             Sysno::mmap,
             [address, size, protection as u64, sharing as u64, fd, 0],

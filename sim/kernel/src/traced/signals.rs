@@ -7,11 +7,12 @@ use std::io;
 use std::os::fd::RawFd;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::TracedKernel;
+use super::exec::CALL_STUB;
 use super::processes::selects;
 use super::threads::{TracedThread, TracedThreadState};
+use crate::arch::{self, Sysno};
 use crate::calls::time::read_deadline;
 use crate::calls::{
     AwaitedKernelEvent, CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning,
@@ -446,18 +447,15 @@ impl TracedKernel {
 
     /// Makes the current thread, which is stopped at a fault, install its `SIGSEGV` handler again.
     fn restore_fault_action(&mut self) -> Result<(), KernelError> {
-        const SYSCALL_INSTRUCTION: &[u8] = &[0x0f, 0x05];
         let action = words_to_bytes(&self.process().signal_actions.fault_action);
-        let address = self
-            .shared
-            .stage_string(&[&action, SYSCALL_INSTRUCTION].concat())?;
+        let address = self.shared.stage_string(&action)?;
         let tracee = self.thread().tracee;
         let at_fault = tracee.registers()?;
         let mut call = at_fault.with_call(
-            Sysno::rt_sigaction.id() as u64,
+            arch::number_of(Sysno::rt_sigaction),
             [libc::SIGSEGV as u64, address, 0, 8],
         );
-        call.rip = address + action.len() as u64;
+        call.instruction_pointer = CALL_STUB;
         tracee.set_registers(&call)?;
         self.tracer.resume(tracee, 0)?;
         self.tracer.continue_call(tracee)?;

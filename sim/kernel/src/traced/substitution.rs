@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use rebound_preload::arch::{BREAKPOINT, BREAKPOINT_ADVANCE};
 use rebound_preload::traced::TraceeStatus;
-use syscalls::Sysno;
 
 use super::{TracedKernel, TracedOutput};
+use crate::arch::{self, Sysno};
 use crate::calls::Caller;
 use crate::entropy::SeededEntropy;
 use crate::error::KernelError;
 use crate::files::{FileId, KernelOutput};
 use crate::memory::Address;
-
-const INT3: u8 = 0xcc;
 
 /// The programs that count as servers on a machine, and the ways in which it differs for them.
 pub struct ServerProfile {
@@ -69,8 +68,8 @@ pub(super) struct Substitution {
     substitute: ServerSubstitute,
     /// The servers have their own random bytes, so that they do not change those of the program.
     pub(super) entropy: SeededEntropy,
-    /// The index of each breakpoint, and the byte that it replaces.
-    breakpoints: BTreeMap<Address, (usize, u8)>,
+    /// The index of each breakpoint, and the code that it replaces.
+    breakpoints: BTreeMap<Address, (usize, Vec<u8>)>,
     /// The breakpoints that have been removed, each after its process.
     hits: Vec<(u32, Address)>,
 }
@@ -156,7 +155,8 @@ impl TracedKernel {
         let prefix = self.current_profile()?.muted_warning.as_bytes();
         let registers = self.thread().registers;
         let [fd, buffer, count, ..] = registers.arguments();
-        let writes_to_stderr = registers.orig_rax == Sysno::write.id() as u64 && fd == 2;
+        let writes_to_stderr =
+            arch::call_of(registers.call_number()) == Some(Sysno::write) && fd == 2;
         let is_muted = writes_to_stderr
             && count >= prefix.len() as u64
             && self.memory().read(buffer, prefix.len()).ok()? == prefix;
@@ -184,10 +184,9 @@ impl TracedKernel {
 
         for (index, offset) in state.substitute.breakpoints.iter().enumerate() {
             let address = entry.wrapping_add_signed(*offset);
-            state
-                .breakpoints
-                .insert(address, (index, process.memory.read(address, 1)?[0]));
-            process.memory.write(address, &[INT3])?;
+            let original = process.memory.read(address, size_of_val(&BREAKPOINT))?;
+            state.breakpoints.insert(address, (index, original));
+            process.memory.write(address, &BREAKPOINT.to_le_bytes())?;
         }
 
         self.report(SubstituteEvent::Started {
@@ -206,16 +205,17 @@ impl TracedKernel {
         }
         let tracee = self.thread().tracee;
         let mut registers = tracee.registers()?;
-        registers.rip -= 1;
+        registers.instruction_pointer -= BREAKPOINT_ADVANCE;
+        let address = registers.instruction_pointer;
         let state = self
             .substitution
             .as_mut()
             .expect("a server is a substitute");
-        let Some(&(index, byte)) = state.breakpoints.get(&registers.rip) else {
+        let Some((index, original)) = state.breakpoints.get(&address).cloned() else {
             return Ok(false);
         };
-        state.hits.push((self.current_pid, registers.rip));
-        self.memory().write(registers.rip, &[byte])?;
+        state.hits.push((self.current_pid, address));
+        self.memory().write(address, &original)?;
         tracee.set_registers(&registers)?;
         self.report(SubstituteEvent::Reached(index));
         Ok(true)
@@ -234,7 +234,7 @@ impl TracedKernel {
                 .filter(|process| process.role == ImageRole::Server)
             {
                 // The write fails only if the process is ending.
-                let _ = process.memory.write(address, &[INT3]);
+                let _ = process.memory.write(address, &BREAKPOINT.to_le_bytes());
             }
         }
     }
@@ -259,7 +259,7 @@ impl TracedKernel {
         const LINE_BYTES: std::ops::Range<u64> = 30..1_200;
         let registers = self.thread().registers;
         let [fd, buffer, count, ..] = registers.arguments();
-        if registers.orig_rax == Sysno::write.id() as u64
+        if arch::call_of(registers.call_number()) == Some(Sysno::write)
             && LINE_BYTES.contains(&count)
             && self.is_in_server()
             && let Ok(bytes) = self.memory().read(buffer, count as usize)

@@ -73,17 +73,9 @@ impl TracedThread {
         }
     }
 
-    /// Moves the thread back to its `syscall` instruction. Returns the result with which the call
-    /// must finish for that instruction to repeat it.
-    pub(super) fn rewind_call(&mut self) -> i64 {
-        self.registers.rip -= 2;
-        self.registers.orig_rax as i64
-    }
-
     /// Gives the thread's call its result. If Linux has not executed the call, it skips it.
     pub(super) fn finish_call(&mut self, result: i64) -> Result<(), KernelError> {
-        self.registers.orig_rax = u64::MAX;
-        self.registers.rax = result as u64;
+        self.registers.finish_call(result);
         self.state = TracedThreadState::Runnable;
         Ok(self.tracee.set_registers(&self.registers)?)
     }

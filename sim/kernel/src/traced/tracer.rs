@@ -147,9 +147,8 @@ impl Tracer {
         tracee: Tracee,
         mut call: Registers,
     ) -> Result<(), KernelError> {
-        call.rax = call.orig_rax;
-        call.orig_rax = u64::MAX;
-        call.rip -= 2;
+        let result = call.rewind_call();
+        call.finish_call(result);
         tracee.set_registers(&call)?;
         // No handler may run while the thread's own call has no result.
         let mask = tracee.signal_mask()?;

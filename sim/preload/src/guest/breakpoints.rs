@@ -5,11 +5,11 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
+use super::arch::replace_code;
 use super::runtime;
 use crate::abi::{SharedBreakpoint, SharedMemoryLayout};
+use crate::arch::BREAKPOINT;
 use crate::syscall::{self as sys, syscall};
-
-const INT3: u8 = 0xcc;
 
 fn address(breakpoint: &SharedBreakpoint, event_loop: u64) -> u64 {
     event_loop.wrapping_add_signed(breakpoint.offset.load(Relaxed).into())
@@ -37,8 +37,8 @@ pub(super) unsafe fn insert(shared: &SharedMemoryLayout, event_loop: u64) {
     }
 
     for breakpoint in breakpoints {
-        // SAFETY: The byte is writable now, and `remove` restores it before its instruction runs.
-        let original = unsafe { (address(breakpoint, event_loop) as *mut u8).replace(INT3) };
+        // SAFETY: The code is writable now, and `remove` restores it before its instruction runs.
+        let original = unsafe { replace_code(address(breakpoint, event_loop), BREAKPOINT) };
         breakpoint.original.store(original, Relaxed);
     }
 }
@@ -56,7 +56,7 @@ pub(super) unsafe fn remove(shared: &SharedMemoryLayout, event_loop: u64, at: u6
     };
     breakpoints[index].hit.store(true, Relaxed);
     let original = breakpoints[index].original.load(Relaxed);
-    // SAFETY: `insert` has made the byte writable, and only one thread runs at a time.
-    unsafe { (at as *mut u8).write_volatile(original) };
-    original != INT3
+    // SAFETY: `insert` has made the code writable, and only one thread runs at a time.
+    unsafe { replace_code(at, original) };
+    original != BREAKPOINT
 }

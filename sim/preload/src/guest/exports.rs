@@ -54,16 +54,35 @@ unsafe extern "C" fn __read_chk(fd: u64, buffer: u64, count: u64, buffer_size: u
     unsafe { enter(sys::READ, [fd, buffer, count]) }
 }
 
+#[unsafe(no_mangle)]
+unsafe extern "C" fn open64(path: u64, flags: u64, mode: u64) -> i64 {
+    // SAFETY: Apart from the directory, the function has the contract of `openat`.
+    unsafe { enter(sys::OPENAT, [sys::AT_FDCWD, path, flags, mode]) }
+}
+
+/// Not every architecture has a system call for this function.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn time(result: *mut i64) -> i64 {
+    let mut timeval = [0_i64; 2];
+    // SAFETY: The call writes a `struct timeval`, and the caller passes a `time_t` or null.
+    unsafe {
+        enter(sys::GETTIMEOFDAY, [&raw mut timeval as u64]);
+        if !result.is_null() {
+            result.write_unaligned(timeval[0]);
+        }
+    }
+    timeval[0]
+}
+
 overrides! {
     clock_gettime(clock, timespec) => CLOCK_GETTIME;
     gettimeofday(timeval, timezone) => GETTIMEOFDAY;
-    time(result) => TIME;
     read(fd, buffer, count) => READ;
     recv(fd, buffer, count, flags) => RECVFROM;
     write(fd, buffer, count) => WRITE;
     send(fd, buffer, count, flags) => SENDTO;
     writev(fd, parts, count) => WRITEV;
-    epoll_wait(fd, events, count, timeout) => EPOLL_WAIT;
+    epoll_wait(fd, events, count, timeout) => EPOLL_PWAIT;
     epoll_ctl(epoll, operation, fd, event) => EPOLL_CTL;
     getpeername(fd, address, length) => GETPEERNAME;
     accept4(fd, address, length, flags) => ACCEPT4;
@@ -77,5 +96,4 @@ overrides! {
     getsockopt(fd, level, name, value, length) => GETSOCKOPT;
     waitpid(pid, status, options) => WAIT4;
     getpid() => GETPID;
-    open64(path, flags, mode) => OPEN;
 }

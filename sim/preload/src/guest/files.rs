@@ -17,6 +17,11 @@ const FSYNC_NANOS: u64 = 100_000;
 
 const F_DUPFD: u32 = 0;
 const F_DUPFD_CLOEXEC: u32 = 1030;
+const AT_REMOVEDIR: u64 = 0x200;
+
+fn is_working_directory(fd: u64) -> bool {
+    fd as u32 == sys::AT_FDCWD as u32
+}
 
 /// Carries out a call on a path or on a real descriptor. Returns `None` for any other call.
 ///
@@ -42,11 +47,21 @@ pub(super) unsafe fn dispatch(
             sys::NEWFSTATAT | sys::STATX | sys::FACCESSAT | sys::FACCESSAT2 | sys::READLINKAT => {
                 call_confined(number, arguments, &[1])
             }
-            sys::MKDIRAT => call_confined(number, arguments, &[1]),
+            sys::MKDIRAT | sys::FCHMODAT => call_confined(number, arguments, &[1]),
             sys::UNLINK => unlink(shared, number, arguments, 0),
+            sys::UNLINKAT if arguments[2] & AT_REMOVEDIR != 0 => {
+                call_confined(number, arguments, &[1])
+            }
             sys::UNLINKAT => unlink(shared, number, arguments, 1),
             sys::LINK => call_confined(number, arguments, &[0, 1]),
-            sys::RENAME => rename(shared, arguments),
+            sys::LINKAT => call_confined(number, arguments, &[1, 3]),
+            sys::RENAME => rename(shared, arguments[0], arguments[1]),
+            // The simulated disk knows paths only relative to the working directory.
+            sys::RENAMEAT
+                if is_working_directory(arguments[0]) && is_working_directory(arguments[2]) =>
+            {
+                rename(shared, arguments[1], arguments[3])
+            }
             sys::READ if is_real => read(shared, arguments),
             // The disk of a run can be full too, which is no failure of the real one.
             sys::WRITE | sys::WRITEV if is_real => return Some(write(shared, number, arguments)),
@@ -118,13 +133,13 @@ fn sync(shared: &SharedMemoryLayout, fd: u64) -> i64 {
 
 /// # Safety
 /// The arguments must be valid for `rename`.
-unsafe fn rename(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
-    let [from, to, ..] = arguments;
+unsafe fn rename(shared: &SharedMemoryLayout, from: u64, to: u64) -> i64 {
+    let arguments = sys::arguments([sys::AT_FDCWD, from, sys::AT_FDCWD, to]);
     request(shared, FILE_RENAME, [to, 0, from]);
     // The simulator keeps the replaced contents, which a power loss may bring back.
     request(shared, FILE_DISCARDING, [to]);
     // SAFETY: The caller guarantees it.
-    let result = unsafe { call_confined(sys::RENAME, arguments, &[0, 1]) };
+    let result = unsafe { call_confined(sys::RENAMEAT, arguments, &[1, 3]) };
     if result == 0 {
         request(shared, FILE_RENAME, [to, 1, from]);
     }
@@ -153,7 +168,7 @@ unsafe fn unlink(
 /// Classifies the path at an address. Fails with a negated `errno` if no path is there.
 fn classify_path(path: u64) -> Result<SandboxPathKind, i64> {
     // SAFETY: Linux copies the first path, and then fails on the empty one without a lookup.
-    let probed = unsafe { syscall(sys::SYMLINK, [path, c"".as_ptr() as u64]) };
+    let probed = unsafe { syscall(sys::SYMLINKAT, [path, sys::AT_FDCWD, c"".as_ptr() as u64]) };
     if let sys::EFAULT | sys::ENAMETOOLONG = -probed {
         return Err(probed);
     }

@@ -6,7 +6,7 @@
 
 use core::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use super::{runtime, scheduling, signals, start};
+use super::{arch, runtime, scheduling, signals, start};
 use crate::abi::SharedMemoryLayout;
 use crate::abi::request::{ENTER, LOADING};
 use crate::layout::{ALLOCATION_AREA, LIBRARY_AREA};
@@ -32,18 +32,8 @@ pub(super) unsafe fn reload(shared: &SharedMemoryLayout, pid: u64) -> ! {
     if SeccompFilter::new().on_placed_mapping(TRAP).install(ALLOW) < 0 {
         runtime::abort("the kernel refused Rebound's seccomp filter\n");
     }
-    // SAFETY: The simulator has prepared the code and the stack as `execve` does. A zero in `rdx`
-    // means that there is no exit handler.
-    unsafe {
-        core::arch::asm!(
-            "mov rsp, {stack}",
-            "jmp {entry}",
-            stack = in(reg) stack,
-            entry = in(reg) entry,
-            in("rdx") 0_u64,
-            options(noreturn),
-        )
-    }
+    // SAFETY: The simulator has prepared the code and the stack as `execve` does.
+    unsafe { arch::enter_program(entry, stack) }
 }
 
 /// Serves a trapped `mmap`.

@@ -3,6 +3,7 @@
 //! System calls arrive through an overridden libc function ([`exports`]) or through a seccomp trap
 //! ([`signals`]). Both paths lead to [`dispatch`].
 
+mod arch;
 mod breakpoints;
 mod clock;
 mod exports;

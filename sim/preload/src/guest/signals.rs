@@ -2,12 +2,14 @@
 
 use core::sync::atomic::Ordering::Relaxed;
 
+use super::arch::KernelUcontext;
 use super::scheduling::request;
 use super::{breakpoints, dispatch, loading, start};
 use crate::abi::{
     SharedMemoryLayout,
     request::{KILLED, SPINNING},
 };
+use crate::arch::BREAKPOINT_ADVANCE;
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The kernel kills a process that traps while the signal is blocked, so no mask may contain these.
@@ -25,30 +27,6 @@ struct KernelSigaction {
     restorer: u64,
     mask: u64,
 }
-
-/// The kernel's `struct ucontext`.
-#[repr(C)]
-struct KernelUcontext {
-    header: [u64; 5],
-    registers: [u64; 32],
-    mask: u64,
-}
-
-// Indexes into `KernelUcontext::registers`.
-const RAX: usize = 13;
-const RIP: usize = 16;
-/// `rdi`, `rsi`, `rdx`, `r10`, `r8`, `r9`.
-const ARGUMENT_REGISTERS: [usize; 6] = [8, 9, 12, 2, 0, 1];
-
-// Debuggers and unwinders recognize a signal frame by this name and these instructions.
-core::arch::global_asm!(
-    ".globl __restore_rt",
-    ".hidden __restore_rt",
-    "nop",
-    "__restore_rt:",
-    "mov rax, 15",
-    "syscall",
-);
 
 unsafe extern "C" {
     fn __restore_rt();
@@ -89,11 +67,11 @@ pub(super) fn install() {
 unsafe extern "C" fn on_trap(_signal: i32, &[_, _, code]: &[i32; 3], context: &mut KernelUcontext) {
     /// The `si_code` of a trapped call.
     const SYS_SECCOMP: i32 = 1;
-    let number = context.registers[RAX];
-    let arguments = ARGUMENT_REGISTERS.map(|index| context.registers[index]);
+    let number = context.call_number();
+    let arguments = context.arguments();
     if code == SYS_SECCOMP && number == sys::MMAP {
         // SAFETY: The server passed these arguments, and the filter traps no fixed mapping.
-        context.registers[RAX] = unsafe { loading::mmap(arguments) } as u64;
+        context.set_result(unsafe { loading::mmap(arguments) });
         return;
     }
     let Some(shared) = start::shared() else {
@@ -112,18 +90,17 @@ unsafe extern "C" fn on_trap(_signal: i32, &[_, _, code]: &[i32; 3], context: &m
             dispatch(shared, number, arguments)
         }
     };
-    context.registers[RAX] = result as u64;
+    context.set_result(result);
 }
 
 unsafe extern "C" fn on_breakpoint(_signal: i32, _info: u64, context: &mut KernelUcontext) {
     let Some(shared) = start::shared() else {
         return;
     };
-    // The kernel reports the address after the `int3`.
-    context.registers[RIP] -= 1;
+    context.instruction_pointer -= BREAKPOINT_ADVANCE;
+    let address = context.instruction_pointer;
     // SAFETY: The initializer has inserted the breakpoints before any code of the server ran.
-    if !unsafe { breakpoints::remove(shared, start::event_loop_address(), context.registers[RIP]) }
-    {
+    if !unsafe { breakpoints::remove(shared, start::event_loop_address(), address) } {
         request(shared, KILLED, [sys::SIGTRAP]);
     }
 }

@@ -131,13 +131,13 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
         && epoll as u32 == shared.epoll.load(Relaxed)
         && cached_peer(shared, fd, EPOLL_EVENT_BYTES).is_some()
         && epoll as u32 == shared.descriptors[fd as u32 as usize].epoll.load(Relaxed)
-        // SAFETY: The caller passes a `struct epoll_event`, which is packed.
-        && let Some(event) = unsafe { (event as *const [u8; EPOLL_EVENT_BYTES]).as_ref() }
-        && let Some(flags) = event.first_chunk()
+        // SAFETY: The caller passes a `struct epoll_event`, which begins with its flags.
+        && let Some(flags) = unsafe { (event as *const [u8; 4]).as_ref() }
         && u32::from_le_bytes(*flags) & UNSUPPORTED_EPOLL_FLAGS == 0
     {
         begin_journal_entry(shared, fd, EPOLL_EVENT_BYTES as u32 | JOURNAL_EPOLL);
-        shared.journal.append(event);
+        // SAFETY: The structure has that size, with any padding.
+        unsafe { (shared.journal).append_from(event as *const u8, EPOLL_EVENT_BYTES) };
         return 0;
     }
     // SAFETY: The caller guarantees it.
@@ -150,7 +150,7 @@ pub(super) unsafe fn epoll_ctl(shared: &SharedMemoryLayout, arguments: Arguments
 /// The arguments must be valid for the call.
 pub(super) unsafe fn epoll_wait(shared: &SharedMemoryLayout, arguments: Arguments) -> i64 {
     // SAFETY: The caller guarantees it.
-    let count = unsafe { call(shared, sys::EPOLL_WAIT, arguments) };
+    let count = unsafe { call(shared, sys::EPOLL_PWAIT, arguments) };
     if count > 0 && arguments[1] == 0 {
         return -sys::EFAULT;
     }

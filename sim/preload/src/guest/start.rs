@@ -3,6 +3,7 @@
 use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
+use super::arch::weak_address;
 use super::{breakpoints, loading, runtime, scheduling, signals};
 use crate::abi::request::{HELLO, LOADING};
 use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout};
@@ -54,32 +55,16 @@ pub(super) fn shared() -> Option<&'static SharedMemoryLayout> {
 /// Valkey and Redis link with `-rdynamic`, so even a stripped binary exports `aeMain`. A wrapper
 /// script's shell, and the tools that it runs, load the guest too and must behave as usual.
 pub(super) fn event_loop_address() -> u64 {
-    let address: u64;
-    // SAFETY: The instruction only reads this library's global offset table.
-    unsafe {
-        core::arch::asm!(
-            ".weak aeMain",
-            "mov {}, qword ptr [rip + aeMain@GOTPCREL]",
-            out(reg) address,
-            options(nostack, readonly),
-        );
-    }
-    address
+    weak_address!("aeMain")
 }
 
 /// Initializes `AddressSanitizer`, if the server has it. It would do that itself a moment later,
 /// when the filter hides the files in `/proc` that hold its options and the bounds of the stack.
 fn initialize_sanitizer() {
-    // SAFETY: The instruction only reads this library's global offset table. The function takes no
-    // arguments, and is written to run before libc's initializer and to be called again.
+    let address = weak_address!("__asan_init");
+    // SAFETY: The function takes no arguments, and is written to run before libc's initializer and
+    // to be called again.
     unsafe {
-        let address: u64;
-        core::arch::asm!(
-            ".weak __asan_init",
-            "mov {}, qword ptr [rip + __asan_init@GOTPCREL]",
-            out(reg) address,
-            options(nostack, readonly),
-        );
         let initialize = core::mem::transmute::<u64, Option<unsafe extern "C" fn()>>(address);
         if let Some(initialize) = initialize {
             initialize();

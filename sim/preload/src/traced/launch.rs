@@ -75,7 +75,7 @@ pub fn spawn_traced(
 }
 
 /// Removes the differences between the shells from which Rebound may have been started, and traps
-/// `rdtsc`.
+/// the processor's time counter.
 fn reset_inherited_state() -> io::Result<()> {
     const RLIMIT_NOFILE: u64 = 7;
     const PR_SET_TSC: u64 = 26;

@@ -4,6 +4,7 @@ mod launch;
 mod ptrace;
 mod vdso;
 
+pub use crate::arch::Registers;
 pub use launch::{UNTRAPPED_CALLS, spawn_traced};
-pub use ptrace::{Registers, Tracee, TraceeStatus, cpuid, wait_for_group};
+pub use ptrace::{Tracee, TraceeStatus, wait_for_group};
 pub use vdso::VirtualClockImage;

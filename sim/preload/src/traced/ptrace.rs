@@ -5,65 +5,24 @@
 
 use std::io;
 
+use crate::arch::Registers;
 use crate::spawn::checked;
 use crate::syscall::{self as sys, syscall};
 
 // The requests of include/uapi/linux/ptrace.h.
 const CONT: u64 = 7;
 const SINGLESTEP: u64 = 9;
-const GETREGS: u64 = 12;
-const SETREGS: u64 = 13;
 const DETACH: u64 = 17;
 const SYSCALL: u64 = 24;
 const SETOPTIONS: u64 = 0x4200;
 const GETEVENTMSG: u64 = 0x4201;
 const SETSIGINFO: u64 = 0x4203;
 const GETREGSET: u64 = 0x4204;
+const SETREGSET: u64 = 0x4205;
 const SEIZE: u64 = 0x4206;
 const INTERRUPT: u64 = 0x4207;
 const GETSIGMASK: u64 = 0x420a;
 const SETSIGMASK: u64 = 0x420b;
-
-/// The general registers of a thread: `struct user_regs_struct`.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-#[repr(C)]
-#[expect(missing_docs, reason = "the fields are the registers of x86-64")]
-pub struct Registers {
-    r15_to_rbp: [u64; 5],
-    pub rbx: u64,
-    r11: u64,
-    r10: u64,
-    r9: u64,
-    r8: u64,
-    pub rax: u64,
-    pub rcx: u64,
-    pub rdx: u64,
-    rsi: u64,
-    rdi: u64,
-    /// The number of the system call in progress.
-    pub orig_rax: u64,
-    pub rip: u64,
-    cs_and_flags: [u64; 2],
-    pub rsp: u64,
-    segments: [u64; 7],
-}
-
-const _: () = assert!(size_of::<Registers>() == 27 * 8);
-
-impl Registers {
-    /// Returns the arguments of a system call.
-    pub fn arguments(&self) -> [u64; 6] {
-        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9]
-    }
-
-    /// Returns these registers with another system call. Missing arguments are zero.
-    #[must_use]
-    pub fn with_call<const N: usize>(mut self, number: u64, arguments: [u64; N]) -> Registers {
-        [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9] = sys::arguments(arguments);
-        (self.orig_rax, self.rax) = (number, number);
-        self
-    }
-}
 
 /// The reason that a traced thread has stopped or ended.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -188,13 +147,27 @@ impl Tracee {
         Ok(wait(self.0)?.1)
     }
 
-    /// Reads the floating-point and vector registers, in the layout of `xsave`.
+    /// Reads or writes the register set with the ELF note type `set`.
+    ///
+    /// # Safety
+    /// The `bytes` at `address` must be valid for the request.
+    unsafe fn transfer(self, request: u64, set: u64, address: u64, bytes: u64) -> io::Result<()> {
+        let mut buffer = [address, bytes];
+        // SAFETY: The kernel updates the `struct iovec`, and accesses no more than its length.
+        unsafe { self.request(request, set, &raw mut buffer as u64) }
+    }
+
+    /// Reads the floating-point and vector registers, in the fullest form that the processor has.
     pub fn vector_registers(self) -> io::Result<Vec<u8>> {
-        const NT_X86_XSTATE: u64 = 0x202;
-        let mut state = vec![0_u8; 16 << 10];
-        let mut buffer = [state.as_mut_ptr() as u64, state.len() as u64];
-        // SAFETY: The kernel updates the `struct iovec`, and writes no more than its length.
-        unsafe { self.request(GETREGSET, NT_X86_XSTATE, &raw mut buffer as u64) }.map(|()| state)
+        const BYTES: u64 = 16 << 10;
+        const NT_PRFPREG: u64 = 2;
+        let mut state = vec![0_u8; BYTES as usize];
+        let address = state.as_mut_ptr() as u64;
+        // SAFETY: The buffer has that size.
+        let read = |set| unsafe { self.transfer(GETREGSET, set, address, BYTES) };
+
+        read(Registers::EXTENDED_VECTOR_SET).or_else(|_| read(NT_PRFPREG))?;
+        Ok(state)
     }
 
     /// Replaces the set of signals that the thread blocks.
@@ -206,14 +179,24 @@ impl Tracee {
     /// Reads the thread's registers.
     pub fn registers(self) -> io::Result<Registers> {
         let mut registers = Registers::default();
-        // SAFETY: The kernel writes a `struct user_regs_struct`.
-        unsafe { self.request(GETREGS, 0, &raw mut registers as u64) }.map(|()| registers)
+        let mut address = &raw mut registers as u64;
+        for (set, bytes) in Registers::SETS {
+            // SAFETY: The structure consists of these sets, and any bytes are valid in it.
+            unsafe { self.transfer(GETREGSET, set, address, bytes) }?;
+            address += bytes;
+        }
+        Ok(registers)
     }
 
     /// Replaces the thread's registers.
     pub fn set_registers(self, registers: &Registers) -> io::Result<()> {
-        // SAFETY: The kernel reads a `struct user_regs_struct`.
-        unsafe { self.request(SETREGS, 0, std::ptr::from_ref(registers) as u64) }
+        let mut address = std::ptr::from_ref(registers) as u64;
+        for (set, bytes) in Registers::SETS {
+            // SAFETY: The structure consists of these sets, which the kernel only reads.
+            unsafe { self.transfer(SETREGSET, set, address, bytes) }?;
+            address += bytes;
+        }
+        Ok(())
     }
 
     /// Returns the new thread after [`TraceeStatus::Cloned`].
@@ -241,12 +224,4 @@ impl Tracee {
         // SAFETY: The call affects no memory of this process.
         checked(unsafe { syscall(sys::TKILL, [self.0 as u64, signal as u64]) }).map(drop)
     }
-}
-
-/// Executes `cpuid`, and returns `eax`, `ebx`, `ecx` and `edx`.
-#[allow(unused_unsafe, reason = "the intrinsic is unsafe in Rust 1.91")]
-pub fn cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
-    // SAFETY: Every x86-64 processor has the instruction.
-    let result = unsafe { core::arch::x86_64::__cpuid_count(leaf, subleaf) };
-    [result.eax, result.ebx, result.ecx, result.edx]
 }

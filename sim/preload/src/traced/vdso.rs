@@ -2,41 +2,16 @@
 
 use std::fs::File;
 use std::io;
-use std::mem::offset_of;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::Ordering::Relaxed;
 
+use crate::arch::{BREAKPOINT, SYSTEM_CALL};
+use crate::clock_page::{ClockPage, STEP, WALL_CLOCKS};
 use crate::spawn::checked;
 use crate::syscall::{MMAP, MUNMAP, syscall};
 
 const PAGE: u64 = 4_096;
-/// The nanoseconds by which each reading advances the clock, so that loops that poll it end.
-/// It exceeds a microsecond, because runtimes such as .NET multiply their work until it takes one.
-const STEP: u64 = 1_024;
-/// The bit set of `CLOCK_PROCESS_CPUTIME_ID` and `CLOCK_THREAD_CPUTIME_ID`.
-const PROCESSOR_CLOCKS: u32 = 1 << 2 | 1 << 3;
-/// The bit set of `CLOCK_REALTIME`, its `COARSE` and `ALARM` variants, and `CLOCK_TAI`.
-const WALL_CLOCKS: u32 = 1 | 1 << 5 | 1 << 8 | 1 << 11;
-
-#[repr(C)]
-struct ClockPage {
-    now: AtomicU64,
-    wall_offset: AtomicU64,
-    /// The readings after which the running thread yields.
-    readings_left: AtomicU64,
-}
-
-core::arch::global_asm!(
-    include_str!("vdso.s"),
-    now = const offset_of!(ClockPage, now),
-    wall_offset = const offset_of!(ClockPage, wall_offset),
-    readings_left = const offset_of!(ClockPage, readings_left),
-    processor_clocks = const PROCESSOR_CLOCKS,
-    step = const STEP,
-    wall_clocks = const WALL_CLOCKS,
-    options(att_syntax),
-);
 
 unsafe extern "C" {
     safe static rebound_vdso: [u8; PAGE as usize];
@@ -52,6 +27,14 @@ unsafe impl Send for VirtualClockImage {}
 impl VirtualClockImage {
     /// The length of the image.
     pub const BYTES: u64 = 2 * PAGE;
+    /// The offset of a system call instruction that a breakpoint follows. It is written before any
+    /// process maps the image, so no instruction cache can hold older bytes.
+    pub const CALL_STUB: u64 = PAGE - 8;
+
+    /// Returns the instructions at [`CALL_STUB`](Self::CALL_STUB).
+    pub fn call_stub_code() -> Vec<u8> {
+        [&SYSTEM_CALL[..], &BREAKPOINT.to_le_bytes()].concat()
+    }
 
     /// Writes the image to `memory`, which should be a new memfd. The wall clock is `wall_offset`
     /// ahead of the monotonic clock.
@@ -63,6 +46,7 @@ impl VirtualClockImage {
         const MAP_SHARED: u64 = 1;
         memory.set_len(Self::BYTES)?;
         memory.write_all_at(&rebound_vdso, 0)?;
+        memory.write_all_at(&Self::call_stub_code(), Self::CALL_STUB)?;
         let fd = memory.as_raw_fd() as u64;
         // SAFETY: The kernel picks an unused address, so no existing memory is affected.
         let address = unsafe { syscall(MMAP, [0, PAGE, READ_WRITE, MAP_SHARED, fd, PAGE]) };

@@ -3,8 +3,8 @@
 use std::os::fd::RawFd;
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
+use crate::arch::Sysno;
 use crate::calls::transfers::{fail_write, total_length};
 use crate::calls::{
     CallHandler, CallResult, Caller, PASS_TO_LINUX, SUCCESS, returning, system_calls,

@@ -5,8 +5,8 @@ use std::os::fd::RawFd;
 use std::sync::{Arc, Weak};
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
+use crate::arch::Sysno;
 use crate::calls::{AwaitedKernelEvent, CallResult, Caller, SUCCESS};
 use crate::error::CallError;
 use crate::memory::Address;

@@ -8,6 +8,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
+use crate::arch;
 use crate::traced::{TracedKernel, TracedKernelOptions};
 
 /// The starts of the paths that are hidden. Those in `/tmp` belong to the real machine's JVMs, and
@@ -43,10 +44,7 @@ const FIXED_FILES: [(&str, &str); 11] = [
         "/etc/nsswitch.conf",
         "passwd: files\ngroup: files\nhosts: files dns\n",
     ),
-    (
-        "/proc/cpuinfo",
-        "processor\t: 0\nmodel name\t: Rebound @ 1.00GHz\ncpu MHz\t\t: 1000.000\nflags\t\t: fpu constant_tsc\n\n",
-    ),
+    ("/proc/cpuinfo", arch::CPU_INFO),
     ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
     (
         "/proc/meminfo",

@@ -2,9 +2,12 @@
 
 use std::ffi::OsStr;
 use std::fs::Metadata;
+use std::mem::offset_of;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+
+use libc::stat as Stat;
 
 use super::OverlayFileSystem;
 use crate::calls::time::{SECOND, TimeStruct};
@@ -32,14 +35,28 @@ impl OverlayFileSystem {
         let times = [changes.accessed, changes.modified, changes.changed].map(|time| {
             TimeStruct::Timespec.encode(time.unwrap_or(seconds.saturating_mul(SECOND)))
         });
-        let mut stat = [
-            words_to_bytes(&[DEVICE, inode, links]),
-            [mode, user, group, 0].map(u32::to_le_bytes).concat(),
-            words_to_bytes(&[0, size, BLOCK_BYTES, size.div_ceil(512)]),
-            times.concat(),
-        ]
-        .concat();
-        stat.resize(size_of::<libc::stat>(), 0);
+
+        // The order of the fields depends on the architecture. So does the width of `st_nlink` and
+        // `st_blksize`, whose upper halves stay zero.
+        let mut stat = vec![0; size_of::<Stat>()];
+        let mut set =
+            |offset: usize, bytes: &[u8]| stat[offset..][..bytes.len()].copy_from_slice(bytes);
+        set(offset_of!(Stat, st_dev), &DEVICE.to_le_bytes());
+        set(offset_of!(Stat, st_ino), &inode.to_le_bytes());
+        set(offset_of!(Stat, st_nlink), &(links as u32).to_le_bytes());
+        set(offset_of!(Stat, st_mode), &mode.to_le_bytes());
+        set(offset_of!(Stat, st_uid), &user.to_le_bytes());
+        set(offset_of!(Stat, st_gid), &group.to_le_bytes());
+        set(offset_of!(Stat, st_size), &size.to_le_bytes());
+        set(
+            offset_of!(Stat, st_blksize),
+            &(BLOCK_BYTES as u32).to_le_bytes(),
+        );
+        set(
+            offset_of!(Stat, st_blocks),
+            &size.div_ceil(512).to_le_bytes(),
+        );
+        set(offset_of!(Stat, st_atime), &times.concat());
         stat
     }
 

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use libc::AT_FDCWD;
 use rustix::fs::FileType;
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::LastSymlink;
 use super::inodes::number_from_path;
 use super::machine_files::descriptor_named;
 use super::metadata::encode_directory_entry;
+use crate::arch::Sysno;
 use crate::calls::descriptors::open_emulated;
 use crate::calls::{
     AwaitedKernelEvent, CallDisposition, CallHandler, CallResult, Caller, returning, system_calls,
@@ -158,7 +158,10 @@ impl TracedKernel {
             self.before_truncation(&file.path);
         }
         let staged = self.shared.stage_string(real_path.as_os_str().as_bytes())?;
-        let fd = self.execute_on_linux(Sysno::open, [staged, flags as u64, mode.into()])?;
+        let fd = self.execute_on_linux(
+            Sysno::openat,
+            [AT_FDCWD as u64, staged, flags as u64, mode.into()],
+        )?;
         let is_private = file.is_private || real_path != file.host_path;
         let inode = match file.metadata {
             None => self.on_created(&file, None)?,

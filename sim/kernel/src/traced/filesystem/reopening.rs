@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use rustix::io::Errno;
-use syscalls::Sysno;
 
 use super::LastSymlink;
+use crate::arch::Sysno;
 use crate::error::{CallError, unsupported};
 use crate::procfs::field;
 use crate::traced::TracedKernel;
@@ -53,8 +53,12 @@ impl TracedKernel {
     ) -> Result<i64, CallError> {
         let path = self.shared.stage_string(real_path.as_os_str().as_bytes())?;
         let fd = self.execute_on_linux(
-            Sysno::open,
-            [path, state.flags as u64 | state.close_on_exec_flag()],
+            Sysno::openat,
+            [
+                libc::AT_FDCWD as u64,
+                path,
+                state.flags as u64 | state.close_on_exec_flag(),
+            ],
         )?;
         self.execute_on_linux(
             Sysno::lseek,
