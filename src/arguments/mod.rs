@@ -1,6 +1,7 @@
 //! Arguments that several commands share. These modules do not depend on any command.
 
 mod advice;
+mod architecture;
 pub mod baseline;
 mod checks;
 pub mod ci;

@@ -15,6 +15,7 @@ use rebound_sim::scenario::programs::{
 };
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS, ScenarioOverride, quoted};
 
+use super::architecture::is_other_build;
 use super::variables::{ProgramVariables, ScriptVariableArguments};
 use super::{ScenarioSource, one_of};
 use crate::exit::Failure;
@@ -240,7 +241,7 @@ impl ProgramArguments {
 
     fn warn_of_other_hashes(&self, plan: &Plan) {
         for (program, expected) in plan.program_reports().iter().zip(&self.program_hash) {
-            if !program.hash.starts_with(&expected.to_ascii_lowercase()) {
+            if is_other_build(expected, &program.hash) {
                 print_message(&format!(
                     "warning: {} has the hash {}, but this run was recorded with {expected}; a seed \
                      gives the same run only with the same program",

@@ -8,8 +8,9 @@ use rebound_engine::Duration;
 use rebound_sim::results::RecordedRandomChoices;
 use rebound_sim::scenario::portable_file_name;
 use rebound_sim::scenario::programs::NO_SCENARIO;
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{Architecture, Behaviour};
 
+use super::architecture::warn_if_foreign;
 use super::load::behaviour_named;
 use super::{
     ModelOrServerArguments, OverrideArguments, ProgramArguments, TraceHashArgument, session,
@@ -131,6 +132,7 @@ impl RunArguments {
 
 fn read_schedule(path: &Path, case: &RunSpec) -> Result<RecordedRandomChoices, Failure> {
     let loaded = rebound_batch::schedule::read(path, case)?;
+    warn_if_foreign(Architecture::of_behaviour(&loaded.choices.behaviour));
     for stream in &loaded.unconverted {
         print_message(&format!(
             "{}: no counterpart in this model version for stream {stream}",

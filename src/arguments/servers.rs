@@ -14,6 +14,7 @@ use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
+use super::architecture::is_other_build;
 use super::load::{behaviour_named, load};
 use super::programs::warn_of_address_limits;
 use super::scripts::ScriptArguments;
@@ -239,7 +240,7 @@ impl RealServerArguments {
             .filter_map(|behaviour| behaviour.binaries())
         {
             for (build, expected) in launcher.builds().iter().zip(&mut recorded) {
-                if !build.hash.starts_with(&expected) {
+                if is_other_build(&expected, &build.hash) {
                     print_message(&format!(
                         "warning: the server is {}, but this run was recorded with build {expected}; \
                          a seed gives the same run only with the same binary",

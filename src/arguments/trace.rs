@@ -9,6 +9,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::{escape, quoted};
 use rebound_sim::trace::NoTrace;
 
+use super::architecture::{split_hash, warn_if_foreign};
 use crate::exit::Failure;
 use crate::output::print_multiline;
 use crate::saved_runs::{self, SavedRunRecord};
@@ -32,7 +33,8 @@ pub struct TraceComparison {
 }
 
 fn parse_hash(text: &str) -> Result<String, &'static str> {
-    if (8..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+    let (digits, _) = split_hash(text);
+    if (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         Ok(text.to_ascii_lowercase())
     } else {
         Err("expected 8 to 32 hexadecimal digits")
@@ -59,8 +61,9 @@ impl TraceHashArgument {
         if case.plan.programs().is_some() {
             records = saved_runs::load(Path::new(&case.plan.path));
         }
-        if let Some(hash) = &self.trace_hash {
-            records.retain(|record| record.trace_hash.starts_with(hash));
+        let (digits, named_origin) = split_hash(self.trace_hash.as_deref().unwrap_or_default());
+        if self.is_given() {
+            records.retain(|record| record.trace_hash.starts_with(digits));
         } else if records.is_empty() {
             return Ok(None);
         }
@@ -72,12 +75,20 @@ impl TraceHashArgument {
         let record = closest(&records, &found, &inputs);
         let saved = match record {
             Some(record) => record.trace_hash.clone(),
-            None => self.trace_hash.clone().unwrap_or_default(),
+            None => digits.to_owned(),
         };
         let comparison = TraceComparison { saved, found };
 
         if !comparison.is_same() {
             let saved_inputs = record.and_then(|record| record.inputs.as_ref());
+            let origin = saved_inputs
+                .map(|saved| saved.architecture)
+                .or(named_origin);
+            let is_real = case.plan.programs().is_some() || case.behaviour.binaries().is_some();
+            if is_real && warn_if_foreign(origin) {
+                return Ok(Some(comparison));
+            }
+
             let lines = explain(&saved_runs::complete(&inputs), saved_inputs);
             print_multiline(&format!("warning: {comparison}\n  {}", lines.join("\n  ")));
         }

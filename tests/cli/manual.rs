@@ -303,7 +303,7 @@ fn with_few_seeds(command: &str) -> String {
 
 /// Replaces the hashes of servers and programs, which differ between installations.
 fn omit_hashes(output: &str) -> String {
-    let mut result = output.to_owned();
+    let mut result = output.replace("-aarch64", "");
     for marker in ["@", "--build ", "hash "] {
         for rest in output.split(marker).skip(1) {
             let length = rest.bytes().take_while(u8::is_ascii_hexdigit).count();

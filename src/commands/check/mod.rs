@@ -325,13 +325,18 @@ fn check_and_print(
     Ok(if report.totals.failed > 0 {
         Exit::Flagged
     } else if report.items.iter().any(text::is_untested) {
-        print_message(if mode == CheckMode::Retest {
-            "an untested seed cannot show that its findings are gone"
-        } else if arguments.bless {
-            "a run that tests nothing was not blessed: make its fault meet the clients, or save a new one with `rebound test`"
-        } else {
-            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --bless"
-        });
+        let mut files = folders.keys().map(|folder| regression_file(folder));
+        print_message(
+            if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
+                "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
+            } else if mode == CheckMode::Retest {
+                "an untested seed cannot show that its findings are gone"
+            } else if arguments.bless {
+                "a run that tests nothing was not blessed: make its fault meet the clients, or save a new one with `rebound test`"
+            } else {
+                "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --bless"
+            },
+        );
         Exit::Inconclusive
     } else if report.totals.drifted > 0 {
         Exit::Drifted

@@ -4,6 +4,7 @@ pub mod accounts;
 pub mod actors;
 mod adapters;
 pub mod advice;
+mod architectures;
 mod bounced_clients;
 mod check;
 mod effects;

@@ -356,8 +356,8 @@ fn builds_can_be_mixed_and_compared() {
         compared.contains("valkey-8.1.1@") && compared.contains("valkey-9.1.0@"),
         "{compared}"
     );
-    let other = workspace.run("run s.json --build 00000000", &new);
-    assert!(String::from_utf8_lossy(&other.stderr).contains("recorded with build 00000000"));
+    let other = workspace.run("run s.json --build 0000000000", &new);
+    assert!(String::from_utf8_lossy(&other.stderr).contains("recorded with build 0000000000"));
 }
 
 #[test]

@@ -13,6 +13,7 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::file::RegressionEntry;
+use super::foreign_seeds;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
@@ -192,10 +193,17 @@ impl RegressionTask {
             seed: (!by_schedule).then_some(seed),
             run: Some(run),
         };
-        Ok(JudgedTask {
+        let mut judged = JudgedTask {
             result,
-            blessed: untested.is_none().then_some(blessed),
-        })
+            blessed: untested.is_none().then(|| blessed.clone()),
+        };
+        foreign_seeds::restrict(&mut judged, entry, &blessed);
+
+        let item = &mut judged.result.item;
+        if item.replay.is_none() {
+            item.replay = self.replay(item.outcome, Some(seed));
+        }
+        Ok(judged)
     }
 
     /// Judges an expectation by the seeds `0..seeds`.

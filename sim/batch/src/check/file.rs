@@ -9,7 +9,7 @@ use rebound_sim::results::{
     Verdict,
 };
 use rebound_sim::scenario::{Plan, ScenarioOverride, behaviour_named, quoted, shell_word};
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{Architecture, Behaviour};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -57,6 +57,9 @@ pub(crate) struct RegressionEntry {
     /// The scripts that the command line gives real servers: `start-script`, `pre-stop-script`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     scripts: BTreeSet<String>,
+    /// The architecture on which its real servers or programs ran. Absent for x86-64 and the model.
+    #[serde(default, skip_serializing_if = "Architecture::is_default")]
+    architecture: Architecture,
     /// The seed, as a decimal string.
     pub seed: String,
     /// The expected verdict.
@@ -137,6 +140,15 @@ impl RegressionFile {
         entries.iter().any(|entry| !entry.has_real_software())
     }
 
+    /// Returns whether the file has a seed, other than a kept test, from the other architecture.
+    #[doc(hidden)]
+    pub fn has_foreign_seeds(path: &Path) -> bool {
+        let entries = RegressionFile::read(path).unwrap_or_default();
+        entries
+            .iter()
+            .any(|entry| entry.test.is_none() && entry.architecture_mismatch().is_some())
+    }
+
     /// Replaces the file at `path` atomically.
     pub(crate) fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
         let unused = schedule_files::store(path, &mut regressions)?;
@@ -172,6 +184,7 @@ impl RegressionEntry {
             scenario_behaviour: None,
             programs: subject.program_groups.clone(),
             scripts: subject.scripts(),
+            architecture: Architecture::default(),
             seed: run.seed.clone(),
             verdict: run.verdict,
             findings: Vec::new(),
@@ -223,6 +236,7 @@ impl RegressionEntry {
 
         RegressionEntry {
             on_redis,
+            architecture: Architecture::CURRENT,
             verdict: if result.failures.is_empty() {
                 Verdict::Clean
             } else {
@@ -285,6 +299,14 @@ impl RegressionEntry {
     /// Returns whether real servers or programs take part in the run.
     pub fn has_real_software(&self) -> bool {
         self.has_real_servers() || self.has_programs()
+    }
+
+    /// Returns the reason that the seed gives another run here, if it is from the other architecture.
+    pub fn architecture_mismatch(&self) -> Option<String> {
+        if !self.has_real_software() {
+            return None;
+        }
+        self.architecture.mismatch()
     }
 
     /// Returns whether the run was kept on real servers.
@@ -409,6 +431,11 @@ impl RegressionEntry {
                 String::new()
             } else {
                 blessed.trace_hash
+            },
+            architecture: if self.has_real_software() {
+                Architecture::CURRENT
+            } else {
+                Architecture::default()
             },
             model: Some(run.model.clone()),
             ..self.clone()

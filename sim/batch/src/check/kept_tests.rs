@@ -136,6 +136,9 @@ impl RegressionTask {
         if let Some(finding) = row.findings().find(is_news) {
             text += &describe_remedies(finding);
         }
+        if let Some(mismatch) = entry.architecture_mismatch() {
+            text += &format!(" ({mismatch})");
+        }
         let mut judged = judged(outcome, text);
         // A failure is the client's, harm is another owner's, and a limit holds for all.
         let exceeds_limit = row

@@ -4,6 +4,7 @@ mod bless;
 mod execute;
 mod expectation;
 mod file;
+mod foreign_seeds;
 mod kept_tests;
 mod location;
 mod new_seeds;

@@ -7,8 +7,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use super::checksum;
 use super::origin::CheckpointBuildInfo;
+use super::{architecture, checksum};
 use crate::error::Error;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
@@ -289,11 +289,23 @@ impl CheckpointFile {
     ) -> Result<(), Error> {
         for (name, theirs, ours) in pairs {
             if theirs != ours {
+                self.check_architecture(theirs, ours)?;
                 let ours = format!("but {} is for {name} {ours}", self.against);
                 return Err(self.mismatch_error(name, theirs, &ours));
             }
         }
         Ok(())
+    }
+
+    fn check_architecture(&self, theirs: &str, ours: &str) -> Result<(), Error> {
+        match [theirs, ours].map(architecture::of_input) {
+            [Some(theirs), Some(ours)] if theirs != ours => Err(self.refusal(&format!(
+                "it is from {theirs}, but {} is from {ours}, where a seed gives real processes \
+                 another run: run all seeds on one architecture",
+                self.against
+            ))),
+            _ => Ok(()),
+        }
     }
 
     /// Checks that the file's `seeds` equal the `expected` ones.

@@ -2,6 +2,7 @@
 //!
 //! Sweeps, comparisons and audits share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
 
+mod architecture;
 mod checksum;
 mod file;
 mod merge;

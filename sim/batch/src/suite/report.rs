@@ -137,7 +137,7 @@ impl TestedProgram {
         let trace = row
             .trace
             .as_ref()
-            .map(SavedTrace::option)
+            .map(|trace| trace.option_on(self.program.architecture))
             .unwrap_or_default();
         Some(format!(
             "rebound replay {scenario} --seed {seed} {}{trace}",

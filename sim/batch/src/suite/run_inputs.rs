@@ -10,7 +10,7 @@ use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::text::{mask_secrets, shell_word};
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{Architecture, Behaviour};
 use rebound_trial::observation::TrialRun;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -47,8 +47,13 @@ impl SavedTrace {
 
     /// Returns the option with which a printed command names this run, after a space.
     pub fn option(&self) -> String {
-        let digits = Self::shorten(&self.hash);
-        format!(" --trace-hash {}", shell_word(digits))
+        self.option_on(Architecture::CURRENT)
+    }
+
+    /// Like [`option`](Self::option), for a run that another machine may have executed.
+    pub(super) fn option_on(&self, architecture: Architecture) -> String {
+        let hash = architecture.tag(Self::shorten(&self.hash));
+        format!(" --trace-hash {}", shell_word(&hash))
     }
 }
 
@@ -62,6 +67,8 @@ pub fn saved_seed_of(plan: &Plan) -> Option<u64> {
 #[serde(default)]
 pub struct RunInputs {
     model: String,
+    #[serde(skip_serializing_if = "Architecture::is_default")]
+    pub architecture: Architecture,
     servers: String,
     seed: String,
     scenario_hash: String,
@@ -125,6 +132,7 @@ impl RunInputs {
 
         RunInputs {
             model: MODEL.to_owned(),
+            architecture: Architecture::CURRENT,
             servers: behaviour.name.to_owned(),
             seed: seed.to_string(),
             scenario_hash: format!("{:016x}", xxh3_64(plan.written.to_string().as_bytes())),

@@ -24,7 +24,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::{
     CertificateScope, ProgramLauncher, ProgramReport, RunChoices,
 };
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::valkey::{Architecture, Behaviour};
 
 use self::ending::EndedExecutions;
 use self::frontend::ProgramClientIo;
@@ -68,6 +68,7 @@ impl ProgramSet {
         let mut report = ProgramReport::default();
         (report.group, report.command) = (group.to_owned(), text.to_owned());
         (report.hash, report.variables) = (command.hash(), command.variable_names());
+        report.architecture = Architecture::CURRENT;
         report.plain_variables.clone_from(command.plain_variables());
         self.programs.push(ListedProgram {
             command,

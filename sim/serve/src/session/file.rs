@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::{self, ScenarioError, behaviour_named, quoted};
+use rebound_sim::valkey::Architecture;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -77,6 +78,10 @@ impl ClientRecordingFile {
             .map_err(|_| wrong("scenario_hash", hash, "32 hexadecimal digits"))?;
 
         let seed = (self.seed.parse()).map_err(|_| wrong("seed", &self.seed, "a number"))?;
+        let origin = Architecture::of_behaviour(&self.behaviour);
+        if let Some(mismatch) = origin.and_then(Architecture::mismatch) {
+            return Err(format!("{mismatch}: record the session again here"));
+        }
         let behaviour = behaviour_named(&self.behaviour)?;
         let mut config =
             SessionConfig::new(Arc::new(plan), behaviour, seed, self.group.as_deref())?;

@@ -67,6 +67,8 @@ pub use server::{
 };
 pub use sync_slots::{MigrationFailure, MigrationStep, SyncSlotsSubcommand};
 pub use topology::{ClusterSlotsEntry, ClusterSlotsReplies};
+#[doc(hidden)]
+pub use version::Architecture;
 pub use version::canonical_version;
 pub use version::{
     BEHAVIOURS, BaseVersion, Behaviour, BehaviourNameError, BehaviourRuleAccessor, ClusterRules,

@@ -109,6 +109,22 @@ impl SeedRetest<'_> {
         Ok(evidence)
     }
 
+    /// A seed from the other architecture gives another run, so it cannot show that a finding is
+    /// gone. A kept test can, because it places its fault at a request.
+    pub fn doubt_foreign_seed(&self, evidence: &mut RetestEvidence) {
+        if self.entry.test.is_some() {
+            return;
+        }
+        let Some(mismatch) = self.entry.architecture_mismatch() else {
+            return;
+        };
+
+        for name in evidence.with_fate(FindingFate::Gone) {
+            evidence.fates.insert(name, FindingFate::NotJudged);
+        }
+        evidence.doubt.get_or_insert(mismatch);
+    }
+
     /// Returns the checks whose findings the entry has kept. The others only say that a run showed
     /// nothing.
     fn kept_checks(&self) -> impl Iterator<Item = CheckId> {

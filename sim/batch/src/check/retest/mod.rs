@@ -59,6 +59,10 @@ pub fn retest(
         &mut runner,
     )?;
 
+    for (retest, evidence) in retests.iter().zip(&mut evidence) {
+        retest.doubt_foreign_seed(evidence);
+    }
+
     Ok(assemble(&retests, &evidence, &file))
 }
 

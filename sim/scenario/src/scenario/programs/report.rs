@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_server::valkey::Architecture;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -19,6 +20,10 @@ pub struct ProgramReport {
     pub command: String,
     /// The hash of its executable and of the files that its arguments name.
     pub hash: String,
+    /// The architecture on which it ran. Absent for x86-64.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Architecture::is_default")]
+    pub architecture: Architecture,
     /// The names of the variables from `--env`. Their values are never recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub variables: Vec<String>,
@@ -120,7 +125,8 @@ impl Plan {
 
         let programs = self.program_reports();
         if !programs.is_empty() {
-            let hashes: Vec<&str> = programs.iter().map(ProgramReport::short_hash).collect();
+            let tagged = |program: &ProgramReport| program.architecture.tag(program.short_hash());
+            let hashes: Vec<String> = programs.iter().map(tagged).collect();
             options.push(format!("--program-hash {}", hashes.join(",")));
         }
         options

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::text::{quoted, shell_word};
-use crate::valkey::{BaseVersion, Behaviour, behaviour_named};
+use crate::valkey::{Architecture, BaseVersion, Behaviour, behaviour_named};
 
 /// A server binary.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -24,6 +24,10 @@ pub struct ServerBuild {
     pub version: String,
     /// The XXH3-128 hash of the executable, as `xxhsum -H2` prints it.
     pub hash: String,
+    /// The architecture on which it ran. Absent for x86-64.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Architecture::is_default")]
+    pub architecture: Architecture,
 }
 
 impl ServerBuild {
@@ -32,11 +36,17 @@ impl ServerBuild {
         self.hash.get(..8).unwrap_or(&self.hash)
     }
 
+    /// Returns the hash as labels and `--build` show it, with the architecture.
+    #[doc(hidden)]
+    pub fn tagged_hash(&self) -> String {
+        self.architecture.tag(self.short_hash())
+    }
+
     /// Returns a label such as `valkey-9.1.0@5f3a09c1` or `old=redis-7.0.15@77b20c4e`.
     pub fn label(&self) -> String {
         let node = self.node.as_ref().map(|node| format!("{node}="));
         let node = node.unwrap_or_default();
-        let hash = self.short_hash();
+        let hash = self.tagged_hash();
         format!("{node}{}-{}@{hash}", self.product, self.version)
     }
 }

@@ -3,6 +3,7 @@
 //! A [`Behaviour`] is a [`BaseVersion`] plus remedies, and optionally one injected [`InjectedDefect`]. The server
 //! reads these rules, and nothing in this module depends on the server.
 
+mod architecture;
 mod base;
 mod behaviour;
 mod binaries;
@@ -16,6 +17,7 @@ mod rule;
 mod spelling;
 mod storage;
 
+pub use architecture::Architecture;
 pub use base::BaseVersion;
 pub use behaviour::{
     BEHAVIOURS, Behaviour, DemotionTiming, EmptyReplStreamRule, ErrorWording,
