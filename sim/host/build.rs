@@ -2,7 +2,7 @@
 
 use std::env;
 
-const ARCHITECTURES: &[&str] = &["x86_64"];
+const ARCHITECTURES: &[&str] = &["x86_64", "aarch64"];
 
 fn main() -> Result<(), env::VarError> {
     println!("cargo::rerun-if-changed=build.rs");

@@ -42,7 +42,9 @@ fn pad_last_segment(elf: &mut [u8]) {
 
 fn main() {
     println!("cargo::rerun-if-changed=src");
-    if variable("CARGO_CFG_TARGET_OS") != "linux" || variable("CARGO_CFG_TARGET_ARCH") != "x86_64" {
+    let architecture = variable("CARGO_CFG_TARGET_ARCH");
+    let is_supported = architecture == "x86_64" || architecture == "aarch64";
+    if variable("CARGO_CFG_TARGET_OS") != "linux" || !is_supported {
         return;
     }
 
@@ -69,6 +71,8 @@ fn main() {
         .arg("-Clink-arg=-nostdlib")
         // The initializer must run before those of jemalloc and OpenSSL, which read the clock.
         .arg("-Clink-arg=-Wl,-z,initfirst")
+        // On Arm, the default of 64 KiB would spread the segments beyond `MAPPED_BYTES`.
+        .arg("-Clink-arg=-Wl,-z,max-page-size=4096")
         .arg("--target")
         .arg(variable("TARGET"))
         .arg("-o")

@@ -383,7 +383,7 @@ fn the_action_passes_values_literally() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 fn the_action_runs_programs_with_their_options() {
     let lab = Lab::empty();
     let scenario = serde_json::json!({
@@ -441,7 +441,7 @@ fn the_action_fails_only_for_the_given_owners() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 fn the_action_tests_a_program_with_and_without_a_scenario() {
     let program =
         "bash -c 'exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3'";

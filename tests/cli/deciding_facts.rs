@@ -161,7 +161,7 @@ fn a_client_owns_a_loop_on_a_connection_that_the_name_has_left() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 fn so_does_a_program_that_resends_on_that_connection() {
     let program = r#"app=bash -c 'exec 3<>/dev/tcp/shard/6379
         for call in {1..20}; do

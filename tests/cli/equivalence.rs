@@ -29,10 +29,7 @@ pub enum EquivalentRewrite {
     /// Wraps each step's commands in a transaction, unless it has one.
     Transactions,
     /// Turns `command` steps into `send` steps, which need real servers.
-    #[cfg_attr(
-        not(all(target_os = "linux", target_arch = "x86_64")),
-        expect(dead_code)
-    )]
+    #[cfg_attr(not(target_os = "linux"), expect(dead_code))]
     RawCommands,
     /// Moves the shared settings to each process, and leaves this failure timeout, which none uses.
     OwnSettings(&'static str),

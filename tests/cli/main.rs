@@ -40,9 +40,9 @@ mod outputs;
 mod overwriting;
 mod presets;
 mod program;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 mod programs;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 mod real_servers;
 mod regressions;
 mod reports;

@@ -417,7 +417,7 @@ fn it_ends_when_its_terminal_goes_away() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(target_os = "linux")]
 fn the_story_shows_the_output_of_a_program() {
     let lab = Lab::new();
     let arguments = ["tui", CLEAN, "--", "sh", "-c", "sleep 2; echo hello"];

@@ -14,7 +14,7 @@ use crate::schema::SearchSchema;
 const TIMING_FIELDS: [&str; 3] = [".wall_ns", ".events_per_s", ".seeds_per_s"];
 
 /// Whether this platform runs programs in virtual time.
-const CAN_RUN_PROGRAMS: bool = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+const CAN_RUN_PROGRAMS: bool = cfg!(target_os = "linux");
 
 /// The key of positional arguments among a command's flags.
 const POSITIONAL: &str = "(argument)";

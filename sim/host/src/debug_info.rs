@@ -53,6 +53,10 @@ impl<'a> Executable<'a> {
         object::File::parse(bytes).ok().map(Executable)
     }
 
+    pub(crate) fn architecture(&self) -> object::Architecture {
+        self.0.architecture()
+    }
+
     /// Returns the address of a function that the file exports.
     pub(crate) fn exported_address(&self, name: &str) -> Option<u64> {
         let mut symbols = self.0.dynamic_symbols();

@@ -18,7 +18,7 @@
 //!
 //! `rebound-kernel` serves each server's system calls in virtual time. This crate configures the
 //! servers, connects them to the simulated network, and derives trace events from their replies and
-//! logs. That needs Linux on x86-64; elsewhere `behaviour` returns an error.
+//! logs. That needs Linux on x86-64 or Arm64; elsewhere `behaviour` returns an error.
 
 #[doc(hidden)]
 pub mod build_release;
@@ -74,7 +74,7 @@ impl ServerBinarySelection {
     ///
     /// # Errors
     /// If a program is missing, is no server or is statically linked, or if this platform is not
-    /// Linux on x86-64.
+    /// Linux on x86-64 or Arm64.
     pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
         #[cfg(virtual_time)]
         return hosted::VerifiedBinarySet::probe(self).map(rebound_sim::real::register);
@@ -91,7 +91,7 @@ impl ServerBinarySelection {
 fn unsupported_platform() -> String {
     use std::env::consts::{ARCH, OS};
     format!(
-        "needs Linux on x86-64 for virtual time, and this is {OS} on {ARCH}. Use an x86-64 machine \
-         or virtual machine (an emulated container is not enough)"
+        "needs Linux on x86-64 or Arm64 for virtual time, and this is {OS} on {ARCH}. Use a Linux \
+         container or virtual machine of such a processor's own architecture"
     )
 }

@@ -42,8 +42,8 @@ pub enum MissingPrerequisite {
     #[error("/proc is not mounted. Mount it with `mount -t proc proc /proc`")]
     Procfs,
     #[error(
-        "this system lacks seccomp filters. Use a kernel with CONFIG_SECCOMP_FILTER on an x86-64 \
-         machine; an emulated container on Arm does not have them"
+        "this system lacks seccomp filters. Use a kernel with CONFIG_SECCOMP_FILTER and, in a \
+         container, an image for this machine's own architecture: an emulated one does not have them"
     )]
     Seccomp,
     #[error(
@@ -61,6 +61,21 @@ pub enum MissingPrerequisite {
          `setarch -L`, or `ulimit -s unlimited` in a wrapper script"
     )]
     TopDownLayout,
+    #[error(
+        "this system cannot trap reads of the processor's time counter with prctl(PR_SET_TSC). On \
+         Arm, use Linux 6.12 or later; on a Mac, update the application that runs your containers"
+    )]
+    CounterTrap,
+    #[error(
+        "this system has pages of {0} KiB. Use a kernel with pages of 4 KiB (CONFIG_ARM64_4K_PAGES), \
+         or a virtual machine that has one"
+    )]
+    PageSize(u64),
+    #[error(
+        "this system has virtual addresses of {0} bits. Use a kernel with 48 bits \
+         (CONFIG_ARM64_VA_BITS_48), or a virtual machine that has one"
+    )]
+    AddressWidth(u32),
 }
 
 /// A reason why a program cannot continue. The program is the subject of each message.
@@ -70,6 +85,12 @@ pub enum KernelError {
     Spawn(io::Error),
     #[error("could not be started: {0}")]
     NotExecutable(&'static str),
+    #[error(
+        "could not be started: it is neither an {} program nor a script that begins with #!; name \
+         its interpreter first",
+        crate::arch::NAME
+    )]
+    UnknownFormat,
     #[error("cannot run in virtual time, because {0}")]
     Prerequisite(#[from] MissingPrerequisite),
     #[error("could not be loaded at fixed addresses, because {call} failed: {cause}")]
@@ -153,9 +174,7 @@ impl KernelError {
             Some(Errno::ACCESS) => {
                 "it is not executable; use `chmod +x`, or name its interpreter first"
             }
-            Some(Errno::NOEXEC) => {
-                "it is neither an x86-64 program nor a script that begins with #!; name its interpreter first"
-            }
+            Some(Errno::NOEXEC) => return KernelError::UnknownFormat,
             Some(Errno::NOENT) => {
                 "its interpreter does not exist; check its #! line, and that its lines do not end in CRLF"
             }

@@ -9,7 +9,10 @@
 //!
 //! Both check each call against the [`support`] table, and share the handlers in `calls`.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 #![doc(hidden)]
 
 pub mod affinity;

@@ -6,9 +6,12 @@
 //!
 //! The crate is compiled twice. With `--cfg preload` it is the *guest*: a `no_std` shared library.
 //! Otherwise it is the simulator's safe interface to that library: [`LIBRARY`], [`SharedMemoryChannel`] and
-//! [`PreloadProcessBuilder`]. On platforms other than Linux on x86-64 the crate is empty.
+//! [`PreloadProcessBuilder`]. On platforms other than Linux on x86-64 or Arm64 the crate is empty.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 #![cfg_attr(preload, no_std)]
 
 /// Defines constants of one type.
@@ -34,6 +37,9 @@ pub mod layout;
 pub mod mapping_base;
 #[cfg(any(preload, test))]
 mod paths;
+#[cfg(not(preload))]
+#[doc(hidden)]
+pub mod platform;
 mod seccomp;
 #[cfg(not(preload))]
 mod spawn;

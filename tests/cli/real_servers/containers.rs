@@ -70,6 +70,7 @@ fn a_missing_prerequisite_is_named_with_its_remedy() {
             [server, program],
             "CONFIG_CHECKPOINT_RESTORE",
         ),
+        ("./confine no-counter-trap", [server, program], "Linux 6.12"),
         ("./confine no-ptrace", [hook, program], "SYS_PTRACE"),
     ] {
         for options in uses {

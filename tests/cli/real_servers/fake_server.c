@@ -89,7 +89,7 @@ int main(int argc, char **argv) {
         syscall(SYS_clock_gettime, 0, now);
         syscall(SYS_getrandom, &random, sizeof random, 0);
         long udp = syscall(SYS_socket, AF_INET, SOCK_DGRAM, 0);
-        long outside = syscall(SYS_open, "../escaped", 0101, 0600);
+        long outside = syscall(SYS_openat, AT_FDCWD, "../escaped", 0101, 0600);
         printf("days=%ld random=%lx udp=%ld outside=%ld\n", now[0] / 86400, random, udp, outside);
         return 1;
     }

@@ -28,6 +28,7 @@ static const struct rule {
     {"docker", SYS_get_mempolicy, EPERM, 0},  {"docker", SYS_mbind, EPERM, 0},
     {"no-pidfd", SYS_pidfd_open, ENOSYS, 0},  {"no-ptrace", SYS_ptrace, EPERM, 0},
     {"no-memory-map", SYS_prctl, EPERM, PR_SET_MM},
+    {"no-counter-trap", SYS_prctl, EINVAL, PR_GET_TSC},
     {"no-seccomp", SYS_prctl, EINVAL, PR_GET_SECCOMP},
 };
 

@@ -5,6 +5,7 @@
 //! hit. No virtual time passes meanwhile, so the trace is the same as without breakpoints. A run
 //! passes its lines to [`Sink::server_coverage`](rebound_sim::trace::Sink::server_coverage).
 
+mod arch;
 mod diff;
 mod error;
 mod joins;

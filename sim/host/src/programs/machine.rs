@@ -37,8 +37,9 @@ const SUITE_SERVERS: ServerProfile = ServerProfile {
     // With this file, Valkey 9.1 takes its clock from `rdtsc`, whose traps would more than double a
     // suite's cost.
     hidden_file: "/proc/cpuinfo",
-    // `monotonicInit_x86linux` (9.1.2) then warns, and Sentinel's tests fail on any output.
-    muted_warning: "monotonic: x86",
+    // `monotonicInit_x86linux` (9.1.2) then warns, and Sentinel's tests fail on any output. On Arm,
+    // the slow counter that servers get has the same effects.
+    muted_warning: "monotonic: ",
 };
 
 const FILE_POLICY: FilePolicy = FilePolicy {

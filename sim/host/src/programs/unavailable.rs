@@ -1,4 +1,4 @@
-//! The stand-in for a program's machine on platforms other than Linux on x86-64.
+//! The stand-in for a program's machine on platforms without virtual time.
 
 use std::path::{Path, PathBuf};
 

@@ -1,5 +1,7 @@
 //! The parts of the kernel that depend on the processor's architecture.
 
+#[cfg(target_arch = "aarch64")]
+mod aarch64;
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
 
@@ -7,6 +9,8 @@ mod x86_64;
 /// an ID only indexes tables. [`call_of`] and [`number_of`] convert from and to real numbers.
 pub(crate) use syscalls::x86_64::Sysno;
 
+#[cfg(target_arch = "aarch64")]
+pub(crate) use self::aarch64::*;
 #[cfg(target_arch = "x86_64")]
 pub(crate) use self::x86_64::*;
 

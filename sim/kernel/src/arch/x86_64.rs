@@ -10,6 +10,9 @@ pub(crate) const NAME: &str = "x86-64";
 /// The contents of `/proc/cpuinfo`.
 pub(crate) const CPU_INFO: &str = "processor\t: 0\nmodel name\t: Rebound @ 1.00GHz\ncpu MHz\t\t: 1000.000\nflags\t\t: fpu constant_tsc\n\n";
 
+/// True if `execve` undoes `PR_SET_TSC`.
+pub(crate) const EXEC_ENDS_COUNTER_TRAP: bool = false;
+
 /// The calls behind the C library's functions of these names.
 pub(crate) const EPOLL_WAIT: Sysno = Sysno::epoll_wait;
 pub(crate) const RENAME: Sysno = Sysno::rename;
@@ -17,6 +20,14 @@ pub(crate) const RENAME: Sysno = Sysno::rename;
 /// The call without which a program can discover `RDRAND`: `ARCH_SET_CPUID` makes `cpuid` trap.
 pub(crate) const HIDE_RANDOM_INSTRUCTIONS: Option<(Sysno, [u64; 2])> =
     Some((Sysno::arch_prctl, [0x1012, 0]));
+
+/// The processor does not sign pointers.
+pub(crate) const DISABLE_POINTER_KEYS: Option<(Sysno, [u64; 6])> = None;
+
+/// Returns the value that a program sees for an entry of the auxiliary vector.
+pub(crate) fn mask_features(_key: u64, value: u64) -> u64 {
+    value
+}
 
 pub(crate) fn call_of(number: i64) -> Option<Sysno> {
     Sysno::new(number as usize)
@@ -62,6 +73,7 @@ fn masked_cpuid(leaf: u32, subleaf: u32) -> [u32; 4] {
 pub(crate) fn emulate_instruction(
     registers: &mut Registers,
     memory: &ProcessMemory,
+    _is_server: bool,
     read_clock: impl Fn() -> u64,
 ) -> bool {
     // The time stamp counter runs at 1 GHz.

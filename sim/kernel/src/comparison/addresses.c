@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/mman.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 /* The guest takes a program that exports this function for a server. */
@@ -29,7 +30,8 @@ int main(int argc, char **argv) {
     volatile char deep_frame[7 << 20];
     deep_frame[0] = 1;
     assert(deep_frame[0] && sbrk(4096) != (void *)-1);
-    assert(strcmp((char *)getauxval(AT_PLATFORM), "x86_64") == 0);
+    struct utsname system;
+    assert(uname(&system) == 0 && strcmp((char *)getauxval(AT_PLATFORM), system.machine) == 0);
     /* The test varies the size of this file, as machines vary that of the loader's cache. */
     int file = open("cache", O_RDONLY);
     assert(mmap(NULL, lseek(file, 0, SEEK_END), PROT_READ, MAP_PRIVATE, file, 0) != MAP_FAILED);

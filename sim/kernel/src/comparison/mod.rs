@@ -161,3 +161,15 @@ fn the_simulated_kernel_answers_as_linux_does() {
         );
     }
 }
+
+#[test]
+#[cfg(target_arch = "aarch64")]
+fn an_arm_processor_reveals_neither_real_time_nor_randomness() {
+    const EXPECTED: &str = "features 0 0\nsigned 1000\ncounted\nslept 1000\nsignal 11, counter 1\n";
+    let directory = tempfile::tempdir().unwrap();
+    let directory = directory.path();
+    let program = compile(include_str!("arm.c"), "-rdynamic", directory);
+
+    assert_eq!(output_when_preloaded(&program, directory, false), EXPECTED);
+    assert_eq!(output_when_traced(&program, directory), EXPECTED);
+}

@@ -212,8 +212,8 @@ static void files(void) {
     SHOW(rename("file", "other"));
     SHOW(unlink("file"));
     SHOW(unlink("other"));
-    SHOW(syscall(SYS_open, NULL, O_RDONLY));
-    SHOW(syscall(SYS_unlink, 1));
+    SHOW(syscall(SYS_openat, AT_FDCWD, NULL, O_RDONLY));
+    SHOW(syscall(SYS_unlinkat, AT_FDCWD, 1, 0));
 }
 
 static void addresses(void) {

@@ -18,7 +18,7 @@ use rebound_preload::layout::{
 
 use self::elf::{ElfImage, ElfSegment};
 use self::stack::InitialStack;
-use crate::arch::Sysno;
+use crate::arch::{self, Sysno};
 use crate::error::{KernelError, MissingPrerequisite};
 use crate::memory::{Address, ProcessMemory, words_to_bytes};
 use crate::procfs;
@@ -62,6 +62,11 @@ pub(crate) fn reload(
     stack_limit: u64,
     remote_call: RemoteCall<'_>,
 ) -> Result<EntryRegisters, KernelError> {
+    if let Some((call, arguments)) = arch::DISABLE_POINTER_KEYS {
+        // Linux refuses the call if the processor has no such keys.
+        remote_call(call, arguments)?;
+    }
+
     let memory = ProcessMemory::open(real_pid).map_err(KernelError::Inspection)?;
     let mut loader = ProgramLoader {
         real_pid,

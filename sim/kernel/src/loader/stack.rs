@@ -8,6 +8,7 @@ use rebound_preload::layout::CEILING;
 
 use super::AuxiliaryValues;
 use super::elf::ElfImage;
+use crate::arch;
 use crate::memory::{Address, words_to_bytes};
 
 /// The strings and the vectors each take a multiple of this size, so that the length of a path or of
@@ -84,7 +85,7 @@ impl InitialStack {
                 libc::AT_EXECFN => program.start,
                 libc::AT_PLATFORM => platform.start,
                 libc::AT_RANDOM => random.start,
-                _ => original,
+                _ => arch::mask_features(key, original),
             };
             words.extend([key, value]);
         }

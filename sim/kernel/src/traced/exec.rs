@@ -8,6 +8,7 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
+use rebound_preload::arch::ELF_MACHINE;
 use rebound_preload::layout::{SHARED_MEMORY, SHARED_MEMORY_BYTES};
 use rebound_preload::traced::{Registers, TraceeStatus, VirtualClockImage};
 use rustix::fs::{Access, MemfdFlags, access, memfd_create};
@@ -137,7 +138,9 @@ pub(super) fn find_image(
         File::open(&file.real_path)?
             .take(256)
             .read_to_end(&mut head)?;
-        if head.starts_with(b"\x7fELF\x02") {
+        // Linux may hand a program for another architecture to an emulator, such as Rosetta.
+        let is_native = head.get(18..20) == Some(&ELF_MACHINE.to_le_bytes());
+        if head.starts_with(b"\x7fELF\x02") && is_native {
             let script_arguments = if depth == 0 { Vec::new() } else { command };
             return Ok(ExecutableImage {
                 path: file.path,
@@ -240,7 +243,8 @@ impl TracedKernel {
         Ok(())
     }
 
-    /// Moves an image that has not run yet to fixed addresses, and hides the processor's randomness.
+    /// Moves an image that has not run yet to fixed addresses, and hides the processor's time and
+    /// randomness.
     pub(super) fn prepare_image(
         &mut self,
         program: &Path,
@@ -251,6 +255,11 @@ impl TracedKernel {
         self.map_shared_memory(registers)?;
         // The loader may unmap the entry point.
         registers.instruction_pointer = CALL_STUB;
+
+        if arch::EXEC_ENDS_COUNTER_TRAP {
+            let trap = [libc::PR_SET_TSC as u64, libc::PR_TSC_SIGSEGV as u64];
+            loader::require_success(Sysno::prctl, self.inject(registers, Sysno::prctl, trap)?)?;
+        }
         if let Some((call, arguments)) = arch::HIDE_RANDOM_INSTRUCTIONS {
             self.exposes_rdrand |= self.inject(registers, call, arguments)? < 0;
         }

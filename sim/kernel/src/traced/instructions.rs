@@ -12,9 +12,11 @@ impl TracedKernel {
     pub(super) fn emulate_instruction(&mut self) -> io::Result<bool> {
         let tracee = self.thread().tracee;
         let mut registers = tracee.registers()?;
+        let is_server = self.current_profile().is_some();
         let read_clock = || self.shared.clock.read();
 
-        let is_emulated = arch::emulate_instruction(&mut registers, self.memory(), read_clock);
+        let is_emulated =
+            arch::emulate_instruction(&mut registers, self.memory(), is_server, read_clock);
         if is_emulated {
             tracee.set_registers(&registers)?;
         }

@@ -185,6 +185,7 @@ pub struct TracedKernel {
 impl TracedKernel {
     /// Checks that this system allows `ptrace`, on a process that ends before its first instruction.
     pub fn check_tracing() -> Result<(), KernelError> {
+        prerequisites::check()?;
         Tracer::spawn("/proc/self/exe".as_ref(), &["probe".into()], &[], u64::MAX).map(drop)
     }
 

@@ -129,7 +129,7 @@ impl TracedKernel {
         self.process_mut().role = if is_server { ImageRole::Server } else { role };
     }
 
-    fn current_profile(&self) -> Option<&'static ServerProfile> {
+    pub(super) fn current_profile(&self) -> Option<&'static ServerProfile> {
         let profile = self.server_profile?;
         matches!(self.process().role, ImageRole::Server | ImageRole::Tool).then_some(profile)
     }

@@ -22,7 +22,7 @@ pub(super) fn advance(shared: &SharedMemoryLayout, nanos: u64) -> u64 {
 }
 
 /// Returns the monotonic clock. A thread that polls for work reads it, so threads switch here.
-fn read(shared: &SharedMemoryLayout) -> u64 {
+pub(super) fn read(shared: &SharedMemoryLayout) -> u64 {
     match shared.readings_left.load(Relaxed) {
         0 => {}
         1 => {

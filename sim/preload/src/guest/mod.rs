@@ -6,6 +6,7 @@
 mod arch;
 mod breakpoints;
 mod clock;
+mod counter;
 mod exports;
 mod files;
 mod libraries;

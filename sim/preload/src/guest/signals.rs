@@ -4,7 +4,7 @@ use core::sync::atomic::Ordering::Relaxed;
 
 use super::arch::KernelUcontext;
 use super::scheduling::request;
-use super::{breakpoints, dispatch, loading, start};
+use super::{breakpoints, counter, dispatch, loading, start};
 use crate::abi::{
     SharedMemoryLayout,
     request::{KILLED, SPINNING},
@@ -13,17 +13,20 @@ use crate::arch::BREAKPOINT_ADVANCE;
 use crate::syscall::{self as sys, Arguments, syscall};
 
 /// The kernel kills a process that traps while the signal is blocked, so no mask may contain these.
-const TRAP_SIGNALS: u64 = 1 << (sys::SIGSYS - 1) | 1 << (sys::SIGTRAP - 1);
+const TRAP_SIGNALS: u64 = 1 << (sys::SIGSYS - 1)
+    | 1 << (sys::SIGTRAP - 1)
+    | (counter::IS_TRAPPED as u64) << (sys::SIGSEGV - 1);
 
-const SIG_DFL: u64 = 0;
-const SIG_IGN: u64 = 1;
+pub(super) const SIG_DFL: u64 = 0;
+pub(super) const SIG_IGN: u64 = 1;
+const SA_RESTORER: u64 = 0x0400_0000;
 
 /// The kernel's `struct sigaction`.
-#[derive(Copy, Clone, Default)]
+#[derive(Copy, Clone)]
 #[repr(C)]
-struct KernelSigaction {
-    handler: u64,
-    flags: u64,
+pub(super) struct KernelSigaction {
+    pub(super) handler: u64,
+    pub(super) flags: u64,
     restorer: u64,
     mask: u64,
 }
@@ -32,34 +35,47 @@ unsafe extern "C" {
     fn __restore_rt();
 }
 
+impl KernelSigaction {
+    pub(super) const DEFAULT: KernelSigaction = KernelSigaction {
+        handler: SIG_DFL,
+        flags: 0,
+        restorer: 0,
+        mask: 0,
+    };
+
+    /// Returns the action that runs one of the guest's handlers.
+    pub(super) fn of_guest(handler: *const ()) -> KernelSigaction {
+        const SA_SIGINFO: u64 = 4;
+        // A handler of the server may run inside ours and trap again.
+        const SA_NODEFER: u64 = 0x4000_0000;
+        KernelSigaction {
+            handler: handler as u64,
+            flags: SA_SIGINFO | SA_RESTORER | SA_NODEFER,
+            restorer: __restore_rt as *const () as u64,
+            mask: 0,
+        }
+    }
+}
+
 /// Sets the action for `signal` if one is given, and returns the previous one.
-fn swap_action(signal: u64, new: Option<&KernelSigaction>) -> KernelSigaction {
-    let mut old = KernelSigaction::default();
+pub(super) fn swap_action(signal: u64, new: Option<&KernelSigaction>) -> KernelSigaction {
+    let mut old = KernelSigaction::DEFAULT;
     let new = new.map_or(0, |action| core::ptr::from_ref(action) as u64);
-    // SAFETY: Both pointers are valid, and the handlers that this module passes are sound.
+    // SAFETY: Both pointers are valid, and the handlers that the guest passes are sound.
     unsafe { syscall(sys::RT_SIGACTION, [signal, new, &raw mut old as u64, 8]) };
     old
 }
 
 /// Installs the handlers for trapped calls and for breakpoints.
 pub(super) fn install() {
-    const SA_SIGINFO: u64 = 4;
-    const SA_RESTORER: u64 = 0x0400_0000;
-    // A handler of the server may run inside ours and trap again.
-    const SA_NODEFER: u64 = 0x4000_0000;
-    let trap = KernelSigaction {
-        handler: on_trap as *const () as u64,
-        flags: SA_SIGINFO | SA_RESTORER | SA_NODEFER,
-        restorer: __restore_rt as *const () as u64,
-        mask: 0,
-    };
+    let trap = KernelSigaction::of_guest(on_trap as *const ());
     swap_action(sys::SIGSYS, Some(&trap));
-    let handler = on_breakpoint as *const () as u64;
-    swap_action(sys::SIGTRAP, Some(&KernelSigaction { handler, ..trap }));
+    let breakpoint = KernelSigaction::of_guest(on_breakpoint as *const ());
+    swap_action(sys::SIGTRAP, Some(&breakpoint));
     // `wait4` is simulated, so the real kernel must reap the children.
     let ignore = KernelSigaction {
         handler: SIG_IGN,
-        ..KernelSigaction::default()
+        ..KernelSigaction::DEFAULT
     };
     swap_action(sys::SIGCHLD, Some(&ignore));
 }
@@ -139,11 +155,25 @@ unsafe fn sigprocmask(mask: &mut u64, [how, set, old, ..]: Arguments) -> i64 {
 pub(super) unsafe fn sigaction([signal, new, old, size, ..]: Arguments) -> i64 {
     // SAFETY: The pointer is null or refers to an action.
     let mut action = unsafe { (new as *const KernelSigaction).as_ref() }.copied();
+    if counter::IS_TRAPPED && signal == sys::SIGSEGV {
+        let previous = counter::swap_fault_action(action);
+        if old != 0 {
+            // SAFETY: The pointer refers to an action.
+            unsafe { (old as *mut KernelSigaction).write(previous) };
+        }
+        return 0;
+    }
+
     // The server may read the actions of these two signals, but not replace them.
     action.take_if(|_| matches!(signal, sys::SIGSYS | sys::SIGTRAP));
 
     let new = action.as_mut().map_or(0, |action| {
         action.mask &= !TRAP_SIGNALS;
+        // The handler would return to the real vDSO, whose random address a stack trace shows.
+        if action.flags & SA_RESTORER == 0 {
+            action.flags |= SA_RESTORER;
+            action.restorer = __restore_rt as *const () as u64;
+        }
         core::ptr::from_mut(action) as u64
     });
     // SAFETY: `new` is null or a copy of the caller's action.
@@ -156,7 +186,13 @@ pub(super) fn deliver_pending(shared: &SharedMemoryLayout) {
     if signal == 0 {
         return;
     }
-    match swap_action(signal, None).handler {
+
+    let action = if counter::IS_TRAPPED && signal == sys::SIGSEGV {
+        counter::swap_fault_action(None)
+    } else {
+        swap_action(signal, None)
+    };
+    match action.handler {
         SIG_IGN => {}
         SIG_DFL => {
             request(shared, KILLED, [signal]);

@@ -4,7 +4,7 @@ use core::ffi::c_char;
 use core::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 
 use super::arch::weak_address;
-use super::{breakpoints, loading, runtime, scheduling, signals};
+use super::{breakpoints, counter, loading, runtime, scheduling, signals};
 use crate::abi::request::{HELLO, LOADING};
 use crate::abi::{CHANNEL_FD, FIRST_VIRTUAL_FD, SharedMemoryLayout};
 use crate::seccomp::{ALLOW, SeccompFilter, TRAP, fail_with};
@@ -135,6 +135,7 @@ unsafe extern "C" fn initialize(_argc: i32, _argv: u64, environment: *mut [*cons
 
     SHARED.store(core::ptr::from_ref(shared).cast_mut(), Relaxed);
     signals::install();
+    counter::trap_reads();
     let filter = SeccompFilter::new()
         .allow_from(trusted_address())
         .on(UNTRAPPED, ALLOW)

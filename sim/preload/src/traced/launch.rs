@@ -78,8 +78,6 @@ pub fn spawn_traced(
 /// the processor's time counter.
 fn reset_inherited_state() -> io::Result<()> {
     const RLIMIT_NOFILE: u64 = 7;
-    const PR_SET_TSC: u64 = 26;
-    const PR_TSC_SIGSEGV: u64 = 2;
     let mut files = [0_u64; 2];
     // SAFETY: These calls only change attributes of the process, which has its own descriptor
     // table. The pointers refer to a `struct rlimit`.
@@ -93,6 +91,6 @@ fn reset_inherited_state() -> io::Result<()> {
         syscall(sys::GETRLIMIT, [RLIMIT_NOFILE, &raw mut files as u64]);
         files[0] = files[1];
         syscall(sys::SETRLIMIT, [RLIMIT_NOFILE, files.as_ptr() as u64]);
-        checked(syscall(sys::PRCTL, [PR_SET_TSC, PR_TSC_SIGSEGV])).map(drop)
+        checked(syscall(sys::PRCTL, [sys::PR_SET_TSC, sys::PR_TSC_SIGSEGV])).map(drop)
     }
 }

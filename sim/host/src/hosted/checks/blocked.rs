@@ -211,7 +211,7 @@ impl BlockedClientCheck {
                             ObserverQuery::Ignored,
                         );
                         observer.send(
-                            &[probe, key.as_str()],
+                            &[*probe, key.as_str()],
                             ObserverQuery::AwaitedKey(waiter.number),
                         );
                         observer.send(&["SELECT", "0"], ObserverQuery::Ignored);

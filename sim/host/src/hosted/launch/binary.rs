@@ -20,6 +20,7 @@ use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerBuild, ServerError};
 use rebound_sim::scenario::{Plan, shell_word, truncate};
 use rebound_sim::sentinel::InstanceId;
+use rebound_sim::valkey::Architecture;
 
 use super::command_table::ServerCommandTable;
 use super::kept_logs::KeptLogs;
@@ -181,6 +182,7 @@ impl VerifiedServerBinary {
             .ok_or_else(|| problem(not_a_server(&output)))?;
 
         let mut build = ServerBuild::default();
+        build.architecture = Architecture::CURRENT;
         build.product = product.to_owned();
         build.version = version.to_owned();
         let unreadable = |error| problem(format!("cannot be read: {error}"));
@@ -472,10 +474,10 @@ impl rebound_sim::valkey::OpaqueServerBinaries for VerifiedBinarySet {
         let builds = self.builds();
         let labels = self.script_labels();
         let script_hashes = labels.iter().filter_map(|label| label.rsplit('@').next());
-        let hashes: Vec<&str> = builds
+        let hashes: Vec<String> = builds
             .iter()
-            .map(ServerBuild::short_hash)
-            .chain(script_hashes)
+            .map(ServerBuild::tagged_hash)
+            .chain(script_hashes.map(str::to_owned))
             .collect();
 
         let folder = self.script_folder.iter().map(|folder| {

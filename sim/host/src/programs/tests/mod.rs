@@ -173,14 +173,19 @@ fn the_time_stamp_counter_is_virtual_and_its_trap_keeps_the_fault_handler() {
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
+#ifdef __aarch64__
+#define read_counter() ({ long ticks; asm volatile("mrs %0, cntvct_el0" : "=r"(ticks)); ticks; })
+#else
+#define read_counter() __builtin_ia32_rdtsc()
+#endif
 int main(void) {
     sigset_t all, before;
     signal(SIGSEGV, exit);
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, &before);
-    unsigned long long start = __builtin_ia32_rdtsc();
+    unsigned long long start = read_counter();
     sleep(100);
-    printf("%llu", (__builtin_ia32_rdtsc() - start) / 1000000);
+    printf("%llu", (read_counter() - start) / 1000000);
     sigprocmask(SIG_SETMASK, &before, 0);
     return *(volatile int *)8;
 }"#;
@@ -205,7 +210,12 @@ fn a_loop_that_changes_only_memory_is_not_taken_for_a_spin() {
             pthread_create(&thread, 0, idle, 0);
             sleep(1);
             /* The registers and the flags are the same in every round but the last. */
+        #ifdef __aarch64__
+            asm volatile(".arch_extension lse; 1: stadd %1, %0; ldrb w9, %2; tbz w9, 3, 1b"
+                         : "+Q"(count) : "r"(1L), "Q"(((char *)&count)[3]) : "x9");
+        #else
             asm volatile("1: incq %0; testq $0x8000000, %0; jz 1b" : "+m"(count));
+        #endif
             printf("%lx", count);
         }"#;
     let script = r#"cd "$TMPDIR" && cc -pthread -x c - <<< "$0" && exec ./a.out"#;

@@ -4,8 +4,16 @@
 //! so they neither replace the server's versions nor depend on them. The guest's initializer runs
 //! before libc's.
 
+#[cfg(target_arch = "aarch64")]
+mod aarch64;
 #[cfg(target_arch = "x86_64")]
 mod x86_64;
 
+#[cfg(target_arch = "aarch64")]
+pub(super) use aarch64::*;
 #[cfg(target_arch = "x86_64")]
 pub(super) use x86_64::*;
+
+/// Executes the next instruction if it reads the processor's time counter, and returns whether it
+/// does. The instruction must be readable.
+type CounterEmulator = unsafe fn(&crate::abi::SharedMemoryLayout, &mut KernelUcontext) -> bool;

@@ -79,6 +79,9 @@ impl KernelUcontext {
     }
 }
 
+/// Valkey uses `rdtsc` only if it can read `/proc/cpuinfo`, which is hidden.
+pub(crate) const COUNTER_EMULATOR: Option<super::CounterEmulator> = None;
+
 /// Returns the address of a symbol, or 0 if the process does not define it.
 macro_rules! weak_address {
     ($symbol:literal) => {{
