@@ -53,6 +53,10 @@ impl<'a> Executable<'a> {
         object::File::parse(bytes).ok().map(Executable)
     }
 
+    pub(crate) fn architecture(&self) -> object::Architecture {
+        self.0.architecture()
+    }
+
     /// Returns the address of a function that the file exports.
     pub(crate) fn exported_address(&self, name: &str) -> Option<u64> {
         let mut symbols = self.0.dynamic_symbols();
@@ -61,7 +65,7 @@ impl<'a> Executable<'a> {
     }
 
     /// Returns the name of the function that contains `address`.
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     pub(crate) fn function_at(&self, address: u64) -> Option<&'a str> {
         let mut symbols = self.0.symbols().chain(self.0.dynamic_symbols());
         let symbol = symbols.find(|symbol| {

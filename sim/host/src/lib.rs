@@ -18,18 +18,18 @@
 //!
 //! `rebound-kernel` serves each server's system calls in virtual time. This crate configures the
 //! servers, connects them to the simulated network, and derives trace events from their replies and
-//! logs. That needs Linux on x86-64; elsewhere `behaviour` returns an error.
+//! logs. That needs Linux on x86-64 or Arm64; elsewhere `behaviour` returns an error.
 
 #[doc(hidden)]
 pub mod build_release;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod call_logs;
 #[doc(hidden)]
 pub mod cluster_nodes;
 pub mod config_files;
 pub mod coverage;
 mod debug_info;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 mod hosted;
 pub mod info;
 mod program;
@@ -43,7 +43,7 @@ mod selection;
 #[doc(hidden)]
 pub mod server_log;
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(virtual_time)]
 use rebound_preload::mapping_base::MappingBase;
 use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
@@ -56,16 +56,16 @@ pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinar
 /// run can begin or end afterwards.
 #[doc(hidden)]
 pub fn remove_run_directories_before_exit() {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     rebound_kernel::directory::remove_all_before_exit();
 }
 
 /// Returns whether this system's limits change the addresses of servers and programs.
 #[doc(hidden)]
 pub fn limits_change_addresses() -> bool {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+    #[cfg(virtual_time)]
     return MappingBase::of_children() == MappingBase::High;
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+    #[cfg(not(virtual_time))]
     false
 }
 
@@ -74,11 +74,11 @@ impl ServerBinarySelection {
     ///
     /// # Errors
     /// If a program is missing, is no server or is statically linked, or if this platform is not
-    /// Linux on x86-64.
+    /// Linux on x86-64 or Arm64.
     pub fn behaviour(self) -> Result<&'static Behaviour, ServerError> {
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+        #[cfg(virtual_time)]
         return hosted::VerifiedBinarySet::probe(self).map(rebound_sim::real::register);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+        #[cfg(not(virtual_time))]
         Err(ServerError::new(format!(
             "--server {}, or leave out --server to use the model",
             unsupported_platform()
@@ -87,11 +87,11 @@ impl ServerBinarySelection {
 }
 
 /// Explains that a server or a program, which is the subject, cannot run on this platform.
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
+#[cfg(not(virtual_time))]
 fn unsupported_platform() -> String {
     use std::env::consts::{ARCH, OS};
     format!(
-        "needs Linux on x86-64 for virtual time, and this is {OS} on {ARCH}. Use an x86-64 machine \
-         or virtual machine (an emulated container is not enough)"
+        "needs Linux on x86-64 or Arm64 for virtual time, and this is {OS} on {ARCH}. Use a Linux \
+         container or virtual machine of such a processor's own architecture"
     )
 }

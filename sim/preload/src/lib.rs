@@ -6,14 +6,28 @@
 //!
 //! The crate is compiled twice. With `--cfg preload` it is the *guest*: a `no_std` shared library.
 //! Otherwise it is the simulator's safe interface to that library: [`LIBRARY`], [`SharedMemoryChannel`] and
-//! [`PreloadProcessBuilder`]. On platforms other than Linux on x86-64 the crate is empty.
+//! [`PreloadProcessBuilder`]. On platforms other than Linux on x86-64 or Arm64 the crate is empty.
 
-#![cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#![cfg(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64")
+))]
 #![cfg_attr(preload, no_std)]
 
+/// Defines constants of one type.
+macro_rules! constants {
+    ($type:ty: $($name:ident = $value:expr),* $(,)?) => {
+        $(pub(crate) const $name: $type = $value;)*
+    };
+}
+
 pub mod abi;
+#[doc(hidden)]
+pub mod arch;
 #[cfg(not(preload))]
 mod channel;
+#[cfg(not(preload))]
+mod clock_page;
 #[cfg(preload)]
 mod guest;
 #[doc(hidden)]
@@ -23,6 +37,9 @@ pub mod layout;
 pub mod mapping_base;
 #[cfg(any(preload, test))]
 mod paths;
+#[cfg(not(preload))]
+#[doc(hidden)]
+pub mod platform;
 mod seccomp;
 #[cfg(not(preload))]
 mod spawn;
