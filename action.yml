@@ -26,8 +26,11 @@ inputs:
   seeds:
     description: "sweep, compare, audit: the seeds A..B, from A up to but not including B"
     default: ""
+  server-version:
+    description: "test, sweep: the version to simulate, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
+    default: ""
   behaviour:
-    description: "sweep: whose rules nodes follow, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
+    description: "The earlier name of server-version"
     default: ""
   server:
     description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
@@ -60,7 +63,7 @@ inputs:
     description: "compare, audit: the build to compare the server with; empty for an audit that reports only broken guarantees"
     default: ""
   max-regression:
-    description: "compare: fail if a case is slower by more than this, such as 1s, or newly loses writes, bounces or fails to recover"
+    description: "compare: fail if a failover is slower by more than this, such as 1s, or newly loses writes, bounces or fails to recover"
     default: ""
   diff:
     description: "compare, audit: the patch as a unified diff, to report which of its lines were reached"
@@ -121,7 +124,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.behaviour }}
+        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -199,7 +202,7 @@ runs:
                 refuse "The inputs program and programs are for test, check and sweep: an audit has its own clients."
             fi
             if [ -n "$BEHAVIOUR" ]; then
-                refuse "The input behaviour is for a sweep: an audit runs the build in server."
+                refuse "The input server-version is for a sweep: an audit runs the build in server."
             fi
             if ! xargs true <<< "$SUITE" 2> /dev/null; then
                 refuse "The input suite has an open quote: close it on the same line."
@@ -210,7 +213,7 @@ runs:
                 refuse "The input server or baseline is missing: the benchmark is of two builds."
             fi
             if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$SUITE" ]; then
-                refuse "The benchmark has its own cases: remove scenario, program, programs, behaviour and suite."
+                refuse "The benchmark has its own failovers: remove scenario, program, programs, server-version and suite."
             fi
             ;;
         test)
@@ -224,7 +227,7 @@ runs:
         *) refuse "The input command is not compare, test, check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
-            unused behaviour "$BEHAVIOUR" ""
+            unused server-version "$BEHAVIOUR" ""
             unused max-time "$MAX_TIME" ""
         else
             unused scenarios "$SCENARIOS" scenarios
@@ -287,7 +290,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.behaviour }}
+        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -344,7 +347,7 @@ runs:
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
             option --server "$SERVER"
-            option --behaviour "$BEHAVIOUR"
+            option --version "$BEHAVIOUR"
             option --max-time "$MAX_TIME"
             option --program "${PROGRAM:+app=$PROGRAM}"
             each_line --program= "$PROGRAMS"
@@ -362,7 +365,7 @@ runs:
             option --seeds "$SEEDS"
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
-            option --behaviour "$BEHAVIOUR"
+            option --version "$BEHAVIOUR"
             option --fail-on "$FAIL_ON"
             option --program "${PROGRAM:+clients=$PROGRAM}"
             each_line --program= "$PROGRAMS"

@@ -2,6 +2,7 @@
 
 use std::io::{IsTerminal, Write, stdout};
 use std::num::{IntErrorKind, ParseIntError};
+use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::LazyLock;
 
@@ -11,7 +12,7 @@ use itertools::Itertools;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::escape;
 
-use crate::arguments::paths::CommandPaths;
+use crate::arguments::paths::{CommandPaths, PathRole, role};
 use crate::arguments::{ProgramArguments, is_input_file, spellings};
 use crate::commands::{
     audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, drill,
@@ -61,7 +62,7 @@ pub enum CliCommand {
     Audit(audit::Arguments),
     /// Find the risks in your deployment's failovers, and their fixes
     Drill(drill::Arguments),
-    /// Write a scenario from your deployment's files
+    /// Write a starter scenario, or one from your deployment's files
     Init(init::Arguments),
     /// Run a scenario once and explain its findings
     Run(run::Arguments),
@@ -99,9 +100,10 @@ pub enum CliCommand {
     #[command(alias = "list")]
     Scenarios(scenarios::Arguments),
     /// List the server versions and remedies that can be simulated
-    #[command(alias = "behaviors")]
+    #[command(name = "versions", aliases = ["behaviours", "behaviors"])]
     Behaviours(behaviours::Arguments),
     /// List the client libraries that can be simulated
+    #[command(name = "libraries", alias = "policies")]
     Policies(policies::Arguments),
     /// Print the JSON Schema of a file or output format
     Schema(schema::Arguments),
@@ -125,6 +127,22 @@ impl Cli {
             out.redirect(file.path.to_owned(), file.kind);
         }
         Ok(())
+    }
+
+    /// Returns the positional inputs, as they were typed.
+    pub fn input_files(&self) -> Vec<PathBuf> {
+        let program = Cli::command();
+        let subcommand = program
+            .find_subcommand(&self.command_name)
+            .expect("clap has matched this name");
+
+        subcommand
+            .get_positionals()
+            .filter(|argument| role(&self.command_name, argument) == Some(PathRole::Input))
+            .filter_map(|argument| self.command_matches.get_raw(argument.get_id().as_str()))
+            .flatten()
+            .map(PathBuf::from)
+            .collect()
     }
 
     /// Checks that the subcommand supports `--format`.
@@ -204,6 +222,9 @@ pub fn parse() -> Result<Cli, ExitCode> {
     let cli = match_arguments().and_then(|mut matches| {
         let mut cli = Cli::from_arg_matches(&matches)?;
         (cli.command_name, cli.command_matches) = matches.remove_subcommand().unwrap_or_default();
+        if let CliCommand::Init(arguments) = &mut cli.command {
+            arguments.note_options(&cli.command_matches);
+        }
         if cli.global.json {
             cli.global.format = OutputFormat::Json;
         }
@@ -277,10 +298,8 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
 #[cfg(test)]
 mod tests {
     use std::any::TypeId;
-    use std::path::PathBuf;
 
     use super::*;
-    use crate::arguments::paths::{PathRole, role};
 
     fn takes_path(option: &Arg) -> bool {
         let placeholders = option

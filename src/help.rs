@@ -15,33 +15,26 @@ const STYLES: Styles = Styles::plain()
 
 /// The options that `-h` lists in addition to those of a command's examples.
 const COMMON_OPTIONS: [&str; 8] = [
-    "seed",
-    "seeds",
-    "behaviour",
-    "set",
-    "server",
-    "html",
-    "out",
-    "json",
+    "seed", "seeds", "version", "set", "server", "html", "out", "json",
 ];
 
 /// The users' main tasks, each with the command that starts it.
 const TASKS: [(&str, &str); 6] = [
     (
         "Find the seeds in which a failover bounces clients between servers",
-        "sweep clean-failover --behaviour 8.0.0-rc1 --seeds 0..30",
+        "sweep clean-failover --version 8.0.0-rc1 --seeds 0..30",
     ),
     (
         "Reproduce and explain one seed",
-        "run clean-failover --behaviour 8.0.0-rc1 --seed 25",
+        "run clean-failover --version 8.0.0-rc1 --seed 25",
     ),
     (
         "Keep that seed, so that `rebound check` tests it in CI",
-        "check clean-failover --behaviour 8.0.0-rc1 --seed 25 --bless",
+        "check clean-failover --version 8.0.0-rc1 --seed 25 --keep",
     ),
     (
         "Judge a patch to the server",
-        "audit --server new/valkey-server --baseline old/valkey-server",
+        "compare --server old/valkey-server --server new/valkey-server",
     ),
     (
         "Test your application in many failovers",
@@ -78,7 +71,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     (
         "Look things up",
-        &["behaviours", "policies", "schema", "completions", "man"],
+        &["versions", "libraries", "schema", "completions", "man"],
     ),
 ];
 
@@ -89,33 +82,34 @@ const EXAMPLES: &[&str] = &[
     "drill valkey.conf sentinel.conf --client lettuce",
     "drill compose.yml --cli valkey-cli --max-outage 15s",
     "drill nodes.conf --drill host-loss,partition --verbose",
+    "init -o failover.yaml",
     "init valkey.conf sentinel.conf --client lettuce --from 8.1 --to 9.1 --out upgrade.json",
     "init nodes.conf --client go-redis --drill host-loss --out host-loss.json",
-    "init --mode cluster > starter.json",
+    "init --mode cluster -o cluster.yaml",
     "test --mode sentinel -- python3 worker.py",
     "test drill.json --max-outage 10s --junit rebound.xml -- pytest",
     "test --mode cluster --program old=./client-1.0 --program new=./client-1.1",
     "run handover-slow",
-    "run my-scenario.json --behaviour 9.1 --seed 7",
+    "run my-scenario.yaml --version 9.1 --seed 7",
     "run clean-failover --set repl-timeout=10 --set command_timeout=500ms",
     "sweep clean-failover --seeds 0..1000",
     "sweep sentinel-classic-crash --server valkey-server --seeds 0..200 -- python3 worker.py",
     "sweep anything --swarm --seeds 0..100 --keep finds",
     "compare --server ./unstable/valkey-server --server ./patched/valkey-server",
-    "compare handover-slow --seeds 0..20 --behaviours 8.0.0-rc1,8.0.1",
+    "compare handover-slow --seeds 0..20 --versions 8.0.0-rc1,8.0.1",
     "compare clean-failover --vary command_timeout=100ms,2s",
     "compare sentinel-classic-crash --suggest",
     "scenarios",
-    "scenarios clean-failover > my-scenario.json",
+    "scenarios clean-failover -o my-scenario.yaml",
     "replay handover-slow --from 1s --limit 20",
     "replay handover-slow --format svg -o run.svg",
     "report handover-slow --open",
     "report handover-slow --seeds 0..100 --out sweep.html",
     "tui handover-slow",
     "shrink handover-slow --out small.json",
-    "cause clean-failover --behaviour 8.0.0-rc1 --seed 25",
+    "cause clean-failover --version 8.0.0-rc1 --seed 25",
     "bisect handover-slow --seed 1",
-    "check handover-slow --bless --seed 5",
+    "check handover-slow --keep --seed 5",
     "check --junit rebound.xml",
     "check my-scenarios --server valkey-server -- python3 worker.py",
     "explore clean-failover --clients 1 --commands 1 --losses 1",
@@ -126,8 +120,8 @@ const EXAMPLES: &[&str] = &[
     "conform --server /usr/bin/valkey-server clean-failover",
     "conform --list",
     "check-history history.edn",
-    "behaviours --behaviour 9.1+target-holds",
-    "policies ioredis-cluster",
+    "versions 9.1+target-holds",
+    "libraries ioredis-cluster",
     "schema scenario > scenario.schema.json",
     "completions bash > ~/.local/share/bash-completion/completions/rebound",
     "man --out man1",
@@ -136,13 +130,22 @@ const EXAMPLES: &[&str] = &[
 /// Returns whether a global option affects `command`. Every command accepts all of them.
 fn option_applies_to(option: &str, command: &str) -> bool {
     let prints_a_file = matches!(command, "schema" | "completions" | "man");
-    let is_a_listing = prints_a_file || matches!(command, "behaviours" | "policies" | "scenarios");
+    let is_a_listing = prints_a_file || matches!(command, "versions" | "libraries" | "scenarios");
     match option {
         "format" | "json" => !prints_a_file && command != "tui",
         "quiet" => !is_a_listing && command != "tui",
         "verbose" => matches!(
             command,
-            "drill" | "init" | "run" | "sweep" | "compare" | "merge" | "serve" | "audit" | "test"
+            "drill"
+                | "init"
+                | "run"
+                | "sweep"
+                | "compare"
+                | "merge"
+                | "serve"
+                | "audit"
+                | "test"
+                | "versions"
         ),
         "git_bisect" => matches!(
             command,
@@ -236,6 +239,9 @@ fn describe(option: Arg, command: Option<&str>) -> Arg {
     let help = match id.as_str() {
         "format" => "Output format (mermaid and svg are for `replay`)",
         "color" => "When to use colour; auto respects NO_COLOR",
+        "verbose" if command == Some("versions") => {
+            return option.help("Compare the rules of all versions, in tables");
+        }
         _ => return option,
     };
     // Clap's own list of documented values would switch the whole help to its long layout.
@@ -321,6 +327,39 @@ mod tests {
     }
 
     #[test]
+    fn no_help_uses_a_retired_name() {
+        const RETIRED: [&str; 10] = [
+            "behaviour",
+            "behavior",
+            "policy",
+            "policies",
+            "preset",
+            "ppm",
+            "bless",
+            "trial",
+            "case",
+            "combination",
+        ];
+        let mut program = cli::command();
+        let mut texts = vec![program.render_long_help().to_string()];
+        texts.extend(
+            program
+                .get_subcommands_mut()
+                .map(|command| command.render_long_help().to_string()),
+        );
+
+        for text in texts {
+            for word in text
+                .to_lowercase()
+                .split(|char: char| !char.is_alphabetic())
+            {
+                let is_retired = RETIRED.iter().any(|name| word.starts_with(name));
+                assert!(!is_retired, "`{word}` in:\n{text}");
+            }
+        }
+    }
+
+    #[test]
     fn every_task_has_a_valid_command() {
         for (_, line) in TASKS {
             let words = shell_words::split(&format!("rebound {line}")).unwrap();
@@ -331,10 +370,13 @@ mod tests {
     #[test]
     fn an_option_that_does_not_apply_is_hidden_but_accepted() {
         assert!(help("run").contains("--git-bisect"));
-        let policies = help("policies");
-        let (options, ignored) = policies.split_once("Accepted but ignored:").unwrap();
+        let libraries = help("libraries");
+        let (options, ignored) = libraries.split_once("Accepted but ignored:").unwrap();
         assert!(!options.contains("--quiet") && ignored.contains("-q, --quiet"));
-        for words in [["rebound", "policies", "-q"], ["rebound", "-q", "policies"]] {
+        for words in [
+            ["rebound", "libraries", "-q"],
+            ["rebound", "-q", "libraries"],
+        ] {
             let matches = cli::command().try_get_matches_from(words).expect("valid");
             assert!(matches.get_flag("quiet"));
         }

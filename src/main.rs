@@ -36,6 +36,7 @@ fn main() -> ExitCode {
     panic::install_hook();
     let mut out = Output::new(&cli.global);
     let git_bisect = cli.global.git_bisect;
+    let inputs = cli.input_files();
     let outcome = panic::catch(
         || "outside of any run".to_owned(),
         || {
@@ -52,6 +53,11 @@ fn main() -> ExitCode {
         Ok(exit) => exit,
         Err(failure) => {
             print_failure(&failure);
+            if failure.exit == Exit::Usage {
+                for hint in inputs.iter().filter_map(|input| hints::for_log(input)) {
+                    output::print_multiline(&hint);
+                }
+            }
             failure.exit
         }
     };

@@ -32,7 +32,7 @@ def run(pytester, monkeypatch):
         loaded = " ".join(f"-p {name}" for name in ("rebound", *plugins))
         pytester.makeini(
             f"[pytest]\naddopts = {loaded} -ra --strict-markers --strict-config --junitxml=j.xml\n"
-            f"rebound_args = --behaviour 9.1 --seed 2\n{settings}"
+            f"rebound_args = --version 9.1 --seed 2\n{settings}"
         )
         pytester.makepyfile(test_shop=f"import os, time, pytest, shop\n{source}")
         return pytester.run(sys.executable, "-m", "pytest", *options)

@@ -159,7 +159,7 @@ def test_a_command_that_the_model_lacks_is_a_usage_error(run):
 
 def test_pytest_also_runs_as_the_command_of_rebound(run, pytester):
     run(CRASH + "@pytest.mark.rebound\ndef test_marked(): pass", "--collect-only")
-    options = ["--on-request", "--behaviour=9.1"]
+    options = ["--on-request", "--version=9.1"]
     result = pytester.run("rebound", "test", *options, "--", sys.executable, "-m", "pytest")
     assert result.ret == 0
     result.stdout.fnmatch_lines(["*1 passed, 1 skipped*"])

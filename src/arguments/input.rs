@@ -42,7 +42,7 @@ const OTHER_SCHEMAS: [(&str, &str); 11] = [
     ),
     ("rebound.conform", "the output of conform"),
     ("rebound.conform-list", "the output of conform --list"),
-    ("rebound.behaviours", "the output of behaviours"),
+    ("rebound.behaviours", "the output of versions"),
     ("rebound.report", "the output of report --format json"),
     ("rebound.recording", "a recording of real servers"),
 ];

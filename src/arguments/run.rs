@@ -17,11 +17,11 @@ use super::{
 use crate::exit::Failure;
 use crate::output::print_message;
 
-/// `--behaviour` and `--set`, for commands that cannot run real servers.
+/// `--version` and `--set`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
 pub struct BehaviourAndSetArguments {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "version", value_name = "NAME")]
     pub behaviour: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,
@@ -114,7 +114,7 @@ impl RunArguments {
         }
         if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
             let recorded = case.behaviour.name;
-            session::reject(&case, &format!("a behaviour other than {recorded}"))?;
+            session::reject(&case, &format!("a version other than {recorded}"))?;
         }
         if self.behaviour.overrides.is_given() {
             session::reject(&case, "--set")?;

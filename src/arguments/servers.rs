@@ -277,13 +277,13 @@ impl RealServerArguments {
 
 /// The error for several plain `--server` paths where one is expected.
 pub(super) const SEVERAL_SERVERS: &str = "--server PATH is given more than once: `rebound compare` runs several builds, \
-     --server NODE=PATH mixes them in one run, and restarts that name a \"behaviour\" switch between them";
+     --server NODE=PATH mixes them in one run, and restarts that name a \"version\" switch between them";
 
 /// The servers of a run: a modelled version, or real binaries.
 #[derive(Args, Clone)]
 pub struct ModelOrServerArguments {
     /// Server version (and remedies) to simulate; overrides the scenario
-    #[arg(long, value_name = "NAME", conflicts_with = "servers")]
+    #[arg(long = "version", value_name = "NAME", conflicts_with = "servers")]
     pub behaviour: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,

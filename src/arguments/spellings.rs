@@ -7,24 +7,21 @@ use clap::{Arg, Command, value_parser};
 /// The ID of `--out` in the commands that print their result.
 pub const REDIRECT: &str = "redirect";
 
-/// Other names of an option. Each applies unless the command has an option of that name.
-const ALIASES: [(&str, &[&str]); 3] = [
-    ("behaviour", &["behavior", "version"]),
-    ("behaviours", &["behaviors", "versions", "behaviour"]),
+/// Other names of an option, which the help omits. Each applies unless another option has that name.
+const ALIASES: [(&str, &[&str]); 4] = [
+    ("version", &["behaviour", "behavior"]),
+    (
+        "versions",
+        &["behaviours", "behaviors", "behaviour", "version"],
+    ),
+    ("from", &["version"]),
     ("seeds-per-scenario", &["seeds"]),
 ];
 
 /// Adds the spellings to a subcommand.
 pub fn add(mut command: Command) -> Command {
-    let long_names: Vec<String> = command
-        .get_arguments()
-        .filter_map(Arg::get_long)
-        .map(str::to_owned)
-        .collect();
-    let is_free = |name: &&str| !long_names.iter().any(|taken| taken == name);
-
     let is_interactive = matches!(command.get_name(), "tui" | "serve");
-    if is_free(&"out") && !is_interactive {
+    if is_free(&command, "out") && !is_interactive {
         let redirect = Arg::new(REDIRECT)
             .long("out")
             .short('o')
@@ -35,13 +32,27 @@ pub fn add(mut command: Command) -> Command {
         command = command.arg(redirect);
     }
 
-    command.mut_args(|option| {
-        match ALIASES
+    for (name, aliases) in ALIASES {
+        let free: Vec<&str> = aliases
             .iter()
-            .find(|(name, _)| option.get_long() == Some(name))
-        {
-            Some((_, aliases)) => option.aliases(aliases.iter().copied().filter(is_free)),
-            None => option,
-        }
+            .copied()
+            .filter(|alias| is_free(&command, alias))
+            .collect();
+        command = command.mut_args(|option| {
+            if option.get_long() == Some(name) {
+                option.aliases(free.iter().copied())
+            } else {
+                option
+            }
+        });
+    }
+    command
+}
+
+/// Returns whether no option has `name`, even as an alias.
+fn is_free(command: &Command, name: &str) -> bool {
+    !command.get_arguments().any(|option| {
+        let aliases = option.get_all_aliases().unwrap_or_default();
+        option.get_long() == Some(name) || aliases.contains(&name)
     })
 }

@@ -47,7 +47,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let advice = "bisect runs only the model, but `rebound compare` can run several real builds";
     check_model_can_run(&plan, behaviour, Some(advice))?;
 
-    let version = named.map(|behaviour| format!(" --behaviours {}", shell_word(behaviour.name)));
+    let version = named.map(|behaviour| format!(" --versions {}", shell_word(behaviour.name)));
     let suggest = format!(
         "rebound compare {} --suggest{}",
         plan.arguments(),

@@ -1,6 +1,7 @@
-//! `rebound policies`: lists the simulated client libraries and the sources of their parameters.
+//! `rebound libraries`: lists the simulated client libraries and the sources of their parameters.
 
 use clap::Args;
+use itertools::Itertools;
 use rebound_sim::client::{ClientLibraryPreset, PRESETS, ParameterOrigin, PresetParameter, preset};
 use rebound_sim::scenario::no_such;
 use schemars::JsonSchema;
@@ -13,7 +14,7 @@ use crate::render::text::format::{faint, name_with_aliases, wrap};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 
-/// Arguments of `rebound policies`.
+/// Arguments of `rebound libraries`.
 #[derive(Args)]
 pub struct Arguments {
     /// Show one client library, with its parameters and their sources
@@ -21,7 +22,7 @@ pub struct Arguments {
     name: Option<String>,
 }
 
-/// The output of `rebound policies --format json`.
+/// The output of `rebound libraries --format json`.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "PolicyList")]
@@ -121,7 +122,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     out.report(&report, |out| match chosen[..] {
         [only] => render_detail(out, only),
-        _ => list(out, &chosen),
+        _ => render_list(),
     })?;
     Ok(Exit::Clean)
 }
@@ -131,31 +132,40 @@ fn find_preset(name: &str) -> Result<&'static ClientLibraryPreset, Failure> {
         let aliases = PRESETS.iter().flat_map(|preset| preset.aliases);
         let names = PRESETS.iter().map(|preset| preset.name);
         let names: Vec<&str> = names.chain(aliases.copied()).collect();
-        let message = no_such("policy", "policies", name, &names);
-        Failure::usage(format!("{message}: `rebound policies` lists all"))
+        let message = no_such("library", "libraries", name, &names);
+        Failure::usage(format!("{message}: `rebound libraries` lists all"))
     })
 }
 
-fn list(out: &Output, presets: &[&ClientLibraryPreset]) -> String {
+/// Renders the names by kind of deployment.
+fn render_list() -> String {
     let mut text = String::new();
-    for (heading, cluster) in [("For standalone servers", false), ("For clusters", true)] {
-        text.push_str(&format!("{heading}:\n\n"));
-        for preset in presets {
-            if preset.policy().cluster.is_some() == cluster {
-                text.push_str(&description(out, preset));
-                let missing = preset.not_looked_up();
-                if !missing.is_empty() {
-                    let missing = format!("Not looked up: {}", missing.join(", "));
-                    text.push_str(&faint(out, &missing));
-                }
-                text.push('\n');
-            }
-        }
+    for heading in PRESETS.iter().map(heading_of).unique().sorted() {
+        let names = PRESETS
+            .iter()
+            .filter(|preset| heading_of(preset) == heading)
+            .map(|preset| preset.name)
+            .sorted()
+            .join(", ");
+        text += &format!("{heading}:\n{}\n", wrap(&names, "  "));
     }
-    text + &wrap(
-        "`rebound policies NAME` shows every parameter, and where it was read.",
-        "",
-    )
+
+    let usage = "A name with -recipe has the recommended options. `rebound libraries NAME` shows a \
+                 library's release, its parameters and their sources.";
+    text + &wrap(usage, "")
+}
+
+fn heading_of(preset: &ClientLibraryPreset) -> &'static str {
+    let policy = preset.policy();
+    if preset.release.is_none() {
+        "Generic clients"
+    } else if policy.cluster.is_some() {
+        "For clusters"
+    } else if policy.sentinel.is_some() {
+        "For Sentinel"
+    } else {
+        "For standalone servers"
+    }
 }
 
 fn description(out: &Output, preset: &ClientLibraryPreset) -> String {

@@ -18,7 +18,7 @@ use crate::render::text::width;
 /// Arguments of `rebound scenarios`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Print this scenario as JSON, ready to save and edit
+    /// Print this scenario as JSON, ready to save and edit; -o FILE.yaml saves it as YAML
     #[arg(value_name = "NAME")]
     name: Option<String>,
 }
@@ -178,7 +178,7 @@ fn render(list: &ScenarioList, out: &Output) -> String {
         text += &table.render();
         text.push('\n');
     }
-    let usage = "`rebound run NAME` runs a scenario. `rebound scenarios NAME > my.json` saves a \
+    let usage = "`rebound run NAME` runs a scenario. `rebound scenarios NAME -o my.yaml` saves a \
                  copy to edit.";
     text + &wrap(usage, "")
 }

@@ -57,9 +57,11 @@ enum SchemaName {
     Conform,
     /// The output of `conform --list --format json`
     ConformList,
-    /// The output of `behaviours --format json`
+    /// The output of `versions --format json`
+    #[value(name = "versions", alias = "behaviours")]
     Behaviours,
-    /// The output of `policies --format json`
+    /// The output of `libraries --format json`
+    #[value(name = "libraries", alias = "policies")]
     Policies,
     /// The output of `scenarios --format json`
     Scenarios,

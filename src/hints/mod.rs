@@ -2,9 +2,10 @@
 //!
 //! Clap suggests the option that is spelt most alike, whatever it means. Here each rule proposes an
 //! edit of the command line, and the edit is tried before it is suggested. If no rule applies,
-//! there is no hint.
+//! there is no hint. `logs` also serves the commands that have refused an input.
 
 mod line;
+mod logs;
 mod options;
 mod values;
 
@@ -13,6 +14,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use crate::arguments::setting_hints::correct_typo;
 use line::RejectedLine;
+pub use logs::for_log;
 
 /// Replaces clap's suggestions in `error`. `words` is the command line, with the program's name.
 pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
@@ -28,6 +30,7 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
                 .or_else(|| options::for_unknown(&line, &unknown))
                 .or_else(|| values::for_bare_value(&line))
                 .or_else(|| values::for_configuration(&line, &unknown))
+                .or_else(|| for_log(unknown.as_ref()))
         })
     } else if error.kind() == ErrorKind::InvalidSubcommand {
         let word = error
@@ -35,7 +38,9 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
             .map(ToString::to_string);
         error.remove(ContextKind::SuggestedSubcommand);
         word.and_then(|word| {
-            values::for_missing_command(&word).or_else(|| for_misspelt_command(program, &word))
+            for_log(word.as_ref())
+                .or_else(|| values::for_missing_command(&word))
+                .or_else(|| for_misspelt_command(program, &word))
         })
     } else if error.kind() == ErrorKind::MissingRequiredArgument {
         line.and_then(|line| values::for_swallowed_input(&line))

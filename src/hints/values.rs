@@ -67,7 +67,7 @@ fn options_for(word: &str) -> &'static [&'static str] {
     if word.parse().is_ok_and(is_plain_setting) {
         &["--set"]
     } else if word.parse::<u64>().is_err() && behaviour_named(word).is_ok() {
-        &["--behaviour"]
+        &["--version"]
     } else if word.starts_with(|char: char| char.is_ascii_digit()) {
         &["--seed", "--seeds"]
     } else {

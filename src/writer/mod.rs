@@ -6,11 +6,12 @@ use std::fs;
 use std::path::Path;
 
 use rebound_batch::files;
+use rebound_sim::scenario::to_yaml;
 use serde::Serialize;
 use serde_json::Value;
 
 use crate::exit::Failure;
-pub use recognition::{FileContent, recognise};
+pub use recognition::{FileContent, recognise, recognise_text};
 
 /// The kind of an output, which decides what it may replace.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -47,6 +48,13 @@ impl OutputKind {
         }
     }
 
+    fn is_scenario(self) -> bool {
+        matches!(
+            self,
+            Self::Scenario | Self::BuiltInScenario | Self::Reproducer
+        )
+    }
+
     /// Returns whether this output may replace a file with `content`.
     ///
     /// Results can be computed again, so any output may replace them. A file that Rebound has
@@ -78,7 +86,7 @@ impl OutputKind {
     }
 }
 
-/// Writes `contents` to `path` atomically.
+/// Writes `contents` to `path` atomically. A scenario becomes YAML if the file is named so.
 ///
 /// The paths of options were checked before the work began. The check here covers the files in
 /// output folders, and those that have appeared since.
@@ -94,7 +102,19 @@ pub fn write(path: &Path, kind: OutputKind, contents: impl AsRef<[u8]>) -> Resul
         )));
     }
 
-    Ok(files::write(path, contents.as_ref())?)
+    let contents = contents.as_ref();
+    if kind.is_scenario()
+        && has_yaml_extension(path)
+        && let Some(yaml) = str::from_utf8(contents).ok().and_then(to_yaml)
+    {
+        return Ok(files::write(path, yaml.as_bytes())?);
+    }
+    Ok(files::write(path, contents)?)
+}
+
+pub fn has_yaml_extension(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|extension| extension == "yaml" || extension == "yml")
 }
 
 /// Like [`write()`], for results in any format.

@@ -10,7 +10,7 @@ use std::path::Path;
 
 use rebound_batch::check::regression_file;
 use rebound_import::files::is_deployment_file;
-use rebound_sim::scenario::decode_text;
+use rebound_sim::scenario::{decode_text, to_yaml};
 
 use crate::library::BuiltInScenario;
 
@@ -114,6 +114,11 @@ pub fn recognise(path: &Path) -> FileContent {
         .unwrap_or(FileContent::Unknown)
 }
 
+/// Like [`recognise`], for a text without a file name.
+pub fn recognise_text(text: &str) -> FileContent {
+    by_text(text.trim_start_matches('\u{feff}').trim()).unwrap_or(FileContent::Unknown)
+}
+
 fn read_start(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     File::open(path)?.take(MAX_BYTES).read_to_end(&mut bytes)?;
@@ -134,14 +139,22 @@ fn by_text(text: &str) -> Option<FileContent> {
         Some(FileContent::CompletionScript)
     } else if starts_with_any(&["#!", "\x7fELF"]) {
         Some(FileContent::Program)
-    } else if BuiltInScenario::texts()
-        .iter()
-        .any(|(_, known)| known.trim() == text)
-    {
+    } else if is_built_in(text) {
         Some(FileContent::BuiltInScenario)
     } else {
         by_syntax(text)
     }
+}
+
+fn is_built_in(text: &str) -> bool {
+    let yaml_name = text.lines().find_map(|line| line.strip_prefix("name: "));
+    if let Some(known) = yaml_name.and_then(BuiltInScenario::find) {
+        return to_yaml(known.json).is_some_and(|yaml| yaml.trim() == text);
+    }
+
+    BuiltInScenario::texts()
+        .iter()
+        .any(|(_, known)| known.trim() == text)
 }
 
 /// Chooses the rules by the first line that is not a comment.
@@ -197,14 +210,13 @@ fn by_json_keys(text: &str) -> Option<FileContent> {
     if has_key("at_ns") {
         return Some(FileContent::Report);
     }
-    if has_key("reproduces") || (has_key("choices") && has_key("source")) {
-        return Some(FileContent::Reproducer);
-    }
     by_keys(has_key).or_else(|| has_key("name").then_some(FileContent::Configuration))
 }
 
 fn by_keys(has_key: impl Fn(&str) -> bool) -> Option<FileContent> {
-    if MANIFEST_KEYS.into_iter().any(&has_key) {
+    if has_key("reproduces") || (has_key("choices") && has_key("source")) {
+        Some(FileContent::Reproducer)
+    } else if MANIFEST_KEYS.into_iter().any(&has_key) {
         Some(FileContent::Deployment)
     } else if SCENARIO_KEYS.into_iter().any(&has_key) {
         Some(FileContent::Scenario)

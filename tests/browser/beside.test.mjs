@@ -7,7 +7,7 @@ let browser;
 let path;
 before(async () => {
   browser = await launch();
-  path = make("beside", "scenarios/handover-slow.json", "--behaviours", "8.0.0-rc1,merged");
+  path = make("beside", "scenarios/handover-slow.json", "--versions", "8.0.0-rc1,merged");
 });
 after(() => browser.close());
 

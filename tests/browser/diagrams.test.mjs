@@ -7,8 +7,8 @@ import { after, before, test } from "node:test";
 import { folder, launch, open, overlaps, picture, root, run, VIEWS } from "./fixture.mjs";
 
 const RUNS = {
-  "issue-821": ["scenarios/handover-slow.json", "--behaviour", "8.0.0-rc1"],
-  cured: ["scenarios/handover-slow.json", "--behaviour", "8.0.1"],
+  "issue-821": ["scenarios/handover-slow.json", "--version", "8.0.0-rc1"],
+  cured: ["scenarios/handover-slow.json", "--version", "8.0.1"],
   cluster: ["scenarios/cluster-failover.json"],
   crash: ["scenarios/target-crash-in-progress.json"],
   lost: ["scenarios/psync-reply-lost.json"],

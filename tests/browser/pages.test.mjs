@@ -28,7 +28,6 @@ test("a sweep", async (t) => {
     const worst = await cells(page, "The seeds with the longest chains of redirects");
     assert.deepEqual(worst.map(([seed, chain]) => [seed, chain]),
       json.worst_seeds.map(({ seed, max_chain }) => [seed, grouped(max_chain)]));
-    assert.ok(worst[0][2].startsWith(`rebound replay ${SLOW} --seed ${json.worst_seeds[0].seed} `), worst[0][2]);
     const checks = await cells(page, "Findings of each check in all runs");
     assert.deepEqual(Object.fromEntries(checks.map((row) => [row[0], row[3]])),
       Object.fromEntries(Object.entries(json.findings).map(([check, count]) => [check, grouped(count)])));
@@ -75,7 +74,7 @@ test("a sweep", async (t) => {
     assert.ok(await story.isHidden());
     await page.keyboard.press("Enter");
     const begins = (Math.floor(place * json.detail.redirects.column_ns / 1e6) / 1e3).toFixed(3);
-    const command = `rebound replay ${SLOW} --seed 1 --behaviour 8.0.0-rc1 --from ${begins}s`;
+    const command = `rebound replay ${SLOW} --seed 1 --version 8.0.0-rc1 --from ${begins}s`;
     assert.equal(await story.locator("code").textContent(), command);
     await page.keyboard.press("Tab");
     assert.equal(await page.evaluate(() => document.activeElement.getAttribute("aria-label")), `Copy: ${command}`);
@@ -115,7 +114,7 @@ test("a sweep", async (t) => {
   await t.test("is whole without scripts", async () => {
     const { page, close } = await open(browser, path, { javaScriptEnabled: false });
     const text = await page.locator("main").innerText();
-    for (const part of ["40 flagged (100%)", "bounce", "Longest outage per client", "rebound replay"]) {
+    for (const part of ["40 flagged (100%)", "bounce", "Longest outage per client", "rebound run"]) {
       assert.ok(text.includes(part), part);
     }
     assert.equal(await page.locator("button:visible").count(), 0);
@@ -133,7 +132,7 @@ test("a clean sweep without detail says what it lacks", async () => {
 });
 
 test("a comparison", async (t) => {
-  const { json, path } = both("comparison", "compare", SLOW, "--seeds", "0..10", "--behaviours",
+  const { json, path } = both("comparison", "compare", SLOW, "--seeds", "0..10", "--versions",
     "8.0.0-rc1,state-check,pause-first,8.0.1,8.0.1+target-holds+idempotent-promotion");
   await t.test("holds in every view", () => holds(browser, path, "comparison"));
 
@@ -162,7 +161,7 @@ test("a comparison", async (t) => {
     const { worst_seed: seed } = json.scenarios[0].behaviours[2].findings.bounce;
     const target = page.locator("tr:has(:target)");
     assert.ok((await target.textContent()).includes(
-      `rebound replay ${SLOW} --seed ${seed} --behaviour pause-first`), await target.textContent());
+      `rebound replay ${SLOW} --seed ${seed} --version pause-first`), await target.textContent());
     assert.deepEqual(complaints, []);
     await close();
   });
@@ -178,7 +177,7 @@ test("a comparison", async (t) => {
 
 test("a comparison of several scenarios begins with all of them", async () => {
   const { json, path } = both("comparisons", "compare", SLOW, "scenarios/clean-failover.json",
-    "--seeds", "0..3", "--behaviours", "8.0.0-rc1,merged");
+    "--seeds", "0..3", "--versions", "8.0.0-rc1,merged");
   await holds(browser, path, "comparisons");
   const { page, close } = await open(browser, path);
   assert.deepEqual(await cells(page, "Flagged runs of each scenario"), json.scenarios.map(
@@ -192,7 +191,7 @@ test("a list of pages leads to them", async () => {
   const pages = join(folder, "list");
   rmSync(pages, { recursive: true, force: true });
   mkdirSync(pages);
-  for (const [name, ...args] of [["run", "--seed", "2"], ["sweep", "--seeds", "0..3", "--behaviour", "merged"]]) {
+  for (const [name, ...args] of [["run", "--seed", "2"], ["sweep", "--seeds", "0..3", "--version", "merged"]]) {
     run("report", SLOW, ...args, "--out", join(pages, `${name} 100%.html`));
   }
   run("report", pages);
@@ -209,7 +208,7 @@ test("a list of pages leads to them", async () => {
 });
 
 test("every heading leads to itself, by keyboard too", async () => {
-  const path = make("headings", SLOW, "--seeds", "0..2", "--behaviours", "8.0.0-rc1,merged");
+  const path = make("headings", SLOW, "--seeds", "0..2", "--versions", "8.0.0-rc1,merged");
   const { page, complaints, close } = await open(browser, path);
   const headings = await page.locator("h2, h3").evaluateAll((all) =>
     all.map((one) => [one.id, one.querySelector("a")?.getAttribute("href")]));
@@ -242,7 +241,7 @@ test("a check", async (t) => {
     expected: "every run clean, no chain longer than 1",
     found: differs ? "20 of 20 runs flagged" : "as expected",
     ...(differs && { note: "issue 821: thousands of redirects in a row" }),
-    replay: differs ? `rebound replay ${SLOW} --seed 0 --behaviour ${behaviour}` : null,
+    replay: differs ? `rebound replay ${SLOW} --seed 0 --version ${behaviour}` : null,
   });
   const items = [item("passed", "8.0.1", false), item("passed", "merged", false),
     item("drifted", "8.1", true), item("failed", "8.0.0-rc1", true)];

@@ -68,7 +68,11 @@ fn the_action_declares_what_it_uses_and_uses_what_it_declares() {
         .expect("a table");
     let table = table.split("\n\n").next().expect("its rows");
     for input in keys(&action["inputs"]) {
-        assert!(table.contains(&format!("`{input}`")), "{input}");
+        let is_retired = input == "behaviour";
+        assert!(
+            is_retired || table.contains(&format!("`{input}`")),
+            "{input}"
+        );
     }
     for step in list(&action["runs"], "steps") {
         let script = text(step, "run");
@@ -168,9 +172,9 @@ fn script(lab: &Lab, step: &Value, action: &Value, inputs: &[(&str, &str)]) -> (
         .env("GITHUB_OUTPUT", lab.path("output"))
         .env("GITHUB_STEP_SUMMARY", lab.path("step.md"));
     for (variable, expression) in step["env"].as_object().expect("variables") {
-        let input = names(expression.as_str().expect("an expression"), "inputs.");
-        let input = input.first().expect("an input");
-        let given = inputs.iter().find(|(name, _)| name == input);
+        let alternatives = names(expression.as_str().expect("an expression"), "inputs.");
+        let input = alternatives.first().expect("an input");
+        let given = inputs.iter().find(|(name, _)| alternatives.contains(*name));
         let value = match (given, &**input) {
             (Some((_, value)), _) => value,
             (None, "binary") => crate::program::binary(),
@@ -329,7 +333,7 @@ fn the_action_warns_of_inputs_without_effect() {
     let sweep = [("command", "sweep"), ("scenario", CLEAN), ("seeds", "0..2")];
     for (needed, unused) in [
         (&[][..], "max-time"),
-        (&[], "behaviour"),
+        (&[], "server-version"),
         (&sweep, "seeds-per-scenario"),
         (&sweep, "scenarios"),
     ] {
@@ -354,7 +358,7 @@ fn the_action_passes_values_literally() {
             "$(touch pwned)",
             "`touch pwned`",
             "\"; touch pwned; \"",
-            "--bless",
+            "--keep",
             "a b",
         ],
     ) {

@@ -6,7 +6,7 @@ use crate::action::act;
 use crate::program::Lab;
 
 /// The first has the redirect loop of Valkey issue 821.
-const PAIR: &str = "--behaviours 8.0.0-rc1,8.0.1";
+const PAIR: &str = "--versions 8.0.0-rc1,8.0.1";
 
 #[track_caller]
 pub fn text(lab: &Lab, arguments: &str, code: i32) -> String {
@@ -58,7 +58,7 @@ pub fn check_cases(options: &str, second: &str) {
 
 #[test]
 fn every_case_fails_over_and_has_the_figures_of_its_scenario() {
-    check_cases("--behaviours 7.2,9.1", "--behaviour 9.1");
+    check_cases("--versions 7.2,9.1", "--version 9.1");
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
         ("9.1,8.0.1", "later", "WORSE"),
     ] {
         let options = format!(
-            "--behaviours {builds} --case frozen-primary --seeds 20 --label 'a|b,<i>' --summary s.md --html p.html"
+            "--versions {builds} --failover frozen-primary --seeds 20 --label 'a|b,<i>' --summary s.md --html p.html"
         );
         let text = text(&lab, &options, 0);
         assert!(
@@ -98,24 +98,21 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
 fn a_result_without_a_difference_says_what_it_could_have_seen() {
     let (lab, alike) = (
         Lab::empty(),
-        "--behaviours 9.1,9.1 --case standalone/planned",
+        "--versions 9.1,9.1 --failover standalone/planned",
     );
     let many = text(&lab, &format!("{alike} --seeds 12"), 0);
     assert!(
         many.starts_with("No difference was found") && many.contains("at most 50ms"),
         "{many}"
     );
-    assert!(
-        many.contains("unknown whether the cases executed"),
-        "{many}"
-    );
+    assert!(many.contains("unknown whether the runs executed"), "{many}");
     assert!(text(&lab, &format!("{alike} --max-time 0"), 0).starts_with("Too few seeds"));
 }
 
 #[test]
 fn a_failover_that_never_happens_is_inconclusive() {
     let options =
-        format!("{PAIR} --case frozen-primary --set cluster-replica-no-failover=yes --seeds 1");
+        format!("{PAIR} --failover frozen-primary --set cluster-replica-no-failover=yes --seeds 1");
     let text = text(&Lab::empty(), &options, 3);
     assert!(text.contains("? never inconclusive"), "{text}");
 }
@@ -131,7 +128,7 @@ fn a_dead_shard_is_no_recovery_and_a_late_recovery_is_one() {
     ] {
         let report = json(
             &Lab::empty(),
-            &format!("compare {PAIR} --seeds 4 --case {options}"),
+            &format!("compare {PAIR} --seeds 4 --failover {options}"),
         );
         let case = &report["comparisons"][0]["cases"][0];
         assert_eq!(case["builds"][1]["never_recovered"], stuck, "{case}");
@@ -143,7 +140,7 @@ fn the_number_of_threads_changes_no_result() {
     let [one, three] = [1, 3].map(|jobs| {
         json(
             &Lab::empty(),
-            &format!("compare {PAIR} --case planned --seeds 6 -j {jobs}"),
+            &format!("compare {PAIR} --failover planned --seeds 6 -j {jobs}"),
         )
     });
     assert_eq!(one, three);
@@ -152,13 +149,15 @@ fn the_number_of_threads_changes_no_result() {
 #[test]
 fn a_row_with_lost_writes_has_a_command_that_shows_them() {
     let lab = Lab::empty();
-    let pair = "--behaviours 8.0.1+checked-promotion,8.0.1";
+    let pair = "--versions 8.0.1+checked-promotion,8.0.1";
     lab.write(
         "s.json",
         include_str!("../../scenarios/target-restarts-old-snapshot.json"),
     );
     let report = lab
-        .shell(&format!("rebound compare {pair} --case s.json --seeds 2"))
+        .shell(&format!(
+            "rebound compare {pair} --failover s.json --seeds 2"
+        ))
         .stdout;
 
     let start = report.find("rebound run ").expect(&report);
@@ -169,11 +168,11 @@ fn a_row_with_lost_writes_has_a_command_that_shows_them() {
 #[test]
 fn a_mistake_names_its_option_and_the_fix() {
     for (arguments, expected) in [
-        ("--behaviours 9.1", "--server OLD --server NEW"),
+        ("--versions 9.1", "--server OLD --server NEW"),
         ("--suggest", "--suggest needs a scenario"),
         (&format!("{PAIR} --label one"), "expected 2 different names"),
-        (&format!("{PAIR} --case cluster/crush"), "cluster/crash"),
-        (&format!("{PAIR} --case absent.yaml"), "absent.yaml"),
+        (&format!("{PAIR} --failover cluster/crush"), "cluster/crash"),
+        (&format!("{PAIR} --failover absent.yaml"), "absent.yaml"),
         ("clean-failover --max-regression 1s", "need two builds"),
         ("clean-failover --label a,b --suggest", "remove either"),
         (&format!("{PAIR} --diff absent.diff"), "absent.diff"),
@@ -181,9 +180,9 @@ fn a_mistake_names_its_option_and_the_fix() {
             "clean-failover --diff a.diff --seeds 2 --resume r.json",
             "remove either",
         ),
-        ("cluster/crash", "write --case cluster/crash"),
+        ("cluster/crash", "write --failover cluster/crash"),
         ("--server old=a --server new=b", "--label OLD,NEW"),
-        ("clean-failover --case cluster", "cannot be used with"),
+        ("clean-failover --failover cluster", "cannot be used with"),
     ] {
         let text = text(&Lab::empty(), arguments, 2);
         assert!(text.contains(expected), "{text}");
@@ -195,7 +194,7 @@ fn a_small_gain_with_failed_elections_is_not_better_and_the_headline_names_the_t
     for seeds in [20, 40] {
         let text = text(
             &Lab::empty(),
-            &format!("--behaviours 8.1,8.0.1 --case large --seeds {seeds}"),
+            &format!("--versions 8.1,8.0.1 --failover large --seeds {seeds}"),
             3,
         );
         let (headline, _) = text.split_once("(8.0.1 against 8.1)").unwrap();
@@ -210,7 +209,8 @@ fn a_small_gain_with_failed_elections_is_not_better_and_the_headline_names_the_t
 fn new_bounces_fail_a_job_with_few_seeds_and_with_many() {
     let lab = Lab::empty();
     for seeds in [2, 16] {
-        let options = format!("--behaviours 8.0.1,8.0.0-rc1 --case slow-hand-over --seeds {seeds}");
+        let options =
+            format!("--versions 8.0.1,8.0.0-rc1 --failover slow-hand-over --seeds {seeds}");
         text(&lab, &options, 3);
         text(&lab, &format!("{options} --max-regression 1m"), 1);
     }
@@ -225,7 +225,7 @@ fn the_regression_of_9_0_has_its_phase_and_its_rule_and_fails_only_a_tight_limit
     ] {
         let text = text(
             &Lab::empty(),
-            &format!("--behaviours 8.1,9.0 --case cluster/crash --seeds 40 {limit}"),
+            &format!("--versions 8.1,9.0 --failover cluster/crash --seeds 40 {limit}"),
             code,
         );
         assert!(
@@ -261,9 +261,13 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
         ),
     ] {
         lab.write("own.yaml", scenario);
-        for case in [&format!("--case {name}"), "--case own.yaml", "own.yaml"] {
+        for case in [
+            &format!("--failover {name}"),
+            "--failover own.yaml",
+            "own.yaml",
+        ] {
             let options = format!(
-                "{case} --behaviours 9.1,{old} --label base,patch --seeds 16 --max-regression 50ms"
+                "{case} --versions 9.1,{old} --label base,patch --seeds 16 --max-regression 50ms"
             );
             let text = text(&lab, &options, 1);
             assert!(
@@ -277,14 +281,14 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
 #[test]
 fn two_builds_that_both_lack_a_fix_pass_only_beside_a_failover_that_was_compared() {
     let lab = Lab::empty();
-    let options = format!("{PAIR} --case stale-epoch --seeds 2");
+    let options = format!("{PAIR} --failover stale-epoch --seeds 2");
 
     let alone = text(&lab, &options, 3);
     assert!(
         alone.starts_with("No failover could be compared."),
         "{alone}"
     );
-    let beside = text(&lab, &format!("{options} --case cluster/planned"), 0);
+    let beside = text(&lab, &format!("{options} --failover cluster/planned"), 0);
     assert!(beside.contains("neither recovers"), "{beside}");
 }
 
@@ -297,10 +301,10 @@ fn the_headline_names_the_cases_that_could_not_be_measured() {
 
     let text = text(
         &lab,
-        &format!("{PAIR} --case s.yaml,cluster/planned --seeds 1"),
+        &format!("{PAIR} --failover s.yaml,cluster/planned --seeds 1"),
         3,
     );
-    let opening = "A run could not be measured in 1 of 2 cases, such as s.yaml on 8.0.0-rc1: ";
+    let opening = "A run could not be measured in 1 of 2 failovers, such as s.yaml on 8.0.0-rc1: ";
     assert!(text.starts_with(opening), "{text}");
 }
 
@@ -312,11 +316,11 @@ fn a_pause_is_measured_although_no_client_meets_it() {
         timeline: [{at: 1s, do: {command: {node: shard-0-1, run: [CLUSTER FAILOVER]}}}]}";
     lab.write("s.yaml", scenario);
 
-    let report = json(&lab, &format!("compare {PAIR} --case s.yaml --seeds 1"));
+    let report = json(&lab, &format!("compare {PAIR} --failover s.yaml --seeds 1"));
     let run = &report["comparisons"][0]["cases"][0]["runs"][0][1]["measured"];
 
     let story = lab
-        .shell("rebound replay s.yaml --seed 0 --behaviour 8.0.1")
+        .shell("rebound replay s.yaml --seed 0 --version 8.0.1")
         .stdout;
     let micros_of = |event: &str| -> u64 {
         let mut lines = story.lines();
@@ -345,7 +349,7 @@ fn a_scenario_with_many_clients_has_its_phases_too() {
 fn a_settled_case_stops_early_and_its_faults_meet_every_phase_of_the_timers() {
     let report = json(
         &Lab::empty(),
-        "compare --behaviours 9.1,9.1 --case standalone/planned --max-time 1h",
+        "compare --versions 9.1,9.1 --failover standalone/planned --max-time 1h",
     );
     let runs = report["comparisons"][0]["cases"][0]["runs"]
         .as_array()
@@ -366,7 +370,7 @@ pub fn check_timeouts(builds: &str, second: &str) {
     ] {
         let report = json(
             &lab,
-            &format!("compare {builds} --case {case} --seeds 1..2 --keep kept"),
+            &format!("compare {builds} --failover {case} --seeds 1..2 --keep kept"),
         );
         let phases = &report["comparisons"][0]["cases"][0]["runs"][0][1]["measured"]["phases_ns"];
         assert_eq!(phases["timeout"], millis * 1_000_000_u64, "{phases}");
@@ -390,7 +394,7 @@ pub fn check_timeouts(builds: &str, second: &str) {
 
 #[test]
 fn a_timeout_is_blamed_only_for_its_own_length() {
-    check_timeouts("--behaviours 8.1,9.0", "--behaviour 9.0");
+    check_timeouts("--versions 8.1,9.0", "--version 9.0");
 }
 
 /// Checks that the action benchmarks `server` against `baseline`.
@@ -400,7 +404,7 @@ pub fn check_action(baseline: &str, server: &str) {
         ("baseline", baseline),
         ("server", server),
         ("seeds", "0..1"),
-        ("options", "--case=standalone/planned"),
+        ("options", "--failover=standalone/planned"),
     ];
     let lab = Lab::empty();
     let (code, printed) = act(&lab, &inputs);

@@ -7,7 +7,7 @@ use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
 
 /// A run that has the bounce by chance, as one in a few hundred seeds does.
-const RARE: [&str; 4] = ["--seed", "25", "--behaviour", "8.0.0-rc1"];
+const RARE: [&str; 4] = ["--seed", "25", "--version", "8.0.0-rc1"];
 
 #[test]
 fn every_command_takes_a_shrunk_run() {

@@ -47,7 +47,7 @@ fn a_flagged_run_shows_the_nodes_that_changed_and_the_command_that_keeps_it() {
     for part in [
         "down×",
         "other nodes",
-        "\nrebound check cluster-primary-crash --bless --seed 3 --behaviour ",
+        "\nrebound check cluster-primary-crash --keep --seed 3 --version ",
     ] {
         assert!(text.contains(part), "{part}: {text}");
     }

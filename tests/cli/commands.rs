@@ -41,8 +41,8 @@ fn help_names_every_command_and_exit_code() {
         "tui",
         "check",
         "check-history",
-        "behaviours",
-        "policies",
+        "versions",
+        "libraries",
         "scenarios",
         "schema",
         "completions",
@@ -81,9 +81,9 @@ fn a_clean_run_is_clean() {
     let lab = Lab::new();
     for arguments in [
         &["run", CLEAN][..],
-        &["run", CLEAN, "--behaviour", "8.0.0-rc1"],
-        &["run", SLOW, "--behaviour", "8.0.1"],
-        &["run", SLOW, "--behaviour", "merged"],
+        &["run", CLEAN, "--version", "8.0.0-rc1"],
+        &["run", SLOW, "--version", "8.0.1"],
+        &["run", SLOW, "--version", "merged"],
     ] {
         let (code, report) = lab.json(arguments);
         assert_valid(&lab, "run", &report);
@@ -241,8 +241,8 @@ fn a_recorded_schedule_gives_the_same_run() {
 #[test]
 fn a_behaviour_is_chosen_by_name_or_alias() {
     let lab = Lab::new();
-    let (_, by_alias) = lab.json(&["run", SLOW, "--behaviour", "8.0"]);
-    let (_, by_name) = lab.json(&["run", SLOW, "--behaviour", "8.0.1"]);
+    let (_, by_alias) = lab.json(&["run", SLOW, "--version", "8.0"]);
+    let (_, by_name) = lab.json(&["run", SLOW, "--version", "8.0.1"]);
     assert_eq!(by_alias, by_name);
     assert_eq!(by_name["behaviour"], "8.0.1");
 }
@@ -295,7 +295,7 @@ fn a_combination_has_one_name() {
     let lab = Lab::new();
     let canonical = "8.0.1+target-holds+idempotent-promotion";
     let written = "8.0+idempotent-promotion+target-holds";
-    let detail = lab.run(&["behaviours", "--behaviour", written]).stdout;
+    let detail = lab.run(&["versions", written]).stdout;
     assert!(detail.starts_with(canonical), "{detail}");
     for part in [
         "failover target              hold",
@@ -304,17 +304,17 @@ fn a_combination_has_one_name() {
     ] {
         assert!(detail.contains(part), "{part}: {detail}");
     }
-    let (code, listed) = lab.json(&["behaviours", "--behaviour", written]);
+    let (code, listed) = lab.json(&["versions", written]);
     assert_eq!(code, 0);
     assert_valid(&lab, "behaviours", &listed);
     assert_eq!(listed["behaviours"][0]["base"], "8.0.1");
     assert_eq!(listed["remedies"].as_array().map(Vec::len), Some(2));
-    let (code, run) = lab.json(&["run", SLOW, "--behaviour", written]);
+    let (code, run) = lab.json(&["run", SLOW, "--version", written]);
     assert_eq!((code, &run["behaviour"]), (0, &Value::from(canonical)));
-    let (code, run) = lab.json(&["run", SLOW, "--behaviour", "none+epoch-redirect"]);
+    let (code, run) = lab.json(&["run", SLOW, "--version", "none+epoch-redirect"]);
     assert_eq!((code, &run["hops"]["max_chain"]), (0, &Value::from(1)));
-    assert_eq!(lab.json(&["run", SLOW, "--behaviour", "none"]).0, 1);
-    let (_, same) = lab.json(&["behaviours", "--behaviour", "none+pause-first+state-check"]);
+    assert_eq!(lab.json(&["run", SLOW, "--version", "none"]).0, 1);
+    let (_, same) = lab.json(&["versions", "none+pause-first+state-check"]);
     assert_eq!(same["behaviours"][0]["name"], "combined");
     // Editors accept combinations too.
     let (_, schema) = lab.json(&["schema", "scenario"]);
@@ -329,10 +329,10 @@ fn a_combination_has_one_name() {
 #[test]
 fn behaviours_are_those_of_the_model() {
     let lab = Lab::new();
-    let (code, list) = lab.json(&["behaviours"]);
+    let (code, list) = lab.json(&["versions"]);
     assert_eq!(code, 0);
     assert_valid(&lab, "behaviours", &list);
-    let table = lab.run(&["behaviours"]).stdout;
+    let table = lab.run(&["versions", "--verbose"]).stdout;
     assert!(table.lines().all(|line| line.chars().count() <= 100));
     // The table is split into as many parts as needed, each with its own header.
     let (table, clusters) = table.split_once("\nIn cluster mode").expect("two tables");
@@ -354,9 +354,7 @@ fn behaviours_are_those_of_the_model() {
         assert_eq!(listed["name"], behaviour.name);
         assert_eq!(listed["gates"], Value::from(gates.clone()));
         assert_eq!(listed["capa"], behaviour.capa);
-        let detail = lab
-            .run(&["behaviours", "--behaviour", behaviour.name])
-            .stdout;
+        let detail = lab.run(&["versions", behaviour.name]).stdout;
         assert!(detail.starts_with(behaviour.name), "{detail}");
         for (order, gate) in gates.iter().enumerate() {
             let order = (order + 1).to_string();
@@ -364,10 +362,7 @@ fn behaviours_are_those_of_the_model() {
             assert!(detail.contains(&format!("  {order}. {gate}\n")), "{detail}");
         }
         for alias in behaviour.aliases {
-            assert_eq!(
-                lab.run(&["behaviours", "--behaviour", alias]).stdout,
-                detail
-            );
+            assert_eq!(lab.run(&["versions", alias]).stdout, detail);
         }
     }
     let remedies: Vec<_> = Remedy::ALL.into_iter().map(Remedy::name).collect();
@@ -427,15 +422,18 @@ fn behaviours_are_those_of_the_model() {
 #[test]
 fn policies_cite_the_source_of_each_parameter() {
     let lab = Lab::new();
-    let (code, list) = lab.json(&["policies"]);
+    let (code, list) = lab.json(&["libraries"]);
     assert_eq!(code, 0);
     assert_valid(&lab, "policies", &list);
-    let text = lab.run(&["policies"]).stdout;
+    let text = lab.run(&["libraries"]).stdout;
     for (index, preset) in PRESETS.iter().enumerate() {
         assert_eq!(list["policies"][index]["name"], preset.name);
-        assert!(text.contains(&format!("\n{}", preset.name)), "{text}");
+        assert!(
+            text.split([' ', ',', '\n']).any(|word| word == preset.name),
+            "{text}"
+        );
     }
-    let (_, one) = lab.json(&["policies", "iovalkey"]);
+    let (_, one) = lab.json(&["libraries", "iovalkey"]);
     let parameters = one["policies"][0]["parameters"].as_array().expect("a list");
     let parameter = |name: &str| {
         let mut all = parameters.iter();
@@ -447,19 +445,19 @@ fn policies_cite_the_source_of_each_parameter() {
         (&timeout["value"], &timeout["origin"]),
         (&Value::Null, &"read".into())
     );
-    let (_, partly_read) = lab.json(&["policies", "glide-cluster"]);
+    let (_, partly_read) = lab.json(&["libraries", "glide-cluster"]);
     assert!(partly_read.to_string().contains("\"not-looked-up\""));
     assert_eq!(parameter("max_redirects")["origin"], "without-effect");
-    let detail = lab.run(&["policies", "ioredis"]).stdout;
+    let detail = lab.run(&["libraries", "ioredis"]).stdout;
     let line = detail.lines().find(|line| line.contains(" dial_timeout "));
     let line = line.expect("is listed");
     assert!(
         line.ends_with("10s  (built/redis/RedisOptions.js:9)"),
         "{line}"
     );
-    let unknown = lab.run(&["policies", "ioredi"]);
+    let unknown = lab.run(&["libraries", "ioredi"]);
     assert_eq!((unknown.code, unknown.stdout.as_str()), (2, ""));
-    let nearest = "no policy \"ioredi\" (nearest: \"ioredis\")";
+    let nearest = "no library \"ioredi\" (nearest: \"ioredis\")";
     assert!(unknown.stderr.contains(nearest), "{}", unknown.stderr);
 }
 
@@ -474,8 +472,8 @@ fn every_schema_is_valid() {
         "replay",
         "check",
         "check-history",
-        "behaviours",
-        "policies",
+        "versions",
+        "libraries",
         "scenarios",
         "regressions",
         "schedule",

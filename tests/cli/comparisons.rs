@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab, SLOW, wait_until};
 
-const PAIR: [&str; 2] = ["--behaviours", "8.0.0-rc1,merged"];
+const PAIR: [&str; 2] = ["--versions", "8.0.0-rc1,merged"];
 
 #[test]
 fn a_comparison_matches_its_schema_and_is_the_same_for_any_number_of_threads() {
@@ -51,7 +51,7 @@ fn a_comparison_matches_its_schema_and_is_the_same_for_any_number_of_threads() {
 #[test]
 fn a_single_behaviour_is_measured() {
     let lab = Lab::new();
-    let arguments = ["compare", CLEAN, "--seeds", "0..2", "--behaviours", "8.1.3"];
+    let arguments = ["compare", CLEAN, "--seeds", "0..2", "--versions", "8.1.3"];
     let (code, report) = lab.json(&arguments);
     assert_valid(&lab, "compare", &report);
     assert_eq!(code, 0);
@@ -74,7 +74,7 @@ fn figures_are_those_of_the_runs() {
         .expect("columns")
     {
         let name = column["behaviour"].as_str().expect("a name");
-        let (_, run) = lab.json(&["run", SLOW, "--seed", "4", "--behaviour", name]);
+        let (_, run) = lab.json(&["run", SLOW, "--seed", "4", "--version", name]);
         let figure = |name: &str| column["figures"][name]["max"].clone();
         assert_eq!(figure("redirects"), Value::Null, "no such figure");
         assert_eq!(figure("hops"), run["hops"]["total"], "{name}");
@@ -154,7 +154,7 @@ fn a_run_that_exceeds_its_budget_is_not_reported_as_clean() {
         "short.json",
         "--seeds",
         "0..2",
-        "--behaviours",
+        "--versions",
         "8.0.1,9.1",
     ]);
     let said = "  8.0.1: 2 runs, all inconclusive";
@@ -200,7 +200,7 @@ fn a_checkpoint_of_another_comparison_is_refused() {
     );
     refused(
         &[SLOW, CLEAN, "--seeds", "0..3"],
-        "for behaviours 8.0.0-rc1,merged",
+        "for versions 8.0.0-rc1,merged",
     );
     refused(
         &with("1..9"),
@@ -268,14 +268,7 @@ fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
     let own = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/stale-reads.json");
     let text = std::fs::read_to_string(own).expect("a scenario");
     lab.write("shown.json", &text);
-    let (code, run) = lab.json(&[
-        "run",
-        "shown.json",
-        "--seed",
-        "2",
-        "--behaviour",
-        "combined",
-    ]);
+    let (code, run) = lab.json(&["run", "shown.json", "--seed", "2", "--version", "combined"]);
     assert_eq!(code, 1);
     let found = run["findings_total"]["stale-read"].clone();
     assert!(found.as_u64() > Some(0), "{run}");
@@ -286,7 +279,7 @@ fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
     quiet["expect"] = Value::Array(Vec::new());
     lab.write("quiet.json", &quiet.to_string());
     for scenario in ["shown.json", "quiet.json"] {
-        let pair = ["--behaviours", "combined,8.0.1"];
+        let pair = ["--versions", "combined,8.0.1"];
         let arguments = ["compare", scenario, "--seeds", "2..3"];
         let (_, report) = lab.json(&[&arguments[..], &pair].concat());
         let columns = &report["scenarios"][0]["behaviours"];
@@ -318,7 +311,7 @@ fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
         (format!("{plain},{fixed}"), false),
     ] {
         let arguments = ["compare", "psync-reply-lost", "--seeds", "0..3"];
-        let ran = lab.run(&[&arguments[..], &["--behaviours", &behaviours]].concat());
+        let ran = lab.run(&[&arguments[..], &["--versions", &behaviours]].concat());
         let text = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(
             text.contains("new: two-primaries (0 seeds to 3"),

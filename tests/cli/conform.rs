@@ -113,11 +113,11 @@ fn an_unknown_version_names_those_that_are_known() {
         "echo too old; exit 1",
     );
     let said = fails(&lab, &old, &[]);
-    for part in ["6.0.16", "8.0.1", "9.1", "--behaviour"] {
+    for part in ["6.0.16", "8.0.1", "9.1", "--version"] {
         assert!(said.contains(part), "{part}: {said}");
     }
-    // With `--behaviour` the server is started, and its own error is quoted.
-    let said = fails(&lab, &old, &["--behaviour", "7.2.7"]);
+    // With `--version` the server is started, and its own error is quoted.
+    let said = fails(&lab, &old, &["--version", "7.2.7"]);
     assert!(said.contains("too old"), "{said}");
 }
 

@@ -104,7 +104,7 @@ fn a_redirect_inside_multi_is_the_cause_of_lost_transactions() {
     let lab = Lab::empty();
     let scenario = input("transactions");
     for behaviour in ["8.0.0-rc1", "merged"] {
-        let arguments = ["run", &scenario, "--behaviour", behaviour];
+        let arguments = ["run", &scenario, "--version", behaviour];
         let (code, report) = lab.json(&[&arguments[..], &FAIL_ON].concat());
         assert_eq!(code, 1);
         assert_servers_own_all(&report, "the commands inside MULTI with REDIRECT");
@@ -112,7 +112,7 @@ fn a_redirect_inside_multi_is_the_cause_of_lost_transactions() {
         assert_eq!(*explained, report["writes"]["lost"]);
     }
 
-    let (_, fixed) = lab.json(&["run", &scenario, "--behaviour", "8.0.1"]);
+    let (_, fixed) = lab.json(&["run", &scenario, "--version", "8.0.1"]);
     assert_eq!(fixed["writes"]["lost"], 0);
 }
 

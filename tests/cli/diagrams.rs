@@ -221,7 +221,7 @@ fn other_commands_refuse_to_draw() {
     for (command, format) in [
         (&["run", CLEAN][..], "svg"),
         (&["sweep", CLEAN, "--seeds", "0..1"], "mermaid"),
-        (&["behaviours"], "svg"),
+        (&["versions"], "svg"),
         (&["schema", "run"], "svg"),
     ] {
         let refused = lab.run(&[command, &["--format", format]].concat());

@@ -65,14 +65,7 @@ fn a_page_leads_with_the_answer() {
     .collect();
     assert!(places.is_sorted(), "{places:?}");
 
-    lab.run(&[
-        "report",
-        CLEAN,
-        "--behaviour",
-        "8.0.1",
-        "--out",
-        "clean.html",
-    ]);
+    lab.run(&["report", CLEAN, "--version", "8.0.1", "--out", "clean.html"]);
     let page = lab.read("clean.html");
     assert!(page.contains("No check found anything."));
     assert!(page.contains("data:image/svg+xml;base64,"));
@@ -116,7 +109,7 @@ fn a_run_that_cannot_be_reproduced_is_not_drawn_and_the_page_says_why() {
             "other-trace.json",
             "Under this build, seed 1 gives a different run",
         ),
-        ("no-behaviour.json", "no behaviour 6.0"),
+        ("no-behaviour.json", "no version 6.0"),
         ("no-scenario.json", "name it with --scenario FILE"),
         ("a-path.json", "name it with --scenario FILE"),
     ] {

@@ -216,7 +216,7 @@ fn a_malformed_step_is_quoted_as_written() {
 #[test]
 fn a_higher_load_that_no_client_feels_is_not_a_cost() {
     let ended =
-        Lab::empty().shell("rebound compare blocked-clients --seeds 0..40 --behaviours 8.1,9.1");
+        Lab::empty().shell("rebound compare blocked-clients --seeds 0..40 --versions 8.1,9.1");
     let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
 
     assert!(text.contains("Gone: error-surfaced"), "{text}");

@@ -16,7 +16,7 @@ fn a_counterexample_replays_as_a_run() {
     let before = [
         "explore",
         CLEAN,
-        "--behaviour",
+        "--version",
         "8.0.0-rc1",
         "--out",
         "found/here",

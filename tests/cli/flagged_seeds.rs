@@ -40,7 +40,7 @@ fn assert_recommends_highest(lab: &Lab, seeds: &str, runs: &[Value], pointer: &s
     let text = lab
         .run(&["sweep", "s.yaml", "--seeds", seeds, "--html", "p.html"])
         .stdout;
-    for command in ["run s.yaml", "check s.yaml --bless", "replay s.yaml"] {
+    for command in ["run s.yaml", "check s.yaml --keep", "replay s.yaml"] {
         assert!(
             text.contains(&format!("{command} --seed {seed} ")),
             "{seed}: {text}"
@@ -80,12 +80,9 @@ fn every_flagged_seed_is_listed_however_the_sweep_is_divided() {
 
     assert_recommends_highest(&lab, "0..30", &runs, "/hops/max_chain");
     let page = lab.read("p.html");
-    for seed in seeds {
-        assert!(
-            page.contains(&format!("<code>rebound run s.yaml --seed {seed} ")),
-            "{seed}"
-        );
-    }
+    assert!(page.contains(&format!("the lowest first: {}.", seeds.join(", "))));
+    assert_eq!(page.matches("<code>rebound run ").count(), 1);
+    assert!(!page.contains("<code>rebound replay "));
 }
 
 #[test]

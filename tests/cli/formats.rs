@@ -40,7 +40,7 @@ pub fn kept(lab: &Lab, verdict: &str) {
         let (_, run) = lab.json(&[
             "run",
             "kept/broken.json",
-            "--behaviour",
+            "--version",
             "8.0.1",
             "--seed",
             seed,
@@ -129,7 +129,7 @@ fn a_check_is_reported_in_every_format() {
         "at        kept/broken.json:4",
         "every run clean",
         "2 of 2 runs flagged",
-        "rebound replay kept/broken.json --seed 0 --behaviour 8.0.1",
+        "rebound replay kept/broken.json --seed 0 --version 8.0.1",
         "Seed 0, step by step:",
         " follows redirect 1 of SET #13 from `old` to `new`",
     ] {
@@ -170,7 +170,7 @@ fn a_check_is_reported_in_every_format() {
         "\n1. **bounce (app/2, SET &#35;13):** The command got 165 redirects in a row, ",
         "<br>\n   failed: expectation under 8.0.1, seeds 0..2, kept/broken.json:4<br>\n   \
          expected every run clean; found 2 of 2 runs flagged, longest chain 165\n",
-        "   ```console\n   rebound replay kept/broken.json --seed 7 --behaviour 8.0.1\n",
+        "   ```console\n   rebound replay kept/broken.json --seed 7 --version 8.0.1\n",
         "| kept/broken.json | 1 | 1 | 2 | 0 | 0 |",
     ] {
         assert!(summary.contains(part), "{part}: {summary}");
@@ -208,7 +208,7 @@ fn formats_are_the_same_for_any_number_of_threads() {
 fn passing_items_are_reported_without_a_result() {
     let lab = Lab::new();
     kept(&lab, "flagged");
-    let ended = check(&lab, &["--bless"]);
+    let ended = check(&lab, &["--keep"]);
     assert_eq!(ended.code, 1);
     let passed = junit(&lab.read("j.xml"));
     assert_eq!((passed.tests, passed.failures), (4, 1));
@@ -236,7 +236,7 @@ fn a_flagged_sweep_names_its_checks_and_its_worst_seeds() {
     let report: Value = serde_json::from_str(&ended.stdout).expect("one JSON object");
     let worst = &report["worst_seeds"][0];
     let (seed, chain) = (worst["seed"].as_str().expect("a seed"), &worst["max_chain"]);
-    let replay = format!("rebound replay {CANARY} --seed {seed} --behaviour 8.0.0-rc1");
+    let replay = format!("rebound replay {CANARY} --seed {seed} --version 8.0.0-rc1");
     let suites = junit(&lab.read("j.xml"));
     let failed = |name: &str| {
         let named = |case: &&junit_parser::TestCase| case.original_name == name;
@@ -339,7 +339,7 @@ fn invalid_files_are_reported_with_their_lines() {
         places(&sarif(&lab.read("s.json"))),
         [place("file", "error", "kept/a.json", 3)]
     );
-    let ended = sweep(&lab, CLEAN, "0..3", &["--behaviour", "8.0.1b"]);
+    let ended = sweep(&lab, CLEAN, "0..3", &["--version", "8.0.1b"]);
     assert_eq!(ended.code, 2);
     assert_eq!(
         places(&sarif(&lab.read("s.json"))),
@@ -511,7 +511,7 @@ fn a_step_summary_is_appended() {
         CLEAN,
         "--seeds",
         "0..1",
-        "--behaviours",
+        "--versions",
         "8.0.1,8.1",
         "--summary",
         "step.md",

@@ -47,14 +47,14 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
     let lab = lab();
     let report = json_of(
         &lab,
-        "compare kinds.yaml --seeds 3..4 --behaviours 8.0.0-rc1,state-check,9.1",
+        "compare kinds.yaml --seeds 3..4 --versions 8.0.0-rc1,state-check,9.1",
     );
     assert_valid(&lab, "compare", &report);
 
     for behaviour in ["8.0.0-rc1", "state-check", "9.1"] {
         let run = json_of(
             &lab,
-            &format!("run kinds.yaml --seed 3 --behaviour {behaviour}"),
+            &format!("run kinds.yaml --seed 3 --version {behaviour}"),
         );
         let bounced = run["bounced_clients"].as_array().expect("clients");
         for expected in run["groups"].as_array().expect("groups") {
@@ -118,10 +118,7 @@ fn the_terminal_and_the_page_open_with_the_table_and_warn_of_stale_reads() {
 #[test]
 fn lost_writes_and_stale_reads_belong_to_the_groups_that_had_them() {
     let lab = Lab::empty();
-    let stale = json_of(
-        &lab,
-        "compare stale-reads --seeds 2..3 --behaviours combined",
-    );
+    let stale = json_of(&lab, "compare stale-reads --seeds 2..3 --versions combined");
     let run = json_of(&lab, "run stale-reads --seed 2");
     assert_eq!(
         group(&stale, "combined", "readers")["stale_reads"],
@@ -129,11 +126,8 @@ fn lost_writes_and_stale_reads_belong_to_the_groups_that_had_them() {
     );
     assert_eq!(group(&stale, "combined", "writers")["stale_reads"], 0);
 
-    let lost = json_of(
-        &lab,
-        "compare transactions --seeds 2..3 --behaviours merged",
-    );
-    let run = json_of(&lab, "run transactions --seed 2 --behaviour merged");
+    let lost = json_of(&lab, "compare transactions --seeds 2..3 --versions merged");
+    let run = json_of(&lab, "run transactions --seed 2 --version merged");
     let lost = ["app", "arrivals"].map(|name| group(&lost, "merged", name)["lost_writes"].as_u64());
     let total: Option<u64> = lost.into_iter().sum();
     assert!(total > Some(0));
@@ -147,7 +141,7 @@ fn what_a_scenario_cannot_show_is_unknown() {
     let readers = LOSSY.replace("    workload:\n", "    workload:\n      mix: {get: 1}\n");
     lab.write("blind.yaml", &format!("{readers}{checks}"));
 
-    let line = "compare blind.yaml --seeds 1 --behaviours 8.0.0-rc1";
+    let line = "compare blind.yaml --seeds 1 --versions 8.0.0-rc1";
     let report = json_of(&lab, line);
     for figure in [
         "bounced_clients",
@@ -171,7 +165,7 @@ fn what_a_scenario_cannot_show_is_unknown() {
 #[test]
 fn merged_shards_have_the_table_of_one_comparison() {
     let lab = lab();
-    let line = "compare kinds.yaml --seeds 0..2 --behaviours 8.0.0-rc1,merged";
+    let line = "compare kinds.yaml --seeds 0..2 --versions 8.0.0-rc1,merged";
     for shard in [1, 2] {
         json_of(
             &lab,
@@ -214,7 +208,7 @@ fn the_fix_of_a_skewed_finding_is_significant() {
 
     let compared = json_of(
         &lab,
-        &format!("compare {options} --behaviours 8.0.0-rc1,8.0.1"),
+        &format!("compare {options} --versions 8.0.0-rc1,8.0.1"),
     );
     assert_eq!(
         named(&row(&compared, "8.0.1")["against_first"], "check", "bounce"),

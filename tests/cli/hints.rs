@@ -36,7 +36,7 @@ fn a_suggested_edit_gives_the_intended_command() {
         ("run s --set config.save=", "run s --set save="),
         ("run s loss=1%", "run s --set loss=1%"),
         ("run --scenario s", "run s"),
-        ("run s 9.1", "run s --behaviour 9.1"),
+        ("run s 9.1", "run s --version 9.1"),
         ("run s --sed 3", "run s --seed 3"),
         ("run s --output o", "run s --out o"),
         ("run s --seeds 2", "sweep s --seeds 2"),

@@ -111,7 +111,7 @@ fn no_string_of_a_report_becomes_markup() {
         &["run", scenario][..],
         &sweep,
         &[&sweep[..], &["--detail"]].concat(),
-        &[&compare[..], &["--behaviours", "8.0.0-rc1,merged"]].concat(),
+        &[&compare[..], &["--versions", "8.0.0-rc1,merged"]].concat(),
         &["check", "--scenarios", "own", "--seeds-per-scenario", "1"],
     ] {
         let (_, report) = lab.json(arguments);

@@ -31,7 +31,7 @@ fn scenario_errors_are_reported_with_their_location() {
     for (pointer, value, parts) in [
         ("/surprise", json!(1), &["surprise", "unknown field"][..]),
         ("/steps", json!([]), &["nearest: \"timeline\""]),
-        ("/versoin", json!(9), &["nearest: \"behaviour\""]),
+        ("/versoin", json!(9), &["nearest: \"version\""]),
         ("/network/loss", json!(0.02), &["network.loss:", "as 2%"]),
         ("/nodes/0/nmae", json!("x"), &["nodes[0]", "nmae"]),
         (

@@ -118,7 +118,7 @@ fn commands_that_take_a_scenario_accept_a_built_in_name() {
         3,
         [
             "sweep clean-failover --seeds 0..1 --sarif out.sarif --html out.html",
-            "compare clean-failover --seeds 0..1 --behaviours 8.0.1,merged",
+            "compare clean-failover --seeds 0..1 --versions 8.0.1,merged",
             "replay clean-failover --state",
             "report clean-failover --out run.html",
             "bisect clean-failover --seeds 0..1",

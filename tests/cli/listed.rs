@@ -4,10 +4,10 @@ use crate::program::{CLEAN, Lab, SLOW};
 
 /// Creates a page of each kind.
 fn pages(lab: &Lab) {
-    let pair = ["--behaviours", "8.0.0-rc1,merged"];
+    let pair = ["--versions", "8.0.0-rc1,merged"];
     for arguments in [
         &["report", SLOW, "--seed", "3"][..],
-        &["report", CLEAN, "--seeds", "0..4", "--behaviour", "merged"],
+        &["report", CLEAN, "--seeds", "0..4", "--version", "merged"],
         &[&["report", SLOW, "--seeds", "0..2"][..], &pair].concat(),
     ] {
         let ended = lab.run(arguments);

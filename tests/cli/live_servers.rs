@@ -96,7 +96,7 @@ fn random_scenarios_are_generated_run_live_and_shrunk() {
         let (code, report) = random("0..2", &[]);
         assert_eq!((code, &report["agree"]), (0, &Value::from(2)), "{report:#}");
         // Redis does not redirect, so it differs from this version of the model.
-        let (code, report) = random("0..1", &["--behaviour", "8.0.0-rc1", "--tries", "3"]);
+        let (code, report) = random("0..1", &["--version", "8.0.0-rc1", "--tries", "3"]);
         assert_eq!(code, 1, "{report:#}");
         let smallest = &report["runs"][0]["random"]["smallest"];
         let file = smallest["file"].as_str().expect("a file");
@@ -149,7 +149,7 @@ fn a_clean_failover_of_real_servers_agrees() {
 fn a_fixed_server_differs_from_the_buggy_model_in_real_time() {
     let lab = Lab::new();
     for server in real_servers() {
-        let buggy = ["handover-slow", "--behaviour", "8.0.0-rc1"];
+        let buggy = ["handover-slow", "--version", "8.0.0-rc1"];
         let ended =
             lab.run(&[&["conform", "--real-time", "--server", &server], &buggy[..]].concat());
         assert_eq!(ended.code, 1, "{}", ended.stdout);

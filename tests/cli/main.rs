@@ -32,10 +32,12 @@ mod library;
 mod listed;
 #[cfg(target_os = "linux")]
 mod live_servers;
+mod logs;
 mod lost_packets;
 mod manual;
 mod mistakes;
 mod mutants;
+mod names;
 mod outputs;
 mod overwriting;
 mod presets;

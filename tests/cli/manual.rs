@@ -381,9 +381,18 @@ fn a_gap_within_a_line_excuses_only_its_own_text() {
     assert_eq!(omit_hashes("a@bus on 9.1.0@2f5d9e43,"), "a@bus on 9.1.0@…,");
 }
 
+/// `REBOUND_BLESS` does not rewrite this page, because each excerpt is the symptom itself.
+#[test]
+fn each_symptom_is_reproduced() {
+    let mut reader = Reader::new(Lab::empty(), None);
+    for block in CodeBlock::runnable(&read("docs/symptoms.md")) {
+        assert_eq!(reader.run_block(&block), block.body);
+    }
+}
+
 #[test]
 fn a_script_fails_at_any_command_that_is_not_excused() {
-    let flagged = "rebound run clean-failover --behaviour 8.0.0-rc1 --seed 25";
+    let flagged = "rebound run clean-failover --version 8.0.0-rc1 --seed 25";
     for (info, command, passes) in [
         ("sh", flagged, true),
         ("sh exit=0", flagged, false),

@@ -36,14 +36,14 @@ fn the_defects_that_a_scenario_detects_are_listed() {
     // A detected defect can be reproduced.
     let seed = broken[0]["seed"].as_str().expect("a seed");
     let behaviour = "8.0.1 but never-promoted";
-    let (code, run) = lab.json(&["run", CLEAN, "--seed", seed, "--behaviour", behaviour]);
+    let (code, run) = lab.json(&["run", CLEAN, "--seed", seed, "--version", behaviour]);
     assert_eq!((code, &run["behaviour"]), (1, &Value::from(behaviour)));
 }
 
 #[test]
 fn the_results_of_several_scenarios_are_combined() {
     let lab = Lab::new();
-    let both = ["mutate", CLEAN, SLOW, "--behaviour", "8.0.1"];
+    let both = ["mutate", CLEAN, SLOW, "--version", "8.0.1"];
     let ended = lab.run(&[&both, FOUR].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (0, ""));
     for part in [
@@ -102,7 +102,7 @@ fn a_misspelt_defect_gets_the_nearest_name() {
     let lab = Lab::new();
     let ended = lab.run(&["mutate", CLEAN, "--broken", "never-promotd"]);
     assert_refused(&ended, &["never-promotd", "nearest: \"never-promoted\""]);
-    let ended = lab.run(&["run", CLEAN, "--behaviour", "8.0.1 but never-promotd"]);
+    let ended = lab.run(&["run", CLEAN, "--version", "8.0.1 but never-promotd"]);
     assert_refused(&ended, &["no defect", "nearest: \"never-promoted\""]);
 }
 

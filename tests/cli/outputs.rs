@@ -10,7 +10,7 @@ fn printing() -> Vec<(String, i32)> {
         (format!("run {CANARY} --quiet"), 1),
         (format!("sweep {CANARY} --seeds 0..2"), 1),
         (
-            format!("compare {CANARY} --seeds 0..2 --behaviours 8.0.1,merged"),
+            format!("compare {CANARY} --seeds 0..2 --versions 8.0.1,merged"),
             0,
         ),
         (format!("replay {CANARY} --seed 1"), 1),
@@ -20,7 +20,7 @@ fn printing() -> Vec<(String, i32)> {
         ("check --seeds-per-scenario 1".to_owned(), 0),
         ("conform --list".to_owned(), 0),
         ("conform --recording x.jsonl".to_owned(), 0),
-        ("behaviours".to_owned(), 0),
+        ("versions".to_owned(), 0),
         ("check-history x.edn".to_owned(), 0),
     ];
     let json: Vec<_> = (lines.iter())
@@ -31,7 +31,7 @@ fn printing() -> Vec<(String, i32)> {
         lines.push((format!("replay {CANARY} --seed 1 {more}"), 1));
     }
     for table in ["markdown", "csv"] {
-        let pair = "--behaviours 8.0.1,merged";
+        let pair = "--versions 8.0.1,merged";
         lines.push((
             format!("compare {CLEAN} --seeds 0..2 {pair} --table {table}"),
             0,
@@ -103,7 +103,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
         format!("run {CLEAN} --record FILE"),
         format!("run {CLEAN} --history FILE"),
         format!("report {CLEAN} --out FILE"),
-        format!("compare {CLEAN} --seeds 0..2 --behaviours 8.0.1,merged --summary FILE"),
+        format!("compare {CLEAN} --seeds 0..2 --versions 8.0.1,merged --summary FILE"),
     ];
     for option in ["junit", "sarif", "html", "summary"] {
         written.push(format!("sweep {CLEAN} --seeds 0..2 --{option} FILE"));
@@ -124,7 +124,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
         }
     }
     let bless =
-        format!("{full} rebound check --scenarios own --bless | cat; exit ${{PIPESTATUS[0]}}");
+        format!("{full} rebound check --scenarios own --keep | cat; exit ${{PIPESTATUS[0]}}");
     let ended = lab.shell(&bless);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
     assert!(

@@ -211,8 +211,8 @@ fn every_output_replaces_an_empty_file_and_then_itself() {
         "sweep s --seeds 1 --junit",
         "sweep s --seeds 1 --sarif",
         "sweep s --seeds 1 --summary",
-        "compare s --seeds 1 --behaviours 8.1,9.1 --summary",
-        "compare s --seeds 1 --behaviours 8.1,9.1 -o",
+        "compare s --seeds 1 --versions 8.1,9.1 --summary",
+        "compare s --seeds 1 --versions 8.1,9.1 -o",
         "check s -o",
         "report s -o",
         "shrink s -o",
@@ -253,7 +253,7 @@ fn devices_pipes_and_the_step_summary_are_written() {
 fn a_scenario_in_an_output_folder_gives_way_only_to_its_next_version() {
     let lab = lab();
     let line =
-        "explore clean-failover --behaviour 8.0.0-rc1 --clients 1 --commands 1 --losses 1 -o found";
+        "explore clean-failover --version 8.0.0-rc1 --clients 1 --commands 1 --losses 1 -o found";
     for _ in 0..2 {
         let ended = lab.shell(&format!("rebound {line}"));
         assert_eq!(ended.code, 1, "{}", ended.stderr);

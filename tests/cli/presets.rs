@@ -135,7 +135,7 @@ fn jedis_dials_a_cached_address_and_keeps_a_demoted_primary() {
 fn a_preset_that_was_never_compared_says_so() {
     let lab = Lab::new();
     for (preset, is_marked) in [("valkey-swift", true), ("jedis", false), ("warm", false)] {
-        let listed = lab.run(&["policies", preset]).stdout;
+        let listed = lab.run(&["libraries", preset]).stdout;
         assert_eq!(listed.contains("Never compared"), is_marked, "{listed}");
 
         let run = lab.shell(&format!(

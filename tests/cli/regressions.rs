@@ -94,12 +94,12 @@ fn a_regression_passes_drifts_or_fails() {
 fn blessing_makes_a_drifted_regression_pass() {
     let lab = Lab::new();
     with_regression(&lab, |entry| entry["trace_hash"] = json!(""));
-    let blessed = lab.run(&["check", "--scenarios", "kept", "--bless"]);
+    let blessed = lab.run(&["check", "--scenarios", "kept", "--keep"]);
     assert_eq!(blessed.code, 0);
-    assert!(blessed.stderr.contains("blessed"), "{}", blessed.stderr);
+    assert!(blessed.stderr.contains("kept "), "{}", blessed.stderr);
     let before = lab.read("kept/regressions.json");
     assert_eq!(lab.json(&["check", "--scenarios", "kept"]).0, 0);
-    let again = lab.run(&["check", "--scenarios", "kept", "--bless"]);
+    let again = lab.run(&["check", "--scenarios", "kept", "--keep"]);
     assert_eq!((again.code, again.stderr.as_str()), (0, ""));
     assert_eq!(lab.read("kept/regressions.json"), before);
 }
@@ -136,7 +136,7 @@ fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
         "verdict": "flagged", "findings": [], "trace_hash": "", "note": ""
     }]});
     lab.write("scenarios/regressions.json", &file.to_string());
-    assert_eq!(lab.run(&["check", "--bless"]).code, 0);
+    assert_eq!(lab.run(&["check", "--keep"]).code, 0);
     file = serde_json::from_str(&lab.read("scenarios/regressions.json")).expect("JSON");
     assert_valid(&lab, "regressions", &file);
 
@@ -148,7 +148,7 @@ fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     assert_eq!(code, 6, "{report}");
     let replayed = lab.shell(report["items"][0]["replay"].as_str().expect("a command"));
     assert_eq!((replayed.code, &*replayed.stderr), (1, ""));
-    assert_eq!(lab.run(&["check", "--bless"]).code, 0);
+    assert_eq!(lab.run(&["check", "--keep"]).code, 0);
     assert!(
         lab.read("scenarios/regressions.json")
             .contains("no-primary")
@@ -176,7 +176,7 @@ fn a_broken_expectation_is_shown() {
     ));
     assert!(out.contains("2 of 2 runs flagged, longest chain "), "{out}");
     assert!(
-        out.contains("rebound replay kept/broken.json --seed 0 --behaviour 8.0.1"),
+        out.contains("rebound replay kept/broken.json --seed 0 --version 8.0.1"),
         "{out}"
     );
     assert!(out.ends_with("0 passed, 0 drifted, 1 failed\n"), "{out}");
@@ -200,7 +200,7 @@ fn mistakes_in_entries_name_the_regression_file() {
         ("scenario", "none.json", "kept/none.json: cannot be read"),
         ("scenario", "", "is a directory"),
         ("scenario", "../broken.json", "kept/../broken.json:1:"),
-        ("behaviour", "8.0.1b", "no behaviour \"8.0.1b\""),
+        ("behaviour", "8.0.1b", "no version \"8.0.1b\""),
         ("seed", "seven", "found \"seven\", expected a seed"),
     ] {
         with_regression(&lab, |entry| entry[field] = json!(value));
@@ -244,7 +244,7 @@ fn the_printed_command_keeps_one_run_that_a_plain_check_finds() {
         let text = lab
             .shell(&format!("rebound sweep {scenario} {options}"))
             .stdout;
-        let keep = text.lines().find(|line| line.contains("--bless"));
+        let keep = text.lines().find(|line| line.contains("--keep"));
         let kept = lab.shell(keep.expect(&text));
         assert!(kept.stdout.starts_with("1 passed"), "{}", kept.stderr);
     }
@@ -259,7 +259,7 @@ fn a_long_schedule_has_its_own_file_for_as_long_as_it_is_needed() {
     let lab = Lab::new();
     let choices = Value::from_iter((1..20).map(|draw| (format!("a think {draw}"), "1ns")));
     with_regression(&lab, |entry| entry["schedule"] = choices.clone());
-    assert_eq!(lab.run(&["check", "kept", "--bless"]).code, 0);
+    assert_eq!(lab.run(&["check", "kept", "--keep"]).code, 0);
     let file: Value = serde_json::from_str(&lab.read("kept/regressions.json")).unwrap();
     let name = file["regressions"][0]["schedule_file"].as_str().unwrap();
     assert_eq!(lab.read(&format!("kept/{name}")), format!("{choices}\n"));
@@ -269,7 +269,7 @@ fn a_long_schedule_has_its_own_file_for_as_long_as_it_is_needed() {
             entry["behaviour"] = json!("9.1");
             entry["schedule_file"] = json!(name);
         });
-        assert_eq!(lab.run(&["check", "kept", "--bless"]).code, code);
+        assert_eq!(lab.run(&["check", "kept", "--keep"]).code, code);
     }
     assert!(!lab.path("kept").join(name).exists());
 }

@@ -22,7 +22,7 @@ fn every_kind_of_report_has_a_page_at_its_default_path() {
         SLOW,
         "--seeds",
         "0..2",
-        "--behaviours",
+        "--versions",
         "8.0.0-rc1,8.0.1",
     ];
     written(&lab, "compare.json", &behaviours);
@@ -93,7 +93,7 @@ fn its_own_runs_match_those_of_the_other_commands() {
         CLEAN,
         "--seeds",
         "0..2",
-        "--behaviours",
+        "--versions",
         "merged,8.0.1",
     ]);
     assert_eq!(
@@ -106,7 +106,7 @@ fn its_own_runs_match_those_of_the_other_commands() {
         SLOW,
         "--seed",
         "7",
-        "--behaviour",
+        "--version",
         "merged",
         "--quiet",
     ]);
@@ -120,7 +120,7 @@ fn its_own_runs_match_those_of_the_other_commands() {
 #[test]
 fn a_run_under_several_behaviours_shows_where_they_diverge() {
     let lab = Lab::new();
-    let ended = lab.run(&["report", SLOW, "--behaviours", "8.0.0-rc1,merged"]);
+    let ended = lab.run(&["report", SLOW, "--versions", "8.0.0-rc1,merged"]);
     let page = "reports/out/handover-slow-8.0.0-rc1-merged-seed-1.html";
     assert_eq!(ended.stdout, format!("wrote {page}\n"), "{}", ended.stderr);
     let html = lab.read(page);
@@ -145,13 +145,13 @@ fn a_run_under_several_behaviours_shows_where_they_diverge() {
     for (wrong, part) in [
         (
             &["merged"][..],
-            "expected at least two, found merged; for one, use --behaviour",
+            "expected at least two, found merged; for one, use --version",
         ),
         (&["merged,merged"], "merged"),
         (&["8.0.1,merjed"], "(nearest: \"merged\""),
         (&["8.0.1,merged", "--cause"], "cannot be used with"),
     ] {
-        let ended = lab.run(&[&["report", SLOW, "--behaviours"], wrong].concat());
+        let ended = lab.run(&[&["report", SLOW, "--versions"], wrong].concat());
         assert_eq!(ended.code, 2, "{wrong:?}: {}", ended.stderr);
         assert!(ended.stderr.contains(part), "{wrong:?}: {}", ended.stderr);
     }
@@ -187,7 +187,7 @@ fn earlier_reports_are_still_read() {
         SLOW,
         "--seeds",
         "0..2",
-        "--behaviours",
+        "--versions",
         "8.0.0-rc1,8.0.1",
     ];
     let (_, mut compare) = lab.json(&behaviours);
@@ -293,8 +293,8 @@ fn bad_input_is_named() {
             "--seeds says how to run a scenario",
         ),
         (
-            &["sweep.json", "--behaviour", "8.0.1"],
-            "--behaviour says how to run a scenario",
+            &["sweep.json", "--version", "8.0.1"],
+            "--version says how to run a scenario",
         ),
         (
             &["sweep.json", SLOW],
@@ -309,8 +309,8 @@ fn bad_input_is_named() {
             "cannot be used with",
         ),
         (
-            &[SLOW, "--behaviour", "8.0.1b"],
-            "no behaviour \"8.0.1b\" (nearest",
+            &[SLOW, "--version", "8.0.1b"],
+            "no version \"8.0.1b\" (nearest",
         ),
         (
             &["sweep.json", "--out", "no/page.html"],
@@ -382,8 +382,8 @@ fn a_folder_of_scenarios_is_checked() {
             "expected --seeds 0..5, found 3..5",
         ),
         (
-            &["scenarios", "--behaviour", "8.0.1"],
-            "--behaviour applies to a scenario",
+            &["scenarios", "--version", "8.0.1"],
+            "--version applies to a scenario",
         ),
     ] {
         let ended = lab.run(&[&["report"], arguments].concat());
@@ -437,7 +437,7 @@ fn a_regression_says_why_it_is_kept() {
 fn flagged_and_clean_runs_are_contrasted() {
     let lab = Lab::new();
     // Of these seeds, one bounces.
-    let seeds = ["--seeds", "20..30", "--behaviour", "8.0.0-rc1"];
+    let seeds = ["--seeds", "20..30", "--version", "8.0.0-rc1"];
     let mut sweep = written(
         &lab,
         "sweep.json",
@@ -476,7 +476,7 @@ fn flagged_and_clean_runs_are_contrasted() {
     let html = page("<td>less than a clean one in 100% of pairs</td>");
     assert!(html.contains("<th scope=\"row\">longest write outage</th>"));
     assert!(!html.contains("<th scope=\"row\">longest chain</th>"));
-    assert!(html.contains("rebound cause scenarios/clean-failover.json --seed 25"));
+    assert!(html.contains("rebound run scenarios/clean-failover.json --seed 25"));
 }
 
 #[test]

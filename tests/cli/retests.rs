@@ -1,4 +1,4 @@
-//! `rebound check --behaviour` and `--retest`: kept seeds on another version.
+//! `rebound check --version` and `--retest`: kept seeds on another version.
 
 use serde_json::{Value, json};
 
@@ -14,7 +14,7 @@ fn lab_with_kept_seed() -> (Lab, String) {
     let lab = Lab::empty();
     lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
     let swept = lab.shell("rebound sweep lossy.yaml --seeds 0..20").stdout;
-    let keep = swept.lines().find(|line| line.contains("--bless"));
+    let keep = swept.lines().find(|line| line.contains("--keep"));
     let kept = lab.shell(keep.expect(&swept));
     assert_eq!(kept.code, 0, "{}", kept.stderr);
     (lab, kept.stdout)
@@ -41,7 +41,7 @@ fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
     let (lab, blessed) = lab_with_kept_seed();
     let before = lab.read(FILE);
     let plain = lab.run(&["check"]).stdout;
-    assert_eq!(last_line(&plain), "rebound check --behaviour 9.1");
+    assert_eq!(last_line(&plain), "rebound check --version 9.1");
 
     for printed in [&blessed, &plain] {
         let ended = lab.shell(last_line(printed));
@@ -61,7 +61,7 @@ fn every_format_has_the_fate_of_the_findings() {
     let (lab, _) = lab_with_kept_seed();
     let files = "--junit j.xml --sarif s.sarif --summary s.md --html p.html";
 
-    let (code, report) = retest(&lab, &format!("--behaviour 8.0.1 {files}"));
+    let (code, report) = retest(&lab, &format!("--version 8.0.1 {files}"));
     assert_valid(&lab, "check", &report);
     assert_eq!(
         (code, &report["retested"][0]["gone"]),
@@ -74,7 +74,7 @@ fn every_format_has_the_fate_of_the_findings() {
     }
     assert!(lab.read("j.xml").contains("bounce is gone"));
 
-    let (code, report) = retest(&lab, &format!("--behaviour 8.0.0-rc1 {files}"));
+    let (code, report) = retest(&lab, &format!("--version 8.0.0-rc1 {files}"));
     assert_eq!(
         (code, &report["retested"][0]["remaining"]),
         (1, &json!(["bounce"]))
@@ -87,7 +87,7 @@ fn every_format_has_the_fate_of_the_findings() {
 #[test]
 fn a_version_that_trades_one_finding_for_another_fails() {
     let (lab, _) = lab_with_kept_seed();
-    let (code, report) = retest(&lab, "--behaviour state-check");
+    let (code, report) = retest(&lab, "--version state-check");
     let seed = &report["retested"][0];
     assert_eq!(code, 1);
     assert_eq!(seed["gone"], json!(["bounce"]));
@@ -115,7 +115,7 @@ fn a_finding_remains_if_only_the_schedule_has_it() {
     let (lab, _) = lab_with_kept_seed();
 
     // A clean seed stands for one whose timing misses the bug on the other version.
-    let options = "--behaviour pause-first";
+    let options = "--version pause-first";
     let clean = (0..20).find(|seed| exit_code_of_run(&lab, *seed, options) == 0);
     let clean = clean.expect("a clean seed").to_string();
     edit_entry(&lab, |entry| entry["seed"] = json!(clean));
@@ -134,7 +134,7 @@ fn a_finding_remains_if_only_another_seed_has_it() {
             && exit_code_of_run(&lab, *seed, "--set loss=1%") == 0
     };
     let seed = (0..40).find(is_lucky).expect("such a seed");
-    lab.shell(&format!("rebound check lossy.yaml --bless --seed {seed}"));
+    lab.shell(&format!("rebound check lossy.yaml --keep --seed {seed}"));
     edit_entry(&lab, |entry| {
         let entry = entry.as_object_mut().expect("an entry");
         entry.retain(|field, _| !field.starts_with("schedule"));
@@ -147,7 +147,7 @@ fn a_finding_remains_if_only_another_seed_has_it() {
 fn a_harm_that_only_other_seeds_have_is_new_unless_the_kept_version_has_it_too() {
     let (lab, _) = lab_with_kept_seed();
     let timeout = "--set web:command_timeout=1s";
-    let options = format!("--behaviour 8.0.1 {timeout}");
+    let options = format!("--version 8.0.1 {timeout}");
 
     assert_remains(&lab, &options, "error-surfaced is new; bounce is gone");
     assert_remains(&lab, &options, "the kept seed misses it, but seed ");
@@ -156,10 +156,10 @@ fn a_harm_that_only_other_seeds_have_is_new_unless_the_kept_version_has_it_too()
     let lab = Lab::empty();
     lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
     lab.shell(&format!(
-        "rebound check lossy.yaml --bless --seed 5 {timeout}"
+        "rebound check lossy.yaml --keep --seed 5 {timeout}"
     ));
     assert_eq!(exit_code_of_run(&lab, 4, &options), 1);
-    let (code, report) = retest(&lab, "--behaviour 8.0.1");
+    let (code, report) = retest(&lab, "--version 8.0.1");
     assert_eq!(code, 0, "{report}");
     assert_eq!(report["retested"][0]["gone"], json!(["bounce"]));
 }
@@ -169,7 +169,7 @@ fn a_seed_that_shows_nothing_is_not_gone() {
     let (lab, _) = lab_with_kept_seed();
     let scenario = lab.read("lossy.yaml");
     let assert_untested = |doubt: &str| {
-        let (code, report) = retest(&lab, "--behaviour 9.1");
+        let (code, report) = retest(&lab, "--version 9.1");
         let seed = &report["retested"][0];
         assert_eq!(code, 3, "{report}");
         assert_eq!(
@@ -206,7 +206,7 @@ fn a_seed_that_shows_nothing_is_not_gone() {
 #[test]
 fn a_retest_needs_a_kept_seed_and_never_blesses() {
     let lab = Lab::new();
-    let nothing = lab.run(&["check", "--behaviour", "9.1"]);
+    let nothing = lab.run(&["check", "--version", "9.1"]);
     assert_eq!(nothing.code, 4);
     assert!(
         nothing.stderr.contains("has no kept seed"),
@@ -214,7 +214,7 @@ fn a_retest_needs_a_kept_seed_and_never_blesses() {
         nothing.stderr
     );
 
-    assert_eq!(lab.run(&["check", "--behaviour", "9.1", "--bless"]).code, 2);
-    assert_eq!(lab.run(&["check", "--retest", "--bless"]).code, 2);
+    assert_eq!(lab.run(&["check", "--version", "9.1", "--keep"]).code, 2);
+    assert_eq!(lab.run(&["check", "--retest", "--keep"]).code, 2);
     assert!(!lab.path(FILE).exists());
 }

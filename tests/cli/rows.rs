@@ -119,7 +119,7 @@ fn the_folder_of_scenarios_never_stops_a_drill() {
 #[test]
 fn the_benchmark_replays_a_difference_on_both_builds() {
     let lab = Lab::empty();
-    let ended = lab.shell("rebound compare --behaviours 9.1,8.0.1 --case standalone/planned,frozen-primary --seeds 20 --summary s.md --html p.html");
+    let ended = lab.shell("rebound compare --versions 9.1,8.0.1 --failover standalone/planned,frozen-primary --seeds 20 --summary s.md --html p.html");
     let commands = replay_commands(&ended.stdout);
     assert_eq!(commands, replay_commands(&lab.read("s.md")));
 

@@ -63,7 +63,7 @@ fn merged_comparisons_equal_one_comparison() {
         CANARY,
         "--seeds",
         "2..15",
-        "--behaviours",
+        "--versions",
         "8.0.0-rc1,8.0.1",
     ]);
 }
@@ -81,7 +81,7 @@ fn mismatched_shards_are_named() {
     };
     other(&["sweep", CANARY, "--seeds", "3..6"], "scenario");
     other(
-        &["sweep", CLEAN, "--seeds", "3..6", "--behaviour", "7.2.7"],
+        &["sweep", CLEAN, "--seeds", "3..6", "--version", "7.2.7"],
         "behaviour",
     );
     other(&["sweep", CLEAN, "--seeds", "3..6", "--detail"], "detail");
@@ -110,7 +110,7 @@ fn mismatched_shards_are_named() {
         ),
         (
             &[one, &"behaviour".to_owned()],
-            "part-1 is for behaviour 8.0.1",
+            "part-1 is for version 8.0.1",
         ),
         (&[one, &"detail".to_owned()], "it was started with --detail"),
         (

@@ -11,7 +11,7 @@ fn nights() -> Lab {
         ("two", "8.0.1"),
         ("three", "8.0.0-rc1"),
     ] {
-        let sweep = ["sweep", SLOW, "--seeds", "0..5", "--behaviour", behaviour];
+        let sweep = ["sweep", SLOW, "--seeds", "0..5", "--version", behaviour];
         let ended = lab.run(&[&sweep[..], &["--format", "json"]].concat());
         lab.write(file, &ended.stdout);
     }
@@ -24,14 +24,7 @@ const FINDING: &str = "bounce (hand-over), redirects A → B → A";
 fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     let lab = nights();
     let sweep = |behaviour: &str, more: &[&str]| {
-        let own = [
-            "sweep",
-            SLOW,
-            "--seeds",
-            "random:5",
-            "--behaviour",
-            behaviour,
-        ];
+        let own = ["sweep", SLOW, "--seeds", "random:5", "--version", behaviour];
         lab.run(&[&own[..], more].concat())
     };
     let known = "--exit-zero-on-findings=known";
@@ -72,7 +65,7 @@ fn ci_formats_report_the_status_of_findings() {
             SLOW,
             "--seeds",
             "5..9",
-            "--behaviour",
+            "--version",
             behaviour,
             "--since",
             since,
@@ -173,7 +166,7 @@ fn the_rule_that_fixes_issue_821_is_named() {
 #[test]
 fn bisect_names_the_remedy_that_it_added() {
     let start = "8.0.0-rc1+no-late-votes";
-    let ended = Lab::new().run(&["bisect", SLOW, "--seed", "0", "--behaviour", start]);
+    let ended = Lab::new().run(&["bisect", SLOW, "--seed", "0", "--version", start]);
 
     let heading = format!("Remedies, each added to {start}");
     let (_, remedies) = ended.stdout.split_once(&heading).expect("a heading");

@@ -103,7 +103,7 @@ fn a_file_with_nothing_to_check_is_named_in_every_format() {
     write_scenario(&lab, "forgotten", json!([]));
     write_scenario(&lab, "kept", json!([]));
     lab.write("scenarios/compose.yml", "services: {}\n");
-    lab.shell("rebound check kept --bless --seed 1");
+    lab.shell("rebound check kept --keep --seed 1");
 
     for output in every_format(&lab) {
         assert!(
@@ -121,7 +121,7 @@ fn a_file_with_nothing_to_check_is_named_in_every_format() {
 fn a_seed_of_another_version_has_a_warning_until_its_command_is_run() {
     let lab = Lab::empty();
     lab.write("my s.yaml", &SCENARIO.replace("8.0.0-rc1", "'9.1'"));
-    lab.shell("rebound check 'my s.yaml' --bless --seed 1 --set hz=20");
+    lab.shell("rebound check 'my s.yaml' --keep --seed 1 --set hz=20");
     assert_eq!(lab.json(&["check"]).1["warnings"], Value::Null);
 
     lab.write("my s.yaml", SCENARIO);
@@ -146,7 +146,7 @@ fn a_seed_of_another_version_has_a_warning_until_its_command_is_run() {
 fn a_chosen_version_has_no_warning_until_the_scenario_changes() {
     let lab = Lab::empty();
     lab.write("s.yaml", SCENARIO);
-    lab.shell("rebound check s.yaml --bless --seed 1 --behaviour 9.1");
+    lab.shell("rebound check s.yaml --keep --seed 1 --version 9.1");
     assert_eq!(lab.json(&["check"]).1["warnings"], Value::Null);
 
     lab.write("s.yaml", &SCENARIO.replace("8.0.0-rc1", "8.0.1"));

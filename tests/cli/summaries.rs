@@ -106,7 +106,7 @@ fn only_a_client_that_kept_trying_has_never_recovered() {
 fn check_says_that_a_passing_seed_is_still_flagged() {
     let lab = Lab::empty();
     lab.write("s.json", &Lab::new().read(crate::program::CANARY));
-    let text = lab.shell("rebound check s.json --bless --seed 1").stdout;
+    let text = lab.shell("rebound check s.json --keep --seed 1").stdout;
     assert!(
         text.contains("Still flagged, as recorded: 1 seed."),
         "{text}"

@@ -52,7 +52,7 @@ fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
 fn the_hazards_of_9_1_are_reported_without_a_hint() {
     let lab = lab();
     let anything = concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios/anything.json");
-    let search = ["sweep", anything, "--behaviour", "9.1", "--swarm"];
+    let search = ["sweep", anything, "--version", "9.1", "--swarm"];
     let ended = lab.run(&[&search[..], &["--seeds", "300..600", "--keep", "finds"]].concat());
     assert_eq!(ended.code, 1, "{}", ended.stderr);
     for hazard in [
@@ -123,7 +123,7 @@ fn inapplicable_options_are_refused_with_a_reason() {
 #[test]
 fn a_violated_invariant_is_reported_with_a_reproduction() {
     let lab = lab();
-    let broken = ["--behaviour", "8.0.1 but promoted-before-asked"];
+    let broken = ["--version", "8.0.1 but promoted-before-asked"];
     let ended = lab.run(&[&SEARCH[..], &broken].concat());
     assert_eq!(ended.code, 70, "{}", ended.stdout);
     let (_, scenario) = (ended.stderr.split_once(" as the scenario ")).expect("a scenario");

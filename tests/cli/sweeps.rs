@@ -64,7 +64,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
     let seed = worst[0]["seed"].as_str().expect("a seed");
     assert_eq!(
         last,
-        format!("rebound replay {CANARY} --seed {seed} --behaviour 8.0.0-rc1")
+        format!("rebound replay {CANARY} --seed {seed} --version 8.0.0-rc1")
     );
     assert_eq!(lab.shell(last).code, 1);
 }
@@ -75,7 +75,7 @@ fn a_clean_sweep_is_clean() {
     let (code, report) = lab.json(&["sweep", CLEAN, "--seeds", "0..12"]);
     assert_eq!((code, &report["verdicts"]["clean"]), (0, &12.into()));
     assert_valid(&lab, "sweep", &report);
-    let text = lab.run(&["sweep", SLOW, "--seeds", "0..6", "--behaviour", "8.0.1"]);
+    let text = lab.run(&["sweep", SLOW, "--seeds", "0..6", "--version", "8.0.1"]);
     assert_eq!(text.code, 0);
     assert!(
         text.stdout.contains("6 clean, 0 flagged (0%)"),
@@ -204,7 +204,7 @@ fn a_checkpoint_of_another_sweep_is_refused() {
         "for seeds 0..4, but this sweep is for seeds 0..3",
     );
     refused(CANARY, "2..90", &[], "for seeds");
-    refused(CANARY, "0..4", &["--behaviour", "7.2.7"], "for behaviour");
+    refused(CANARY, "0..4", &["--version", "7.2.7"], "for version");
     // Such a change must not be mistaken for a seed that gives two results.
     let mut other: Value = serde_json::from_str(&state).expect("JSON");
     let hash = &mut other["content"]["tally"]["flagged"][0]["trace_hash"];

@@ -372,7 +372,7 @@ fn errors_are_reported_before_the_terminal_is_taken_over() {
     let lab = Lab::new();
     for (more, part) in [
         (&["--client", "nobody/7"][..], "no client \"nobody/7\""),
-        (&["--behaviour", "8.0.1b"], "nearest: \"8.0.1\""),
+        (&["--version", "8.0.1b"], "nearest: \"8.0.1\""),
         (&["--schedule", "none.json"], "cannot read none.json"),
         (&["--from", "2s", "--until", "1s"], "later than --from"),
         (&["--format", "json"], "replay --state"),

@@ -89,7 +89,7 @@ fn options_that_cannot_apply_are_refused() {
     for (options, part) in [
         ("--suggest --seeds 0..2", "expected 5 to 1000 seeds"),
         ("--suggest --vary hz=1,2", "cannot be used with"),
-        ("--suggest --behaviours 8.1,9.1", "runs under one version"),
+        ("--suggest --versions 8.1,9.1", "runs under one version"),
         ("--suggest --seeds 5 --resume state", "keeps no checkpoint"),
         (&format!("{CLEAN} --vary hz=1,2"), "changes one scenario"),
         ("--vary hz=1", "at least two values"),
@@ -97,7 +97,7 @@ fn options_that_cannot_apply_are_refused() {
         ("--vary repl-timout=1,2", "--vary: the model has no setting"),
         ("--vary requirepass=secret,hush", "value 2 repeats"),
         (
-            "--vary behaviour=8.1,9.1 --behaviours 9.0",
+            "--vary behaviour=8.1,9.1 --versions 9.0",
             "changes the version",
         ),
         ("--suggest --html same --summary same", "both name"),

@@ -118,14 +118,7 @@ fn a_rejected_failover_is_inconclusive_and_quotes_the_error() {
     let swept = lab.run(&["sweep", FILE, "--seeds", "0..5"]);
     assert_eq!(swept.code, 3);
     assert_says(&swept.stdout, 6, &["took effect in 0 of 5 seeds", error]);
-    let compared = lab.run(&[
-        "compare",
-        FILE,
-        "--seeds",
-        "0..2",
-        "--behaviours",
-        "8.1,9.0",
-    ]);
+    let compared = lab.run(&["compare", FILE, "--seeds", "0..2", "--versions", "8.1,9.0"]);
     assert_eq!(compared.code, 3);
     assert_says(
         &compared.stdout,
@@ -299,7 +292,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
         (case("no-version"), ["release candidate", "Set \"version\""]),
         (
             case("orphaned-replicas"),
-            ["7.2.4 is simulated as 7.2.7", "rebound behaviours"],
+            ["7.2.4 is simulated as 7.2.7", "rebound versions"],
         ),
         (unverified, ["nobody looked up", "dial_attempts"]),
     ] {
@@ -307,14 +300,14 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
     }
     let lab = lab_with(&case("no-version"));
     for arguments in [
-        &["run", FILE, "--behaviour", "8.0.7"][..],
-        &["sweep", FILE, "--seeds", "0..1", "--behaviour", "8.0.7"],
+        &["run", FILE, "--version", "8.0.7"][..],
+        &["sweep", FILE, "--seeds", "0..1", "--version", "8.0.7"],
         &[
             "compare",
             FILE,
             "--seeds",
             "0..1",
-            "--behaviours",
+            "--versions",
             "8.0.7,9.0",
         ],
     ] {
@@ -323,7 +316,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
         assert!(!text.contains("names no version"), "{text}");
     }
     for version in ["8.1.3", "7.2", "8.0.0-rc1", "merged"] {
-        let text = lab.run(&["run", FILE, "--behaviour", version]).stdout;
+        let text = lab.run(&["run", FILE, "--version", version]).stdout;
         assert!(!text.contains("warning"), "{text}");
     }
 }
@@ -381,7 +374,7 @@ fn restart_and_restart_after_both_take_the_boot_time() {
 #[test]
 fn a_comparison_separates_the_worst_seed_from_all_runs() {
     let lab = Lab::new();
-    let arguments = [SLOW, "--seeds", "0..3", "--behaviours", "8.0.0-rc1"];
+    let arguments = [SLOW, "--seeds", "0..3", "--versions", "8.0.0-rc1"];
     let (_, compared) = lab.json(&[&["compare"], &arguments[..]].concat());
     let bounce = &compared["scenarios"][0]["behaviours"][0]["findings"]["bounce"];
     let seed = bounce["worst_seed"].as_str().expect("a seed");

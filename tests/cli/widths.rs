@@ -48,9 +48,10 @@ fn no_line_is_longer_than_the_terminal() {
         &format!("compare {CLEAN} --seeds 0..1"),
         &format!("replay {SLOW} --limit 60"),
         &format!("replay {SLOW} --limit 30 --diagram"),
-        &format!("explore {CLEAN} --behaviour 8.0.0-rc1 --clients 1 --commands 1"),
-        "behaviours",
-        "policies",
+        &format!("explore {CLEAN} --version 8.0.0-rc1 --clients 1 --commands 1"),
+        "versions",
+        "versions --verbose",
+        "libraries",
         "scenarios",
     ] {
         for columns in one_in(2, COLUMNS) {
@@ -71,7 +72,7 @@ fn no_line_is_longer_than_the_terminal() {
 fn outputs_at_each_width_are_as_expected() {
     let lab = Lab::with_originals();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/widths");
-    let behaviours = "--behaviours 8.0.0-rc1,state-check,merged,8.0.1";
+    let behaviours = "--versions 8.0.0-rc1,state-check,merged,8.0.1";
     for (name, line) in [
         ("run", format!("run {SLOW}")),
         (

@@ -102,17 +102,22 @@ fn commands_flags_and_values_remain() {
         for (command, old) in offered(release).commands {
             let new = parse_flags(&release.expect(&format!("{command} --help"), &[0]).stdout);
             for (flag, values) in old {
-                // The help may hide a value that still parses. An invalid one fails before `--help`.
-                let parses = |value: &String| {
-                    release
-                        .run(&format!("{command} {flag} {value} --help"))
-                        .code
-                        == 0
+                // The help may hide a flag or a value that still parses. An invalid one fails
+                // before `--help`.
+                let parses = |value: &str| {
+                    let line = if flag == POSITIONAL {
+                        format!("{command} {value} --help")
+                    } else {
+                        format!("{command} {flag} {value} --help")
+                    };
+                    release.run(&line).code == 0
                 };
-                if !new
-                    .get(&flag)
-                    .is_some_and(|new| values.difference(new).all(parses))
-                {
+                let remains = match new.get(&flag) {
+                    Some(listed) => values.difference(listed).all(|value| parses(value)),
+                    None if values.is_empty() => parses("1"),
+                    None => values.iter().all(|value| parses(value)),
+                };
+                if !remains {
                     breaks.push(format!(
                         "{command} {flag} {values:?} is {:?}",
                         new.get(&flag)

@@ -28,7 +28,7 @@ const INPUTS: [&str; 7] = [
 
 /// The commands that write stored files. `> FILE` keeps the standard output.
 const STORED: &str = "\
-check --scenarios scenarios -j 1 --bless
+check --scenarios scenarios -j 1 --keep
 check --scenarios scenarios -j 1 --format json > check.json
 run scenarios/small.json --seed 1 --record schedule.json --format json > run.json
 run scenarios/small.json --seed 1 --history history.edn
@@ -41,9 +41,9 @@ sweep scenarios/small.json --seeds 0..8 -j 1 --swarm --keep finds --format json 
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --format json > sweep-server.json
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 1/2 --resume shard-server-1.json
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 2/2 --resume shard-server-2.json
-compare scenarios/small.json --seeds 0..4 -j 1 --behaviours 8.0.0-rc1,7.2.7 --format json > compare.json
+compare scenarios/small.json --seeds 0..4 -j 1 --versions 8.0.0-rc1,7.2.7 --format json > compare.json
 init --clients 1 --drill all --no-variations --seeds 1 -j 1 --resume init-state.json
-compare scenarios/small.json --seeds 0..6 -j 1 --behaviours 8.0.0-rc1,8.0.1 --resume compare-state.json
+compare scenarios/small.json --seeds 0..6 -j 1 --versions 8.0.0-rc1,8.0.1 --resume compare-state.json
 compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json > vary.json
 audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --format json > audit.json
 audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --shard 1/2 --resume shard-audit-1.json
@@ -53,11 +53,11 @@ run scenarios/small.json --format json -- /usr/bin/env python3 client.py > run-p
 sweep scenarios/small.json --seeds 0..2 -j 1 --format json -- /usr/bin/env python3 client.py > sweep-program.json
 sweep scenarios/small.json --seeds 0..2 -j 1 --shard 1/2 --resume shard-program-1.json -- /usr/bin/env python3 client.py
 sweep scenarios/small.json --seeds 0..2 -j 1 --shard 2/2 --resume shard-program-2.json -- /usr/bin/env python3 client.py
-check --scenarios scenarios -j 1 --bless --seed 1 --seeds-per-scenario 1 --server SERVER
+check --scenarios scenarios -j 1 --keep --seed 1 --seeds-per-scenario 1 --server SERVER
 audit --seeds 0..2 -j 1 --server SERVER --corpus corpus
-test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --max-time 0 --format json -- /usr/bin/env python3 pinned.py > test.json
-test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --shard 1/2 --resume shard-test-1.json -- /usr/bin/env python3 pinned.py
-test --mode standalone --failover planned,crash --behaviour 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
+test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --max-time 0 --format json -- /usr/bin/env python3 pinned.py > test.json
+test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --shard 1/2 --resume shard-test-1.json -- /usr/bin/env python3 pinned.py
+test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
 init --clients 2 --drill primary-crash --out drill.json

@@ -116,7 +116,7 @@ class Referee:
             self.call("init", *case.init, "--force", "--out", "drill.json")
         if not self.server:
             # Without this option, `test` would take a server from PATH.
-            options += ["--behaviour", "9.0" if case.failover == "rolling-upgrade" else "9.1"]
+            options += ["--version", "9.0" if case.failover == "rolling-upgrade" else "9.1"]
         code, output = self.call("test", *case.test, *options, *PROGRAM, *case.program)
         report = json.loads(output)
         if case.is_on_request:

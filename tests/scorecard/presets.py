@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares each preset with the scorecard's measurements of its library.
 
-Exits with 1 if reports/presets.md lacks a difference, or if `rebound policies` marks the wrong
+Exits with 1 if reports/presets.md lacks a difference, or if `rebound libraries` marks the wrong
 presets as compared.
 """
 
@@ -68,7 +68,7 @@ class Comparison:
 
 
 def read_policies(rebound: Path) -> dict[str, Json]:
-    listed = json.loads(subprocess.check_output([rebound, "policies", "--json"]))
+    listed = json.loads(subprocess.check_output([rebound, "libraries", "--json"]))
     return {policy["name"]: policy for policy in listed["policies"]}
 
 

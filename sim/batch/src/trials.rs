@@ -181,7 +181,7 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
             return Err(file.refusal("its findings do not match their scenarios"));
         }
         if self.finished_count() > self.own.count() {
-            return Err(file.refusal("it has more results than trials"));
+            return Err(file.refusal("it has more results than runs"));
         }
         Ok(())
     }

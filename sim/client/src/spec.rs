@@ -115,7 +115,9 @@ impl ClientSpec {
 fn check_policy(policy: &Policy) -> Result<(), String> {
     let reject_zero = |name: &str, span: Duration| {
         if span == Duration::ZERO {
-            Err(format!("policy.{name} is zero: nothing could ever succeed"))
+            Err(format!(
+                "library.{name} is zero: nothing could ever succeed"
+            ))
         } else {
             Ok(())
         }
@@ -125,7 +127,7 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
     if let Some(keepalive) = policy.keepalive {
         keepalive
             .check()
-            .map_err(|why| format!("policy.keepalive: {why}"))?;
+            .map_err(|why| format!("library.keepalive: {why}"))?;
     }
     if let Some(timeout) = policy.command_timeout {
         reject_zero("command_timeout", timeout)?;
@@ -154,20 +156,20 @@ fn check_policy(policy: &Policy) -> Result<(), String> {
         ),
     ] {
         if is_zero {
-            return Err(format!("policy.{name} is 0: expected more than 0"));
+            return Err(format!("library.{name} is 0: expected more than 0"));
         }
     }
 
     if policy.scope == RedirectScope::Command && policy.reach != RedirectConnectionMode::Warm {
         return Err(
-            "policy.scope \"command\" needs policy.reach \"warm\": a new connection or pool \
+            "library.scope \"command\" needs library.reach \"warm\": a new connection or pool \
              replaces the whole client's"
                 .to_owned(),
         );
     }
     if policy.stale_filter && policy.reach == RedirectConnectionMode::Warm {
         return Err(
-            "policy.stale_filter needs policy.reach \"dial\" or \"new-pool\": with \"warm\" no \
+            "library.stale_filter needs library.reach \"dial\" or \"new-pool\": with \"warm\" no \
              connection is ever abandoned"
                 .to_owned(),
         );
@@ -186,7 +188,7 @@ pub fn check_in_cluster(
     keys_per_tag: u32,
 ) -> Result<(), String> {
     let Some(cluster) = &policy.cluster else {
-        return Err("policy.cluster is missing: the library does not support clusters".to_owned());
+        return Err("library.cluster is missing: the library does not support clusters".to_owned());
     };
 
     let moves_single_commands = policy.scope == RedirectScope::Command
@@ -194,7 +196,7 @@ pub fn check_in_cluster(
         && policy.batch == PipelineResendScope::Each;
     if !moves_single_commands {
         return Err(
-            "policy.cluster needs policy.scope \"command\", policy.reach \"warm\" and policy.batch \
+            "library.cluster needs library.scope \"command\", library.reach \"warm\" and library.batch \
              \"each\": a MOVED is about one slot, so it moves one command"
                 .to_owned(),
         );
@@ -208,7 +210,7 @@ pub fn check_in_cluster(
     ] {
         if refresh == RefreshPolicy::EveryNth(0) {
             return Err(format!(
-                "policy.cluster.{name} is every 0th time: expected at least 1"
+                "library.cluster.{name} is every 0th time: expected at least 1"
             ));
         }
     }
@@ -218,14 +220,14 @@ pub fn check_in_cluster(
     ] {
         if span == Some(Duration::ZERO) {
             return Err(format!(
-                "policy.cluster.{name} is 0: expected a longer time, or null for none"
+                "library.cluster.{name} is 0: expected a longer time, or null for none"
             ));
         }
     }
     if policy.refresh.is_some() {
         return Err(
-            "policy.refresh asks ROLE, which is useless in a cluster: expected null, and \
-             policy.cluster.every"
+            "library.refresh asks ROLE, which is useless in a cluster: expected null, and \
+             library.cluster.every"
                 .to_owned(),
         );
     }
@@ -278,7 +280,7 @@ fn check_errors(policy: &Policy, cluster: &ClusterClientPolicy) -> Result<(), St
     ] {
         if matches!(action, Some(ErrorAction::Rediscover { .. })) {
             return Err(format!(
-                "policy.{name} is \"rediscover\", but a cluster has no single primary: expected \
+                "library.{name} is \"rediscover\", but a cluster has no single primary: expected \
                  \"surface\", \"retry\" or \"reconnect\""
             ));
         }
@@ -411,7 +413,7 @@ mod tests {
                 p.scope = RedirectScope::Command;
                 p.reach = RedirectConnectionMode::Dial;
             },
-            "policy.scope",
+            "library.scope",
         );
         let round = ConnectAttemptPolicy {
             dials: 0,

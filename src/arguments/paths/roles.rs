@@ -21,19 +21,20 @@ pub enum PathRole {
 pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
     let Some(option) = argument.get_long() else {
         return match (command, argument.get_id().as_str()) {
-            ("scenarios" | "policies" | "behaviours" | "schema" | "completions", _) => None,
+            ("scenarios" | "libraries" | "versions" | "schema" | "completions", _) => None,
             (_, ProgramArguments::TRAILING | "program") => Some(PathRole::Words),
             _ => Some(PathRole::Input),
         };
     };
 
     Some(match (command, option) {
+        ("check", "keep") => return None,
         ("conform", "out" | "record")
         | ("explore" | "man", "out")
         | (_, "keep" | "keep-files" | "logs" | "corpus" | "export-scripts") => {
             PathRole::OutputFolder
         }
-        ("compare", "case") | (_, "tls-ca") => PathRole::Input,
+        ("compare", "failover") | (_, "tls-ca") => PathRole::Input,
         ("test", "write") => PathRole::ProgramOutput,
         ("init", "out") => PathRole::Output(OutputKind::Scenario),
         ("drill" | "init", "save") => PathRole::Output(OutputKind::SavedReplies),

@@ -1,4 +1,4 @@
-//! `rebound behaviours`: lists the server versions and proposed fixes that can be simulated.
+//! `rebound versions`: lists the server versions and proposed fixes that can be simulated.
 
 mod remedies;
 pub mod rules;
@@ -22,23 +22,26 @@ use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::width;
 
-/// Arguments of `rebound behaviours`.
+/// Arguments of `rebound versions`.
 #[derive(Args)]
 pub struct Arguments {
-    /// Show one server version in detail, with any remedies joined by +
-    #[arg(long, value_name = "NAME")]
+    /// Show one version or remedy in detail; + joins remedies to a version
+    #[arg(value_name = "NAME")]
+    name: Option<String>,
+    /// The same as NAME
+    #[arg(long = "version", hide = true, conflicts_with = "name")]
     behaviour: Option<String>,
 }
 
-/// The output of `rebound behaviours --format json`.
+/// The output of `rebound versions --format json`.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BehaviourList {
     /// Always `rebound.behaviours/1`.
     schema: &'static str,
-    /// Every named behaviour, or the one given with `--behaviour`.
+    /// All versions, or the named one.
     behaviours: Vec<BehaviourEntry>,
-    /// All remedies, or those of the behaviour given with `--behaviour`.
+    /// All remedies, the named one, or those of the named version.
     remedies: Vec<RemedyEntry>,
 }
 
@@ -143,19 +146,13 @@ impl From<&'static Behaviour> for BehaviourEntry {
     }
 }
 
-/// The heading above the list of all remedies.
-const HEADING: &str = "Remedies, which can be added to a version in any combination, as in \
-                       8.0.1+target-holds+idempotent-promotion:";
-
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let chosen: Vec<&'static Behaviour> = match &arguments.behaviour {
-        Some(name) => vec![behaviour_named(name)?],
-        None => BEHAVIOURS.iter().collect(),
+    let name = arguments.name.as_ref().or(arguments.behaviour.as_ref());
+    let (chosen, remedies) = match name {
+        Some(name) => find(name)?,
+        None => (BEHAVIOURS.iter().collect(), Remedy::ALL.to_vec()),
     };
-    let remedies: Vec<Remedy> = match chosen[..] {
-        [only] => only.remedies.iter().collect(),
-        _ => Remedy::ALL.to_vec(),
-    };
+
     let report = BehaviourList {
         schema: "rebound.behaviours/1",
         behaviours: chosen.iter().copied().map(BehaviourEntry::from).collect(),
@@ -163,10 +160,59 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     out.report(&report, |out| match chosen[..] {
         [only] if remedies.is_empty() => render_detail(out, only),
-        [only] => render_detail(out, only) + &remedies::text(out, "Its remedies:", &remedies),
-        _ => render_table(out, &chosen) + &remedies::text(out, HEADING, &remedies),
+        [only] => {
+            render_detail(out, only) + "\nIts remedies:\n\n" + &remedies::text(out, &remedies)
+        }
+        [] => remedies::text(out, &remedies),
+        _ if out.verbose() => {
+            render_table(out, &chosen) + "\nRemedies:\n\n" + &remedies::text(out, &remedies)
+        }
+        _ => render_list(),
     })?;
     Ok(Exit::Clean)
+}
+
+/// Returns the named version with its remedies, or only the named remedy.
+fn find(name: &str) -> Result<(Vec<&'static Behaviour>, Vec<Remedy>), Failure> {
+    match behaviour_named(name) {
+        Ok(version) => Ok((vec![version], version.remedies.iter().collect())),
+        Err(failure) => {
+            let remedy = Remedy::ALL.into_iter().find(|remedy| remedy.name() == name);
+            Ok((Vec::new(), vec![remedy.ok_or(failure)?]))
+        }
+    }
+}
+
+/// Renders the names of the versions, and a line for each remedy.
+fn render_list() -> String {
+    let (releases, remedied): (Vec<_>, Vec<_>) = BEHAVIOURS
+        .iter()
+        .partition(|version| version.remedies == FailoverRemedySet::NONE);
+    let names = |versions: &[&Behaviour]| {
+        wrap(
+            &versions.iter().map(|version| version.name).join(", "),
+            "  ",
+        )
+    };
+
+    let mut remedies = AlignedTable::new(2, [Left, Left]);
+    for remedy in Remedy::ALL {
+        remedies.push([remedy.name(), remedy.summary()]);
+    }
+
+    let usage = "`rebound versions NAME` describes a version or a remedy. --verbose compares the \
+                 rules of all versions.";
+    format!(
+        "Versions:\n{}\nVersions with a proposed fix:\n{}\n{}{}\n{}",
+        names(&releases),
+        names(&remedied),
+        wrap(
+            "Remedies, which + adds to a version, as in 9.1+target-holds:",
+            ""
+        ),
+        remedies.render(),
+        wrap(usage, "")
+    )
 }
 
 /// Returns all gates, in the order of the first behaviour that has the most.

@@ -1,4 +1,4 @@
-//! Lists the remedies (proposed server fixes) in the output of `rebound behaviours`.
+//! Lists the remedies (proposed server fixes) in the output of `rebound versions`.
 
 use rebound_sim::valkey::{BaseVersion, Remedy};
 use schemars::JsonSchema;
@@ -57,12 +57,15 @@ fn base_names(remedy: Remedy) -> Vec<&'static str> {
         .collect()
 }
 
-/// Returns a paragraph for each remedy, under `heading`.
-pub(super) fn text(out: &Output, heading: &str, remedies: &[Remedy]) -> String {
-    let mut text = format!("\n{}", wrap(heading, ""));
+/// Returns a paragraph for each remedy.
+pub(super) fn text(out: &Output, remedies: &[Remedy]) -> String {
+    let mut text = String::new();
     for remedy in remedies.iter().copied() {
         let entry = RemedyEntry::from(remedy);
-        text.push('\n');
+        if !text.is_empty() {
+            text.push('\n');
+        }
+
         let mut heading = format!("{} (on {}", entry.name, entry.bases.join(", "));
         if !entry.excludes.is_empty() {
             heading.push_str(&format!("; not with {}", entry.excludes.join(", ")));

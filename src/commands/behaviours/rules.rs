@@ -9,7 +9,7 @@ use rebound_sim::valkey::{
     VoteRefusalCountRule,
 };
 
-/// One row of `rebound behaviours`.
+/// One row of `rebound versions`.
 pub(super) struct BehaviourRuleRow {
     /// The JSON key. It is part of the released format.
     pub key: &'static str,

@@ -19,7 +19,7 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
         Vec::new()
     };
 
-    // `--bless` records current results as the expected ones, and `--seed` names the runs to keep.
+    // `--keep` records current results as the expected ones, and `--seed` names the runs to keep.
     let keeps_seeds = !arguments.seeds_to_keep.is_empty();
     for path in &arguments.paths {
         let source = ScenarioSource::resolve_scenario(path)?;
@@ -63,8 +63,8 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
     let changes_run = arguments.target.behaviour.is_some() || arguments.target.overrides.is_given();
     if arguments.bless && changes_run && !(keeps_seeds && whole.is_empty()) {
         return Err(Failure::usage(
-            "with --bless, --behaviour and --set describe one run to keep: expected \
-             `rebound check SCENARIO --bless --seed N`",
+            "with --keep, --version and --set describe one run to keep: expected \
+             `rebound check SCENARIO --keep --seed N`",
         ));
     }
 

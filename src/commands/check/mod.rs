@@ -34,7 +34,7 @@ use crate::render::text::{programs, retest};
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
-#[command(mut_arg("behaviour", |option| option.help("Retest the kept seeds on this server version; with --bless, keep a seed under it")))]
+#[command(mut_arg("behaviour", |option| option.help("Retest the kept seeds on this server version; with --keep, add a seed under it")))]
 pub struct Arguments {
     /// Scenario files, built-in names or folders
     #[arg(value_name = "SCENARIO")]
@@ -48,18 +48,18 @@ pub struct Arguments {
     scenarios: Option<PathBuf>,
     #[command(flatten)]
     jobs: JobsArgument,
-    /// Also list the cases that passed
+    /// Also list the seeds and expectations that passed
     #[arg(long)]
     passed: bool,
-    /// Update regressions.json with the current results. With real servers or programs, also add
+    /// Keep the current results in regressions.json. With real servers or programs, also add
     /// flagged seeds, and the seeds of scenarios that an audit has saved
-    #[arg(long, conflicts_with = "fail_on")]
+    #[arg(long = "keep", alias = "bless", conflicts_with = "fail_on")]
     bless: bool,
     /// Run the kept seeds with this --server, --set or program, and report which findings are gone,
-    /// remain or are new. --behaviour implies it
+    /// remain or are new. --version implies it
     #[arg(long, conflicts_with = "bless")]
     retest: bool,
-    /// With --bless, keep this seed of SCENARIO. In a folder, keep it wherever it is flagged; repeatable
+    /// With --keep, add this seed of SCENARIO. In a folder, add it wherever it is flagged; repeatable
     #[arg(long = "seed", value_name = "N", requires = "bless")]
     seeds_to_keep: Vec<u64>,
     #[command(flatten)]
@@ -210,7 +210,7 @@ fn report_broken(error: RegressionCheckError, ci_report: &mut CiReport) -> Failu
     report_all(error.mistakes.into_iter().map(|mistake| mistake.message))
 }
 
-/// Lists the entries that `--bless` has written in `folder`.
+/// Lists the entries that `--keep` has written in `folder`.
 fn print_blessed(
     arguments: &Arguments,
     checks: &RegressionCheckResults,
@@ -219,7 +219,7 @@ fn print_blessed(
 ) {
     for entry in &checks.blessed {
         print_message(&format!(
-            "blessed {} under {}, seed {}: {} (before: {})",
+            "kept {} under {}, seed {}: {} (before: {})",
             entry.scenario, entry.behaviour, entry.seeds, entry.found, entry.expected
         ));
     }
@@ -328,9 +328,9 @@ fn check_and_print(
         print_message(if mode == CheckMode::Retest {
             "an untested seed cannot show that its findings are gone"
         } else if arguments.bless {
-            "a run that tests nothing was not blessed: make its fault meet the clients, or save a new one with `rebound test`"
+            "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
         } else {
-            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --bless"
+            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
         });
         Exit::Inconclusive
     } else if report.totals.drifted > 0 {
@@ -348,7 +348,7 @@ fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport)
     if mode == CheckMode::Retest {
         return format!(
             "nothing to check: {place} has no kept seed; keep one with \
-             `rebound check SCENARIO --bless --seed N`"
+             `rebound check SCENARIO --keep --seed N`"
         );
     }
 

@@ -31,7 +31,7 @@ pub fn for_flagged_seeds(
                 retests.push(format!("{} {}", same_check(arguments), release.options()))
             }
             None => searches.push(format!(
-                "rebound compare {} --suggest --behaviours {}",
+                "rebound compare {} --suggest --versions {}",
                 task.plan.arguments(),
                 task.behaviour.name
             )),

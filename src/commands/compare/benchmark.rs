@@ -37,26 +37,26 @@ const HEADING: &str = "The benchmark of builds";
 /// The options that only the benchmark has.
 #[derive(Args)]
 pub struct BenchmarkArguments {
-    /// Name the builds, in the order of --behaviours and then --server [default: their paths]
+    /// Name the builds, in the order of --versions and then --server [default: their paths]
     #[arg(long = "label", alias = "labels", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
     labels: Vec<String>,
-    /// Run only these cases: a name such as cluster/crash, a mode or a failover such as sentinel, or a
+    /// Run only these failovers: a name such as cluster/crash, either half of such a name, or a
     /// scenario file
-    #[arg(long = "case", conflicts_with = "scenarios", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long = "failover", alias = "case", conflicts_with = "scenarios", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
     cases: Vec<String>,
-    /// Exit with 1 if a case is slower by more than this, or newly loses writes, bounces or fails to
+    /// Exit with 1 if a failover is slower by more than this, or newly loses writes, bounces or fails to
     /// recover
     #[arg(long, value_name = "DURATION", value_parser = rebound_engine::Duration::parse, help_heading = HEADING)]
     max_regression: Option<rebound_engine::Duration>,
     /// The patch of the last build as a unified diff, or - for standard input: name the changed lines
-    /// that no case executed, and exit with 3 if none was executed
+    /// that no run executed, and exit with 3 if none was executed
     #[arg(long, value_name = "FILE", help_heading = HEADING)]
     diff: Option<PathBuf>,
-    /// Start no further seed after this much wall time; each case runs at least once [default: 4m for
+    /// Start no further seed after this much wall time; each failover runs at least once [default: 4m for
     /// each build, divided by --jobs, or no limit with --seeds]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time, conflicts_with = "scenarios", help_heading = HEADING)]
     max_time: Option<Duration>,
-    /// Save the scenario of each built-in case in this folder, for `run`, `replay` and `shrink`
+    /// Save the scenario of each built-in failover in this folder, for `run`, `replay` and `shrink`
     #[arg(long, value_name = "DIR", conflicts_with = "scenarios", help_heading = HEADING)]
     keep: Option<PathBuf>,
 }
@@ -79,7 +79,7 @@ pub fn check_scenarios_are_no_cases(arguments: &Arguments) -> Result<(), Failure
         let name = path.to_string_lossy();
         if is_built_in(&name) && !path.exists() {
             return Err(Failure::usage(format!(
-                "{name} is a case of the benchmark, not a scenario: write --case {name}"
+                "{name} is a failover of the benchmark, not a scenario: write --failover {name}"
             )));
         }
     }
@@ -273,8 +273,8 @@ fn select(
         let path = Path::new(name);
         if path.extension().is_none() && !path.is_file() {
             let known = BENCHMARK_CASES.iter().map(|case| case.name).collect_vec();
-            let error = no_such("case", "cases", name, &known);
-            return Err(Failure::usage(format!("--case: {error}")));
+            let error = no_such("failover", "failovers", name, &known);
+            return Err(Failure::usage(format!("--failover: {error}")));
         }
         files.push(path);
     }
@@ -300,7 +300,7 @@ fn prepare_file(
     let plan = load_plan(file, &arguments.overrides)?;
     if plan.clients() == 0 {
         return Err(Failure::usage(format!(
-            "{name}: a case needs a client that measures its outage: add one to \"clients\""
+            "{name}: a failover needs a client that measures its outage: add one to \"clients\""
         )));
     }
 

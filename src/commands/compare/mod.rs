@@ -57,7 +57,7 @@ pub struct Arguments {
     seeds: Option<SeedArguments>,
     /// The server versions to compare, with any remedies; the first is the baseline [default:
     /// 8.0.0-rc1 and the fixes for its redirect loop]
-    #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
+    #[arg(long = "versions", value_name = "NAME,…", value_delimiter = ',')]
     behaviours: Vec<String>,
     /// Write the results as an HTML report
     #[arg(long, value_name = "FILE")]
@@ -135,7 +135,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         return benchmark::run(arguments, out);
     }
 
-    // Real servers follow the modelled versions that `--behaviours` names, if any.
+    // Real servers follow the modelled versions that `--versions` names, if any.
     let real = real_servers(arguments)?;
     let real = real.into_iter().map(|real| real.name.to_owned());
     let mut names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();

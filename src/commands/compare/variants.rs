@@ -59,7 +59,7 @@ fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(),
             arguments.scenarios.len()
         )
     } else if behaviours.len() > 1 {
-        "runs under one version: expected one name in --behaviours, or one --server PATH".to_owned()
+        "runs under one version: expected one name in --versions, or one --server PATH".to_owned()
     } else if (arguments.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some()) {
         "keeps no checkpoint: leave out --resume and --shard".to_owned()
     } else if arguments.servers.keeps_logs() {
@@ -114,7 +114,7 @@ fn scenario_variants(
             .map_err(|error| Failure::usage(error.to_string()))?;
         if chosen.is_some() && changed.behaviour.name != plan.behaviour.name {
             return Err(Failure::usage(
-                "--vary changes the version, which --behaviours and --server override: leave out \
+                "--vary changes the version, which --versions and --server override: leave out \
                  one of them",
             ));
         }

@@ -74,7 +74,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// Compare with this version of the model, whatever the server reports; can be repeated
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "version", value_name = "NAME")]
     behaviour: Vec<String>,
     /// Run each scenario at least K times; in real time, 5 or more compare distributions too
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -188,11 +188,11 @@ fn locate_server(given: &Path) -> Result<PathBuf, Failure> {
         .map_err(|why| Failure::usage(format!("--server {}: the program {why}", given.display())))
 }
 
-/// Returns the value of `--behaviour` where only one is possible.
+/// Returns the value of `--version` where only one is possible.
 fn single_behaviour(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
     if forced.len() > 1 {
         return Err(Failure::usage(
-            "--behaviour is given more than once: expected one for recordings and in real time",
+            "--version is given more than once: expected one for recordings and in real time",
         ));
     }
     Ok(forced.first().copied())

@@ -209,7 +209,7 @@ fn recorded_behaviour(lines: &[RecordingFileLine]) -> Result<&'static Behaviour,
     let known = Behaviour::of_server(label).or_else(|| Behaviour::of_server(version));
     known.ok_or_else(|| {
         format!(
-            "the model has no behaviour for version {} ({}); --behaviour NAME compares it with one \
+            "the model has no version {} ({}); --version NAME compares it with one \
              anyway",
             quoted(label),
             quoted(version)

@@ -57,7 +57,7 @@ pub struct Arguments {
     behaviour: ModelOrServerArguments,
     /// Show the run under each of these server versions; with --seeds, compare them
     #[arg(
-        long,
+        long = "versions",
         value_name = "NAME,…",
         value_delimiter = ',',
         conflicts_with_all = ["behaviour", "servers"]
@@ -188,8 +188,8 @@ impl Arguments {
         first_given(&[
             ("--seed", self.seed.is_some()),
             ("--seeds", self.seeds.is_some()),
-            ("--behaviour", self.behaviour.behaviour.is_some()),
-            ("--behaviours", self.behaviours.is_some()),
+            ("--version", self.behaviour.behaviour.is_some()),
+            ("--versions", self.behaviours.is_some()),
             ("a program", self.programs.is_given()),
             ("--jobs", self.jobs.is_given()),
             // With `--scenario`, it says how the finished run was started.

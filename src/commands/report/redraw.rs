@@ -108,7 +108,7 @@ pub fn redraw(
         }
         (Some(plan), ..) if !has_stored_hash(&plan) => Err(not_found),
         (Some(_), ..) => Err(format!(
-            "This Rebound has no behaviour {} or cannot read seed {}.",
+            "This Rebound has no version {} or cannot read seed {}.",
             report.behaviour, report.seed
         )),
     };

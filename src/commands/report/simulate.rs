@@ -124,9 +124,9 @@ pub fn check(
     }
     let others = [
         ("--seed", arguments.seed.is_some()),
-        ("--behaviour", arguments.behaviour.behaviour.is_some()),
+        ("--version", arguments.behaviour.behaviour.is_some()),
         ("a program", arguments.programs.is_given()),
-        ("--behaviours", arguments.behaviours.is_some()),
+        ("--versions", arguments.behaviours.is_some()),
     ];
     if let Some(option) = first_given(&others).or(arguments.diagram_option()) {
         return Err(Failure::usage(format!(
@@ -183,8 +183,8 @@ fn side_by_side_document(
     let behaviours = compare::behaviours(names)?;
     if behaviours.len() < 2 {
         return Err(Failure::usage(format!(
-            "--behaviours shows runs under several behaviours: expected at least two, found {}; \
-             for one, use --behaviour",
+            "--versions shows runs under several versions: expected at least two, found {}; \
+             for one, use --version",
             names.join(",")
         )));
     }

@@ -99,8 +99,7 @@ fn render_body(
         {
             text += &format!("Keep it for CI:\n  {keep}\n");
             if let Some(release) = fix.and_then(FindingFix::plain_upgrade) {
-                text +=
-                    &format!("Then test it on the fix:\n  rebound check --behaviour {release}\n");
+                text += &format!("Then test it on the fix:\n  rebound check --version {release}\n");
             }
         }
     }

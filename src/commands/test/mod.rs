@@ -68,7 +68,7 @@ pub struct Arguments {
     /// replica-loss, frozen-sentinel and slow-server]
     #[arg(long, alias = "failovers", value_name = "NAMES", value_delimiter = ',', value_parser = selection::parser())]
     failover: Vec<selection::FailoverSelection>,
-    /// Try no further combination of a fault and a request after this much wall time; each failover
+    /// Start no further run after this much wall time; each failover
     /// runs at least once [default: 1m, or no limit with --shard]
     #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
     max_time: Option<std::time::Duration>,
@@ -84,7 +84,7 @@ pub struct Arguments {
     /// Keep a checkpoint in this file, and continue from it if it exists
     #[arg(long, value_name = "FILE")]
     resume: Option<PathBuf>,
-    /// Run only the Kth of N parts of the combinations; auto/N takes K from a job array
+    /// Run only the Kth of N parts of the runs; auto/N takes K from a job array
     #[arg(long, value_name = "K/N", value_parser = parse_shard)]
     shard: Option<Shard>,
     #[command(flatten)]
@@ -135,10 +135,9 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                 out,
             );
         }
-        let (report, ended) = progress::trials("combinations", out, |listener| {
-            suite::test(&options, listener)
-        })?
-        .map_err(|error| advise(error, &options))?;
+        let (report, ended) =
+            progress::trials("runs", out, |listener| suite::test(&options, listener))?
+                .map_err(|error| advise(error, &options))?;
         let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });

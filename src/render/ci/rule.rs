@@ -102,12 +102,12 @@ impl CiRule {
             CiRule::Regression => {
                 "The verdict or the set of findings differs from the entry in `regressions.json`. \
                  Run the replay command to see why. If the new result is correct, record it with \
-                 `rebound check --bless`."
+                 `rebound check --keep`."
             }
             CiRule::Drift => {
                 "The verdict and the findings match the entry in `regressions.json`, but the trace \
                  hash does not. This is expected after a change to the scenario or to the model \
-                 version. Record the new hash with `rebound check --bless`."
+                 version. Record the new hash with `rebound check --keep`."
             }
             CiRule::Expectation => {
                 "At least one seed contradicts an entry of the scenario's `expect` list. Run the \

@@ -150,7 +150,7 @@ fn render_totals(ci_report: &CiReport) -> String {
     let head: Vec<_> = ["scenario"].into_iter().chain(names).collect();
     format!(
         "\n<details><summary>{} of {}</summary>\n\n{}\n</details>\n",
-        count(ci_report.cases.len() as u64, "case"),
+        count(ci_report.cases.len() as u64, "result"),
         count(scenarios.len() as u64, "scenario"),
         table(&head, &rows)
     )

@@ -69,7 +69,7 @@ pub fn page(report: &CheckReport) -> String {
     let totals = &report.totals;
     let (verdict, word) = verdict(report);
     let subject = if report.retested.is_empty() {
-        "Regression seeds, and what scenarios expect of each behaviour"
+        "Regression seeds, and what scenarios expect of each version"
     } else {
         "Kept seeds, retested"
     };
@@ -199,7 +199,7 @@ fn render_matrix(report: &CheckReport) -> Markup {
         .enumerate()
         .into_group_map_by(|(_, item)| &*item.scenario);
 
-    let table = Table::new("Scenarios and behaviours").text("Scenario");
+    let table = Table::new("Scenarios and versions").text("Scenario");
     let mut table = behaviours.iter().copied().fold(table, Table::text).wide();
     for scenario in &scenarios {
         let items = &items[scenario];
@@ -223,7 +223,7 @@ fn render_matrix(report: &CheckReport) -> Markup {
     markup!(
         "<details>\n<summary>{} under {}</summary>\n{}</details>\n",
         count(scenarios.len() as u64, "scenario"),
-        count(behaviours.len() as u64, "behaviour"),
+        count(behaviours.len() as u64, "version"),
         table.render()
     )
 }

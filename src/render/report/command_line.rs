@@ -38,7 +38,7 @@ pub fn to_keep_seed(plan: &Plan, seed: u64, behaviour: &Behaviour) -> Option<Str
     let scenario = plan.arguments();
     let options = behaviour.options();
     Some(format!(
-        "rebound check {scenario} --bless --seed {seed} {options}"
+        "rebound check {scenario} --keep --seed {seed} {options}"
     ))
 }
 

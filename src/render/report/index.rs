@@ -30,7 +30,7 @@ pub fn page(pages: &[ReportIndexEntry]) -> String {
         .text("Kind")
         .text("Result")
         .text("Seeds")
-        .text("Behaviours")
+        .text("Versions")
         .sortable();
     for page in pages {
         table.row(row_cells(page));
@@ -60,7 +60,7 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
 
     let behaviours = match metadata.behaviours.len() {
         0..=MAX_NAMED_BEHAVIOURS => metadata.behaviours.join(", "),
-        more => count(more as u64, "behaviour"),
+        more => count(more as u64, "version"),
     };
     let result = match metadata.verdict {
         Some(verdict) => {

@@ -163,7 +163,7 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
         kind,
         verdict: None,
         result: if clean.is_empty() {
-            "no behaviour is clean".to_owned()
+            "no version is clean".to_owned()
         } else {
             format!("clean: {}", clean.join(", "))
         },

@@ -684,7 +684,7 @@ pub fn check_totals(totals: &ScenarioTestTotals) -> String {
 /// Rebound version may name an unknown one.
 pub fn behaviour_options(name: &str) -> String {
     Behaviour::of_results(name).map_or_else(
-        |_| format!("--behaviour {}", shell_word(name)),
+        |_| format!("--version {}", shell_word(name)),
         Behaviour::options,
     )
 }

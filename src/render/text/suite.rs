@@ -118,7 +118,7 @@ fn explain_miss(
             TrialMiss::NoReplicaRead
         ));
     } else if reasons.is_empty() {
-        reasons.push("None of its combinations was run.".to_owned());
+        reasons.push("It was never run.".to_owned());
     }
     Some(RowExplanation {
         title: TrialResult::NotTested.word().to_owned(),
@@ -413,16 +413,16 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         String::new()
     } else {
         format!(
-            ", at {} of request: {}{more}",
+            ", with faults at {} of request: {}{more}",
             count(requests.len() as u64, "kind"),
             requests.iter().take(8).join(", ")
         )
     };
 
     let mut notes = vec![format!(
-        "Tried {} of {} of a fault and a request{places}.",
+        "Tried {} of {}{places}.",
         grouped(runs),
-        count(combinations, "combination"),
+        count(combinations, "possible run"),
     )];
     if runs < combinations {
         notes.push("A longer --max-time covers more.".to_owned());

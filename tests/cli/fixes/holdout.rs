@@ -48,7 +48,7 @@ fn sweep(lab: &Lab, scenario: &Value, change: &Value) -> Value {
         arguments.extend(["--set", setting.as_str().unwrap()]);
     }
     if let Some(release) = change["behaviour"].as_str() {
-        arguments.extend(["--behaviour", release]);
+        arguments.extend(["--version", release]);
     }
     lab.json(&arguments).1
 }

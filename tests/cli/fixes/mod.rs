@@ -55,7 +55,7 @@ fn a_sweep_leads_to_a_green_check_on_the_fixed_release_by_printed_commands() {
         lab.shell(printed(&swept, "rebound check lossy.yaml")).code,
         0
     );
-    let retested = lab.shell(printed(&swept, "rebound check --behaviour"));
+    let retested = lab.shell(printed(&swept, "rebound check --version"));
     assert_eq!(retested.code, 0, "{}{}", retested.stdout, retested.stderr);
 }
 
@@ -102,7 +102,7 @@ fn the_pages_have_the_fix_even_if_they_are_made_from_json() {
 #[test]
 fn a_clean_run_has_no_fix() {
     assert_eq!(
-        json_of(&lab(), "run lossy.yaml --behaviour 8.0.1").get("fix"),
+        json_of(&lab(), "run lossy.yaml --version 8.0.1").get("fix"),
         None
     );
 }
@@ -120,7 +120,7 @@ fn a_run_beyond_the_budget_gets_its_remedy_as_not_run() {
     assert_eq!(fix.get("reruns"), None);
     assert_eq!(
         fix["command"],
-        "rebound sweep handover-slow --set readers:count=75 --seeds 0..20 --behaviour 8.0.1"
+        "rebound sweep handover-slow --set readers:count=75 --seeds 0..20 --version 8.0.1"
     );
 }
 
@@ -148,7 +148,7 @@ fn suggest_names_the_release_with_the_fix() {
         "{text}"
     );
     assert!(
-        printed(&text, "rebound run").ends_with("--behaviour 8.0.1"),
+        printed(&text, "rebound run").ends_with("--version 8.0.1"),
         "{text}"
     );
 }

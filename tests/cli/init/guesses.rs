@@ -114,7 +114,7 @@ fn a_version_that_the_model_lacks_runs_as_the_nearest() {
         }
     }
 
-    assert!(refusal(&lab, "--from newest").contains("no behaviour"));
+    assert!(refusal(&lab, "--from newest").contains("no version"));
 }
 
 #[test]

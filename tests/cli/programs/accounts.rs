@@ -81,19 +81,19 @@ pub fn assert_rejections_name_their_setting(options: &str) {
 
 #[test]
 fn passwords_work_and_stay_secret() {
-    assert_passwords_work_and_stay_secret("--behaviour 9.1");
+    assert_passwords_work_and_stay_secret("--version 9.1");
 }
 
 #[test]
 fn a_rejected_login_names_its_setting() {
-    assert_rejections_name_their_setting("--behaviour 9.1");
+    assert_rejections_name_their_setting("--version 9.1");
 }
 
 #[test]
 fn other_accounts_leave_the_default_user_its_password() {
     let settings = format!("--set requirepass=another-one {USER} {SENTINEL_PASSWORD}");
     let client = format!("{CLIENT} --plain --login another-one --sentinel-login swordfish");
-    let test = format!("{TEST} --behaviour 9.1 {settings} -- {client}");
+    let test = format!("{TEST} --version 9.1 {settings} -- {client}");
     output(&lab_with(json!([])), &test, 0);
 }
 
@@ -108,7 +108,7 @@ fn run_takes_a_user_too() {
 fn the_model_does_not_pass_a_user_whose_permissions_it_would_ignore() {
     let user = "--set 'user=app on >open-sesame ~* +@read'";
     let client = format!("{CLIENT} --plain --calls 1 --login 'app open-sesame'");
-    let test = format!("{TEST} --behaviour 9.1 {user} -- {client}");
+    let test = format!("{TEST} --version 9.1 {user} -- {client}");
     assert_in_order(
         &output(&lab_with(json!([])), &test, 3),
         &["ACL restrictions", "install"],
@@ -120,7 +120,7 @@ fn a_client_that_gives_up_without_tracking_needs_a_real_server() {
     let lab = Lab::empty();
     let test = |next: &str, code| {
         let dial = "exec 3<>/dev/tcp/db/6379; echo CLIENT TRACKING ON >&3; read -r <&3";
-        let test = "test --behaviour 9.1 --on-request";
+        let test = "test --version 9.1 --on-request";
         output(&lab, &format!("{test} -- bash -c '{dial}; {next}'"), code)
     };
 

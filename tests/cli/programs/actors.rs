@@ -296,7 +296,7 @@ fn other_writes_do_not_end_the_outage_of_a_missing_script() {
 
 #[test]
 fn readonly_through_localhost_has_a_remedy() {
-    let test = "test --behaviour 9.1 --duration 5s --max-time 0 --failover planned";
+    let test = "test --version 9.1 --duration 5s --max-time 0 --failover planned";
     for mode in ["", "exits"] {
         let command = format!("{test} -- python3 -S app.py keeps_connection {mode}");
         let text = output(&lab(&json!({})), &command, 1);

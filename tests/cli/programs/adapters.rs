@@ -13,7 +13,7 @@ fn a_run_and_its_replay_inherit_the_environment_without_storing_it() {
     lab.write("p.sh", "echo ${#SHOP_URL} $ROLE $TZ $HOME $REBOUND_PORT");
     let variables = "SHOP_URL=Zq7madeup ROLE=outer TZ=CET REBOUND_PORT=1";
     let ended = lab.shell(&format!(
-        "{variables} rebound test --on-request --behaviour 9.1 --format json --junit j.xml \
+        "{variables} rebound test --on-request --version 9.1 --format json --junit j.xml \
          --html p.html --env '*' --plain-env ROLE=given -- sh p.sh"
     ));
 
@@ -49,10 +49,7 @@ fn only_a_data_request_of_the_test_itself_meets_the_requirement() {
 #[test]
 fn the_explanation_is_the_text_report_without_the_output() {
     let lab = lab();
-    let command = command(
-        "--behaviour 9.1 --max-outage 1s",
-        &format!("inline {CRASH}"),
-    );
+    let command = command("--version 9.1 --max-outage 1s", &format!("inline {CRASH}"));
     let result = report(&lab, &command);
     let explanation = result["explanation"].as_str().unwrap();
 
@@ -63,14 +60,14 @@ fn the_explanation_is_the_text_report_without_the_output() {
 #[test]
 fn a_command_that_the_model_lacks_needs_real_servers() {
     for (request, expected) in [("SCARD", true), ("GET", false)] {
-        let command = command("--behaviour 9.1", &format!("inline 'data {request} a'"));
+        let command = command("--version 9.1", &format!("inline 'data {request} a'"));
         assert_eq!(report(&lab(), &command)["needs_real_servers"], expected);
     }
 }
 
 #[test]
 fn the_control_address_echoes() {
-    let command = command("--behaviour 9.1", "inline 'ECHO x' 'PING yz'");
+    let command = command("--version 9.1", "inline 'ECHO x' 'PING yz'");
     let result = report(&lab(), &command);
     assert_eq!(result["output"], json!(["$1", "x", "$2", "yz"]));
 }

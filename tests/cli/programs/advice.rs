@@ -3,7 +3,7 @@
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
 
-const TEST: &str = "test --behaviour 9.1 --max-time 0 --failover silent-host";
+const TEST: &str = "test --version 9.1 --max-time 0 --failover silent-host";
 
 pub fn lab() -> Lab {
     let lab = Lab::empty();
@@ -104,7 +104,7 @@ fn a_cause_without_an_option_gets_the_limit_of_the_library() {
 
 #[test]
 fn resends_are_turned_off_once_a_write_is_repeated() {
-    let command = "test --behaviour 9.1 --max-time 0 --failover closed-connection \
+    let command = "test --version 9.1 --max-time 0 --failover closed-connection \
                    -- python3 -S patient.py library=redis-py resend=eof";
     let text = output(&lab(), command, 1);
     assert_in_order(&text, &["duplicate-write", "# [resend"]);
@@ -165,7 +165,7 @@ fn each_format_has_the_lines_of_the_recipes_file() {
 
 #[test]
 fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
-    let command = "test --behaviour 9.1 --max-time 0 --platform elasticache --failover planned \
+    let command = "test --version 9.1 --max-time 0 --platform elasticache --failover planned \
                    --verbose -- python3 -S patient.py backoff=11";
 
     let text = output(&lab(), command, 1);

@@ -36,7 +36,7 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
         {"when": {"node": "a", "failover_state": "failover-in-progress"}, "do": stall},
     ]));
     lab.write("app.sh", &FOLLOWER.replace("SET k $n", "GET k"));
-    let options = "s.json --behaviour 8.0.0-rc1";
+    let options = "s.json --version 8.0.0-rc1";
 
     let run = lab
         .shell(&format!("rebound run {options} -- bash app.sh"))

@@ -26,7 +26,7 @@ fn a_kept_seed_follows_a_bug_through_its_fix_and_its_return() {
     write_app(&lab, BUG);
     let sweep = report(&lab, &format!("sweep s.json --seeds 0..6 {APP}"));
     output(&lab, &format!("{CHECK} {APP}"), 4);
-    output(&lab, &format!("{CHECK} --bless {APP}"), 0);
+    output(&lab, &format!("{CHECK} --keep {APP}"), 0);
     let [kept] = entries(&lab).try_into().unwrap();
     assert_eq!(kept["seed"], sweep["finding_first"]["program-failed"]);
     assert_eq!(kept["findings"], json!(["program-failed"]));
@@ -51,7 +51,7 @@ fn a_kept_seed_follows_a_bug_through_its_fix_and_its_return() {
         &output(&lab, &format!("{CHECK} {APP}"), 1),
         &["program-failed", "found clean"],
     );
-    output(&lab, &format!("{CHECK} --bless {APP}"), 0);
+    output(&lab, &format!("{CHECK} --keep {APP}"), 0);
 
     write_app(&lab, BUG);
     let failed = &report(&lab, &format!("{CHECK} {APP}"))["items"][0];
@@ -68,7 +68,7 @@ fn entries_of_other_software_are_skipped_and_survive_blessing() {
     let lab = lab_with(
         json!([{"at": "1s", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}}]),
     );
-    let bless = format!("{CHECK} --bless --seed 900 --seed 901");
+    let bless = format!("{CHECK} --keep --seed 900 --seed 901");
     output(&lab, &format!("{bless} --program app=false"), 0);
     let of_program = entries(&lab);
     assert_eq!(
@@ -105,7 +105,7 @@ fn expectations_judge_the_program_and_a_scenario_can_turn_its_check_off() {
     check(APP, 1);
     assert_in_order(&check("--program ap=true", 4), &["no client group \"ap\""]);
     assert_in_order(&check("-- ./absent", 2), &["./absent"]);
-    assert_in_order(&check("--bless --seed 7", 0), &["seed 7 flags no scenario"]);
+    assert_in_order(&check("--keep --seed 7", 0), &["seed 7 flags no scenario"]);
 
     scenario["checks"] = json!({"program-failed": {"enabled": false}});
     lab.write("s.json", &scenario.to_string());

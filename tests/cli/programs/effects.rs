@@ -69,7 +69,7 @@ fn blames_client(run: &Value) -> bool {
 
 fn test_command(options: &str, habits: &str) -> String {
     format!(
-        "test --behaviour 9.1 --mode sentinel --max-time 0 {options} -- python3 -S app.py {habits}"
+        "test --version 9.1 --mode sentinel --max-time 0 {options} -- python3 -S app.py {habits}"
     )
 }
 

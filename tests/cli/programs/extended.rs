@@ -8,7 +8,7 @@ const PATIENT: &str = "-- python3 -S patient.py read=1 connect=1";
 
 #[test]
 fn only_the_long_faults_exhaust_a_programs_retries() {
-    let test = "test --behaviour 9.1 --max-time 0";
+    let test = "test --version 9.1 --max-time 0";
 
     let released = output(&lab(), &format!("{test} {PATIENT} retries=15"), 0);
     assert_in_order(
@@ -49,7 +49,7 @@ pub fn check_orderly_close(servers: &str) {
 
 #[test]
 fn only_an_orderly_close_makes_the_program_repeat_its_write() {
-    check_orderly_close("--behaviour 9.1");
+    check_orderly_close("--version 9.1");
 }
 
 pub fn check_correct_client(servers: &str, mode: &str) {
@@ -74,14 +74,14 @@ pub fn check_correct_client(servers: &str, mode: &str) {
 #[test]
 fn a_correct_client_survives_the_added_failovers_in_each_mode() {
     for mode in ["standalone", "dns", "sentinel", "cluster"] {
-        check_correct_client("--behaviour 9.1", mode);
+        check_correct_client("--version 9.1", mode);
     }
 }
 
 #[test]
 fn test_accepts_the_names_of_drills_for_the_same_fault() {
     let command =
-        "test --behaviour 9.1 --max-time 0 --failover primary-crash,host-loss --accept host-loss";
+        "test --version 9.1 --max-time 0 --failover primary-crash,host-loss --accept host-loss";
     let text = output(&lab(), &format!("{command} -- python3 -S patient.py"), 0);
 
     assert_in_order(&text, &[" crash ", " silent-host ", "accepted"]);

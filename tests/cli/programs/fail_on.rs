@@ -4,7 +4,7 @@ use super::on_request::{assert_prints, command, lab};
 use super::{assert_in_order, output, report};
 use crate::cases::one_in;
 
-const STRICT: &str = "--behaviour 9.1 --fail-on client";
+const STRICT: &str = "--version 9.1 --fail-on client";
 
 /// The seconds for which a freeze or a partition lasts.
 const FAULT_LENGTH: u64 = 12;
@@ -84,12 +84,12 @@ fn the_replay_the_scenario_and_a_kept_seed_have_the_setting() {
     );
     output(
         &lab,
-        &format!("test {file} --on-request --behaviour 9.1 {program}"),
+        &format!("test {file} --on-request --version 9.1 {program}"),
         1,
     );
 
     set_timeout(3);
-    output(&lab, &format!("check --bless {file} {program}"), 0);
+    output(&lab, &format!("check --keep {file} {program}"), 0);
     set_timeout(0);
     let checked = lab.shell(&format!("rebound check {program}"));
     assert_eq!(checked.code, 1, "{}", checked.stdout);

@@ -17,13 +17,13 @@ fn lab() -> Lab {
 
 /// Returns the row of one failover of `test`.
 fn row(options: &str, habit: &str) -> Value {
-    let command = format!("test --behaviour 9.1 --max-time 0 {options} {PROGRAM} {habit}");
+    let command = format!("test --version 9.1 --max-time 0 {options} {PROGRAM} {habit}");
     report(&lab(), &command)["programs"][0]["failovers"][0].take()
 }
 
 /// Returns the report of `test --on-request`.
 fn on_request(options: &str, habit: &str) -> Value {
-    let command = format!("test --behaviour 9.1 --on-request {options} {PROGRAM} {habit}");
+    let command = format!("test --version 9.1 --on-request {options} {PROGRAM} {habit}");
     report(&lab(), &command)
 }
 

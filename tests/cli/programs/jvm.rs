@@ -3,7 +3,7 @@
 
 use crate::program::Lab;
 
-const SIMULATE: &str = "rebound test --on-request --transparent --behaviour 9.1 --";
+const SIMULATE: &str = "rebound test --on-request --transparent --version 9.1 --";
 
 #[test]
 fn a_quarter_of_the_memory_that_java_sees_fits_the_limit() {

@@ -6,7 +6,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
 
-const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
+const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
 const APP: &str = "-- python3 -S main.py";
 
 /// Writes to `localhost`, with the faults that `style.py` lists.
@@ -191,7 +191,7 @@ fn a_run_whose_fault_never_fires_is_neither_blessed_nor_passed() {
     lab.write("s.json", &scenario.to_string());
     let refusal = output(
         &lab,
-        &format!("check --scenarios . s.json --bless --seed 1 {APP}"),
+        &format!("check --scenarios . s.json --keep --seed 1 {APP}"),
         3,
     );
     assert_in_order(&refusal, &["did not take effect"]);
@@ -241,7 +241,7 @@ fn remove_judge_version(lab: &Lab, file: &str) {
 fn the_rows_of_another_release_are_neither_resumed_nor_merged_with_ours() {
     let lab = lab("");
     let run_shard = |number: u8| {
-        let test = "test --behaviour 9.1 --duration 5s --max-time 1h --failover crash";
+        let test = "test --version 9.1 --duration 5s --max-time 1h --failover crash";
         let shard = format!("--shard {number}/2 --resume {number}.json");
         output(&lab, &format!("{test} {shard} {APP}"), 0)
     };
@@ -280,6 +280,6 @@ fn a_program_without_the_password_is_told_to_authenticate() {
         "job.sh",
         "exec 3<>/dev/tcp/$REBOUND_HOST/6379; echo INCR a >&3; read -r <&3; exit 1",
     );
-    let command = "test --behaviour 9.1 --set requirepass=swordfish -- bash job.sh";
+    let command = "test --version 9.1 --set requirepass=swordfish -- bash job.sh";
     assert_in_order(&output(&lab, command, 2), &["authenticates"]);
 }

@@ -6,7 +6,7 @@ use super::{assert_in_order, output, report};
 use crate::commands::validator;
 use crate::program::Lab;
 
-const TEST: &str = "test --behaviour 9.1 --max-time 0";
+const TEST: &str = "test --version 9.1 --max-time 0";
 const TALLY: &str = "-- python3 -S tally.py";
 const NOTICE: &str = "No service was measured";
 
@@ -89,7 +89,7 @@ pub fn check_outages(servers: &str) {
 
 #[test]
 fn outages_are_those_of_the_profile_and_of_the_programs_own_clock() {
-    check_outages("--behaviour 9.1");
+    check_outages("--version 9.1");
 }
 
 #[test]
@@ -176,7 +176,7 @@ fn every_format_names_the_imitation_and_results_of_platforms_do_not_mix() {
     assert!(test("--platform memorystore --resume state", 2).contains("deployment"));
 
     // Only a finished checkpoint can be merged.
-    let rest = "--behaviour 9.1 --failover planned --platform azure --resume state --max-time 1h";
+    let rest = "--version 9.1 --failover planned --platform azure --resume state --max-time 1h";
     output(&lab, &format!("test {rest} {TALLY} follows"), 0);
     assert!(
         lab.shell("rebound merge state --format json")
@@ -260,7 +260,7 @@ fn the_operator_passes_over_a_replica_with_priority_zero() {
 
     let run = report(
         &lab,
-        &format!("test s.yaml --behaviour 9.1 --on-request {TALLY} follows planned"),
+        &format!("test s.yaml --version 9.1 --on-request {TALLY} follows planned"),
     );
     assert_in_order(
         &lab.shell(run["replay"].as_str().unwrap()).stdout,
@@ -321,7 +321,7 @@ fn a_command_that_the_service_is_too_old_for_gets_a_warning() {
         ("elasticache --on-request", false),
     ] {
         let ended = lab.shell(&format!(
-            "rebound test --behaviour 9.1 --platform {options} -- python3 -S mover.py"
+            "rebound test --version 9.1 --platform {options} -- python3 -S mover.py"
         ));
         let text = ended.stdout + &ended.stderr;
         assert_eq!(text.contains("BLMOVE needs version 6.2"), warns, "{text}");

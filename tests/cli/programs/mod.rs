@@ -282,7 +282,7 @@ fn checkpoints_belong_to_one_program() {
             code,
         )
     };
-    let compare = "compare --behaviours 8.1,9.1";
+    let compare = "compare --versions 8.1,9.1";
     lab.write("job.sh", "exit 3");
     shard("sweep", 1, "1.json", 1);
     shard("sweep", 2, "2.json", 1);
@@ -392,7 +392,7 @@ fn two_dashes_before_a_scenario_only_end_the_options() {
     assert_eq!(report(&lab, "run -- -t.json")["scenario"], "t");
     let both = report(
         &lab,
-        "compare --seeds 0..1 --behaviours 8.1,9.1 s.json -- -t.json",
+        "compare --seeds 0..1 --versions 8.1,9.1 s.json -- -t.json",
     );
     assert_eq!(both["scenarios"][1]["scenario"], "t");
 }

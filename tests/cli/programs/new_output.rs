@@ -6,7 +6,7 @@ use super::{output, report};
 use crate::program::Lab;
 use crate::rows::{FORMATS, all_formats};
 
-const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
+const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
 const PROGRAM: &str = "python3 -S logs.py";
 
 fn lab() -> Lab {
@@ -75,7 +75,7 @@ fn every_format_quotes_the_errors_and_only_a_limit_fails_them() {
     // The kept seed has the limit, so it fails until the program is fixed.
     let keep = failed.split_once(" keep rebound ").unwrap().1;
     let file = keep.split(' ').nth(2).unwrap();
-    let again = format!("test {file} --failover drill --behaviour 9.1 --duration 5s --");
+    let again = format!("test {file} --failover drill --version 9.1 --duration 5s --");
     output(&lab, &format!("{again} {PROGRAM} sticky"), 1);
     output(&lab, &format!("{again} {PROGRAM} plain"), 0);
 

@@ -6,7 +6,7 @@ use super::{assert_in_order, output, report};
 use crate::cases::one_in;
 use crate::program::Lab;
 
-const MODEL: &str = "--behaviour 9.1";
+const MODEL: &str = "--version 9.1";
 
 pub(super) fn lab() -> Lab {
     let lab = Lab::empty();

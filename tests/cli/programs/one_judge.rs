@@ -117,14 +117,14 @@ pub fn check_every_failover(servers: &str, step: usize) {
 
 #[test]
 fn every_failover_has_the_same_harm_on_request() {
-    check_every_failover("--behaviour 9.1", 1);
+    check_every_failover("--version 9.1", 1);
 }
 
 #[test]
 fn a_redirect_loop_is_harm_on_request() {
     let row = same_harm(
         &lab(),
-        "--mode standalone --behaviour 8.0.0-rc1",
+        "--mode standalone --version 8.0.0-rc1",
         "slow-hand-over",
     );
 
@@ -139,7 +139,7 @@ fn a_check_that_is_off_is_not_ok_on_request() {
         "s.yaml",
         "name: s\nnodes: [{name: a}]\nchecks: {lost-write: {enabled: false}}\n",
     );
-    let row = same_harm(&lab, "s.yaml --behaviour 9.1", "lost-reply");
+    let row = same_harm(&lab, "s.yaml --version 9.1", "lost-reply");
 
     assert_eq!(row["harms"][0], "not checked for lost-write");
 }
@@ -154,7 +154,7 @@ fn a_loss_of_old_data_is_named_on_request() {
 
     for (seconds, is_old) in [(1, false), (5, true)] {
         let command =
-            format!("test s.yaml --behaviour 9.1 --on-request {FOLLOWER} crash AFTER {seconds} 15");
+            format!("test s.yaml --version 9.1 --on-request {FOLLOWER} crash AFTER {seconds} 15");
         let row = report(&lab, &command)["failovers"][0].take();
 
         assert_eq!(row["figures"]["lost_writes"], seconds * 10 + 1);
@@ -165,8 +165,7 @@ fn a_loss_of_old_data_is_named_on_request() {
 
 #[test]
 fn a_relapse_in_the_longer_run_is_not_taken_for_the_first_outage() {
-    let command =
-        format!("test --behaviour 9.1 --max-time 0 --failover planned {FOLLOWER} relapses");
+    let command = format!("test --version 9.1 --max-time 0 --failover planned {FOLLOWER} relapses");
     let row = report(&lab(), &command)["programs"][0]["failovers"][0].take();
 
     assert_eq!(row["result"], "failed");

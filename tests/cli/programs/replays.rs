@@ -34,7 +34,7 @@ fn save(options: &str) -> (Lab, Value) {
     lab.write("settings", "cart\n");
 
     let ended = lab.shell(&format!(
-        "CI=yes TOKEN=Zq7madeup rebound test --behaviour 9.1 --json {options} -- bash job.sh one"
+        "CI=yes TOKEN=Zq7madeup rebound test --version 9.1 --json {options} -- bash job.sh one"
     ));
     let result: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let finding = result.pointer("/programs/0/failovers/0/failures/0");
@@ -81,7 +81,7 @@ fn a_replay_names_the_input_that_differs() {
 fn a_later_test_does_not_confirm_an_earlier_command() {
     let (lab, saved) = save("--on-request");
     lab.write("settings", "basket\n");
-    lab.shell("rebound test --behaviour 9.1 --on-request -- bash job.sh one");
+    lab.shell("rebound test --version 9.1 --on-request -- bash job.sh one");
 
     let earlier = lab.shell(saved["replay"].as_str().unwrap());
     assert_in_order(&earlier.stderr, &[DIFFERS, "Changed files: settings"]);

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
 
-const MODEL: &str = "--behaviour 9.1";
+const MODEL: &str = "--version 9.1";
 const ROUTER: &str = "-- python3 -S router.py";
 const UNHARMED: &str = "truth: 0 rounds were cut short, and 0 counted twice";
 
@@ -30,7 +30,7 @@ fn assert_test(lab: &Lab, options: &str, habits: &str, code: i32, parts: &[&str]
 fn assert_keeps(lab: &Lab, servers: &str, faulty: &str, fixed: &str) {
     // The scenario names its modelled version.
     let servers = if servers == MODEL { "" } else { servers };
-    let bless = format!("check --bless rebound-test/*.json {servers} {ROUTER} {faulty}");
+    let bless = format!("check --keep rebound-test/*.json {servers} {ROUTER} {faulty}");
     output(lab, &bless, 0);
 
     let check = format!("rebound check rebound-test {servers} {ROUTER}");
@@ -198,7 +198,7 @@ fn a_stall_harms_only_a_client_with_a_tight_timeout() {
 fn a_program_that_starts_during_a_hand_over_meets_the_loop() {
     let lab = lab();
     let row = |version: &str| -> Value {
-        let options = format!("--behaviour {version} --mode standalone --failover slow-hand-over");
+        let options = format!("--version {version} --mode standalone --failover slow-hand-over");
         let command = format!("test --max-time 0 --duration 5s {options} {ROUTER}");
         report(&lab, &command)["programs"][0]["failovers"][0].take()
     };

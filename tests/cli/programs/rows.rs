@@ -6,7 +6,7 @@ use super::{output, report};
 use crate::program::Lab;
 use crate::rows::{FORMATS, all_formats, replay_commands, replayed};
 
-const TEST: &str = "test --behaviour 9.1 --duration 5s";
+const TEST: &str = "test --version 9.1 --duration 5s";
 const PROGRAM: &str = "python3 -S patterns.py";
 
 fn lab() -> Lab {
@@ -72,7 +72,7 @@ fn only_the_blind_spots_of_a_programs_own_requests_are_named() {
     ] {
         let result = report(
             &lab,
-            &format!("test --on-request --behaviour 9.1 -- {PROGRAM} {pattern} 1"),
+            &format!("test --on-request --version 9.1 -- {PROGRAM} {pattern} 1"),
         );
         let spots = result["blind_spots"].as_array().unwrap().iter();
         let kinds: Value = spots.map(|spot| spot["kind"].clone()).collect();
@@ -85,7 +85,7 @@ fn every_format_says_what_was_not_judged() {
     let lab = lab();
     for command in [
         format!("rebound {TEST} --max-time 0 --failover crash {FORMATS} -- {PROGRAM} pops"),
-        format!("rebound test --on-request --behaviour 9.1 {FORMATS} -- {PROGRAM} pops 1"),
+        format!("rebound test --on-request --version 9.1 {FORMATS} -- {PROGRAM} pops 1"),
     ] {
         for text in all_formats(&lab, &lab.shell(&command).stdout) {
             assert!(

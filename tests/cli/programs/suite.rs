@@ -6,7 +6,7 @@ use super::{ONE_READ, assert_in_order, lab_with, output, report};
 use crate::cases::one_in;
 use crate::program::Lab;
 
-const TEST: &str = "test --behaviour 9.1 --duration 5s";
+const TEST: &str = "test --version 9.1 --duration 5s";
 const CLIENT: &str = "python3 -S correct.py calls";
 
 fn lab() -> Lab {

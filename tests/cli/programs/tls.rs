@@ -91,7 +91,7 @@ fn a_handshake_stalls_at_a_frozen_node() {
 fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
     let lab = lab_with(json!([]));
     let test = |options: &str| {
-        let test = "test --behaviour 9.1 --max-time 0 --duration 5s";
+        let test = "test --version 9.1 --max-time 0 --duration 5s";
         let client = format!("{CLIENT} --timeout 1000 --reconnect");
         output(&lab, &format!("{test} {options} -- {client}"), 1)
     };
@@ -111,7 +111,7 @@ fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
 
 #[test]
 fn a_test_has_the_same_results_as_without_tls() {
-    assert_same_results_as_without_tls("--behaviour 9.1");
+    assert_same_results_as_without_tls("--version 9.1");
 }
 
 #[test]
@@ -162,7 +162,7 @@ fn a_named_ca_file_gets_the_ca_only_in_the_simulation() {
     let own = lab.read("ca.pem");
 
     assert_in_order(
-        &output(&lab, &format!("test --behaviour 9.1 -- {client} ca.pem"), 4),
+        &output(&lab, &format!("test --version 9.1 -- {client} ca.pem"), 4),
         &["rejected the TLS certificate of old", "--tls-ca PATH"],
     );
     for path in ["ca.pem", "/etc/absent/ca.pem"] {
@@ -185,7 +185,7 @@ fn a_named_ca_file_gets_the_ca_only_in_the_simulation() {
 fn names_only_expose_a_client_that_checks_the_address_of_a_redirect() {
     let lab = lab_with(json!([]));
     let test = |options: &str, client_options: &str, code| {
-        let test = "test --behaviour 9.1 --mode standalone --failover planned --max-time 0";
+        let test = "test --version 9.1 --mode standalone --failover planned --max-time 0";
         let client = format!("{CLIENT} --host old {client_options}");
         output(
             &lab,
@@ -208,7 +208,7 @@ fn names_only_expose_a_client_that_checks_the_address_of_a_redirect() {
 #[test]
 fn a_runner_sees_each_line_once() {
     let lab = lab_with(json!([]));
-    let test = "rebound test --behaviour 9.1 --on-request --transparent";
+    let test = "rebound test --version 9.1 --on-request --transparent";
     let ended = lab.shell(&format!("{test} -- {CLIENT} --calls 1"));
 
     let lines: Vec<_> = ended.stdout.lines().map(|line| &line[..6]).collect();

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::program::{Ended, Lab};
 use crate::rows::{replay_commands, replayed};
 
-const TEST: &str = "rebound test --on-request --behaviour 9.1";
+const TEST: &str = "rebound test --on-request --version 9.1";
 
 /// The start of a script, with a function that sends a command to the control address.
 const PRELUDE: &str = r#"#!/bin/bash

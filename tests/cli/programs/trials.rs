@@ -8,7 +8,7 @@ use crate::equivalence::EquivalentRewrite;
 use crate::program::Lab;
 use crate::snapshots::assert_snapshot;
 
-const TEST: &str = "test --behaviour 9.1 --duration 5s --max-time 0";
+const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
 
 /// Counts upwards. Its arguments turn its timeout off, or make it stop after an error or a loss.
 const COUNTER: &str = "\
@@ -137,7 +137,7 @@ fn work_must_resume_and_go_on_until_the_load_ends() {
         ("idles", 1, "sends no RPUSH {b}n after"),
     ] {
         let command = format!(
-            "test --behaviour 9.1 --duration 30s --max-time 0 --mode sentinel --failover crash -- python3 -S app.py {style}"
+            "test --version 9.1 --duration 30s --max-time 0 --mode sentinel --failover crash -- python3 -S app.py {style}"
         );
         assert_in_order(&output(&lab(), &command, code), &[result]);
     }

@@ -269,7 +269,7 @@ fn a_failure_that_only_one_build_admits_is_a_regression() {
         report["regressions"][0]["symptom"], "server-error",
         "{report}"
     );
-    workspace.text("check rebound-audit --bless", &server("9.1.0"));
+    workspace.text("check rebound-audit --keep", &server("9.1.0"));
     let checked = workspace.text(
         "check rebound-audit",
         &server_without("rdbSave", &workspace),

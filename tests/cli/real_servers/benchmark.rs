@@ -38,7 +38,7 @@ fn a_real_timeout_is_blamed_only_for_its_own_length() {
 fn valkey_9_0_detects_a_crash_later_than_8_1() {
     let [old, new] = ["8.1.1", "9.0.3"].map(|version| server(version).display().to_string());
     let options = format!(
-        "--server {old} --server {new} --case cluster/crash --seeds 16 --max-regression 1s"
+        "--server {old} --server {new} --failover cluster/crash --seeds 16 --max-regression 1s"
     );
     let text = text(&Lab::empty(), &options, 1);
     assert!(
@@ -58,7 +58,7 @@ fn a_node_that_returns_without_its_identity_does_not_hide_the_recovery() {
     assert!(!run.stdout.contains("-primar"), "{}", run.stdout);
     let text = text(
         &lab,
-        &format!("{server} {server} --case s.yaml --seeds 1"),
+        &format!("{server} {server} --failover s.yaml --seeds 1"),
         0,
     );
     assert!(text.contains("equal in 1 seed"), "{text}");
@@ -93,7 +93,7 @@ fn a_development_build_without_a_newer_setting_starts() {
     // The executable finds its libraries relative to itself.
     symlink(release.with_file_name("../lib"), lab.path("lib")).unwrap();
 
-    let options = "--behaviours 9.1 --server bin/old --case cluster/planned --seeds 1";
+    let options = "--versions 9.1 --server bin/old --failover cluster/planned --seeds 1";
     let text = text(&lab, options, 0);
     assert!(text.contains("valkey-255.255"), "{text}");
 }
@@ -117,7 +117,7 @@ fn a_patch_of_which_no_line_ran_does_not_pass_in_any_format() {
         let hunks = hunks.collect::<Vec<_>>().concat();
         lab.write("p.diff", &format!("--- a/fake.c\n+++ b/fake.c\n{hunks}"));
         lab.shell(&format!(
-            "rebound compare s.yaml --behaviours 9.1 --server {} --seeds 1 --diff p.diff {options}",
+            "rebound compare s.yaml --versions 9.1 --server {} --seeds 1 --diff p.diff {options}",
             server.display()
         ))
     };
@@ -127,7 +127,7 @@ fn a_patch_of_which_no_line_ran_does_not_pass_in_any_format() {
     assert_eq!(missed.code, 3, "{}", missed.stderr);
     for report in [missed.stdout, lab.read("s.md"), lab.read("p.html")] {
         assert!(
-            report.contains("No case executed a changed line"),
+            report.contains("No run executed a changed line"),
             "{report}"
         );
         assert!(

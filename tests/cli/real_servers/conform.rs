@@ -37,7 +37,7 @@ fn find<'a>(list: &'a Value, field: &str, value: &str) -> &'a Value {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_fixed_server_agrees_with_its_model_and_not_with_the_buggy_one() {
-    let line = "conform s.json --behaviour 9.1 --behaviour 8.0.0-rc1 --seed 3";
+    let line = "conform s.json --version 9.1 --version 8.0.0-rc1 --seed 3";
     let report = held_hand_over().json(line, &server("9.1.0"));
     assert_eq!(
         (&report["agree"], &report["differ"]),
@@ -66,7 +66,7 @@ fn only_the_defects_that_a_scenario_reaches_are_detected() {
 #[ignore = "slow: minimises a random scenario"]
 fn a_random_difference_is_grouped_minimised_and_saved() {
     let workspace = Workspace::new();
-    let line = "conform --random 6..7 --behaviour 6.2 --tries 3 --out kept";
+    let line = "conform --random 6..7 --version 6.2 --tries 3 --out kept";
     let report = workspace.json(line, &server("9.1.0"));
     assert_eq!(report["kinds"][0]["seeds"], json!([6]), "{report:#}");
     let file = report["runs"][0]["random"]["smallest"]["file"]
@@ -86,7 +86,7 @@ fn a_forced_behaviour_does_not_decide_which_real_versions_can_be_mixed() {
     // Valkey 8.1.1 can load the snapshots of 9.1, but not those of 9.0.
     let older = server("8.1.1");
     let line = format!(
-        "conform upgrade-shared-snapshot --behaviour 9.0 --server {}",
+        "conform upgrade-shared-snapshot --version 9.0 --server {}",
         older.display()
     );
     let report = Workspace::new().json(&line, &server("9.1.0"));

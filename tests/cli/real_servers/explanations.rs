@@ -194,7 +194,7 @@ fn a_crash_at_another_site_is_another_finding() {
         "{first}"
     );
     workspace.write("first.json", &first.to_string());
-    workspace.text(&format!("{check} --bless"), &server);
+    workspace.text(&format!("{check} --keep"), &server);
     let since = format!("{sweep} --since first.json --exit-zero-on-findings=known");
     for (command, is_same) in [("DEBUG ASSERT", true), ("DEBUG SEGFAULT", false)] {
         crash_with(command);

@@ -23,7 +23,7 @@ fn a_seed_of_the_model_tells_a_build_with_the_fix_from_one_without() {
     workspace.write("blocked.yaml", BLOCKED);
     let kept = Command::new(crate::program::binary())
         .current_dir(workspace.path())
-        .args(["check", "blocked.yaml", "--bless", "--seed", "1"])
+        .args(["check", "blocked.yaml", "--keep", "--seed", "1"])
         .output();
     assert!(kept.unwrap().status.success());
 

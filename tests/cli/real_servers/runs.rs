@@ -68,7 +68,7 @@ mod smoke {
         assert!(log.unwrap().contains("FAILOVER requested"));
         let text = workspace.text("sweep blocked-clients --seeds 0..1", &server);
         assert!(
-            text.contains("not judged") && !text.contains("--behaviour"),
+            text.contains("not judged") && !text.contains("--version"),
             "{text}"
         );
         let bounced = workspace.json("run replicaof-primary-first", &server);

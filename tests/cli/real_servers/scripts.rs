@@ -219,7 +219,7 @@ fn a_kept_seed_runs_only_with_a_script_and_a_program_in_the_same_places() {
     write_case(&workspace, FIXED_ROLES, &json!([]));
     for (options, code) in [
         (
-            "--start-script ./script.sh --program operator=false --bless",
+            "--start-script ./script.sh --program operator=false --keep",
             0,
         ),
         ("--start-script ./script.sh --program operator=false", 0),

@@ -79,10 +79,7 @@ fn a_recorded_session_replays_only_as_recorded() {
     lab.write("cut.json", &text[..text.len() - 9]);
     for (line, message) in [
         ("run r.json --seed 1", "a seed other than 7"),
-        (
-            "replay r.json --behaviour 9.1",
-            "a behaviour other than 8.0.1",
-        ),
+        ("replay r.json --version 9.1", "a version other than 8.0.1"),
         ("run r.json --record c.json", "needs a scenario"),
         ("sweep r.json --seeds 0..2", "needs a scenario"),
         ("serve r.json", "needs a scenario"),

@@ -92,7 +92,7 @@ commands! {
     run: "rebound run s/small.json",
     sweep: "rebound sweep s/small.json --seeds 0..3 -j 1",
     swarm: "rebound sweep s/small.json --swarm --seeds 0..3 -j 1",
-    compare: "rebound compare s/small.json --behaviours 8.0.0-rc1,8.0.1 --seeds 0..3 -j 1",
+    compare: "rebound compare s/small.json --versions 8.0.0-rc1,8.0.1 --seeds 0..3 -j 1",
     replay: "rebound replay s/small.json --from 1s",
     state: "rebound replay cluster-primary-crash --until 4200ms --state",
     shrink: "rebound shrink s/small.json --out least.json -j 1",

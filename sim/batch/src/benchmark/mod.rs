@@ -91,7 +91,7 @@ pub struct BuildComparison {
 /// Two builds in one case.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct BenchmarkRow {
-    /// The value of `--case` that selects it.
+    /// The value of `--failover` that selects it.
     pub case: String,
     /// The fault, in a sentence or two.
     pub description: String,

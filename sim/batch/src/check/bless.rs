@@ -1,4 +1,4 @@
-//! `check --bless`: rewrites the regression file to expect the current results.
+//! `check --keep`: rewrites the regression file to expect the current results.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -30,7 +30,7 @@ pub struct RegressionTaskResult {
     pub run: Option<RunReport>,
 }
 
-/// The result of a task, with the entry that `--bless` would write for it.
+/// The result of a task, with the entry that `--keep` would write for it.
 pub(super) struct JudgedTask {
     pub result: RegressionTaskResult,
     /// `None` for an expectation, and for a run that has tested nothing.

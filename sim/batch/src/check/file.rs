@@ -75,7 +75,7 @@ pub(crate) struct RegressionEntry {
     /// True if that result is from Redis, which `check` then takes from `PATH` in place of Valkey.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     on_redis: bool,
-    /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --bless` fills it in.
+    /// Hash of the trace, 32 hexadecimal digits. It may be empty until `check --keep` fills it in.
     /// It stays empty for real servers and programs, whose traces change with every build.
     trace_hash: String,
     /// The reason for keeping the entry.
@@ -84,7 +84,7 @@ pub(crate) struct RegressionEntry {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     model: Option<String>,
     /// The random choices that the findings depend on; every other choice has its default. `check`
-    /// replays them if the seed no longer gives the findings. `check --bless` writes them for every
+    /// replays them if the seed no longer gives the findings. `check --keep` writes them for every
     /// flagged entry of the model alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<Schedule>,

@@ -1,4 +1,4 @@
-//! The search for the seeds that `check --bless` adds to the regression file.
+//! The search for the seeds that `check --keep` adds to the regression file.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

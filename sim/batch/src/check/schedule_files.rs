@@ -23,7 +23,7 @@ pub(super) fn load(file: &Path, entries: &mut [RegressionEntry]) -> Result<(), E
         let refuse = |why: String| {
             Error::Input(format!(
                 "{}: regressions[{index}].schedule_file: {why}; restore the file, or remove this \
-                 field and run `rebound check --bless`",
+                 field and run `rebound check --keep`",
                 file.display()
             ))
         };

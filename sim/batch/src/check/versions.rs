@@ -89,7 +89,7 @@ fn warning(
     }
 
     let mut command = vec![format!(
-        "rebound check {} --scenarios {} --bless --seed {seed}",
+        "rebound check {} --scenarios {} --keep --seed {seed}",
         shell_path(&plan.path),
         shell_path(&folder.to_string_lossy())
     )];

@@ -112,11 +112,11 @@ pub fn check_behaviours(behaviours: &[&'static Behaviour]) -> Result<(), Error> 
     for (index, behaviour) in behaviours.iter().enumerate() {
         let name = behaviour.name;
         if behaviours[..index].iter().any(|other| other.name == name) {
-            return Err(Error::Input(format!("behaviour \"{name}\" is named twice")));
+            return Err(Error::Input(format!("version \"{name}\" is named twice")));
         }
     }
     if behaviours.is_empty() {
-        return Err(Error::Input("a comparison needs a behaviour".to_owned()));
+        return Err(Error::Input("a comparison needs a version".to_owned()));
     }
     Ok(())
 }

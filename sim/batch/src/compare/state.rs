@@ -116,7 +116,7 @@ impl CheckpointedJobState for CompareCheckpointState {
             ("--set", &theirs.overrides, &ours.overrides),
             ("program", &theirs.programs, &ours.programs),
             ("scenario hashes", &theirs.hashes, &ours.hashes),
-            ("behaviours", &theirs.behaviours, &ours.behaviours),
+            ("versions", &theirs.behaviours, &ours.behaviours),
         ])?;
 
         let mut pairs = self.scenarios.iter().zip(&expected.scenarios);
@@ -233,7 +233,7 @@ pub(super) fn count_runs(seeds: &Seeds, runs_per_seed: usize) -> Result<u64, Err
     let runs = seeds.count().saturating_mul(runs_per_seed as u64);
     if runs > MAX_RUNS {
         return Err(Error::Input(format!(
-            "{runs} runs (seeds × behaviours × scenarios): expected at most {MAX_RUNS}"
+            "{runs} runs (seeds × versions × scenarios): expected at most {MAX_RUNS}"
         )));
     }
     Ok(runs)

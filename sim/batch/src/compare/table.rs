@@ -193,7 +193,7 @@ impl ComparisonTallies {
     /// See [`ComparisonAccumulator::add`].
     pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
-        assert_eq!(runs.len(), columns.len(), "one run for each behaviour");
+        assert_eq!(runs.len(), columns.len(), "one run for each version");
 
         for (column, run) in columns.iter_mut().zip(runs) {
             let (report, measures) = run;
@@ -244,7 +244,7 @@ impl ComparisonTallies {
     /// Checks that there is one value for each seed and figure under each of `behaviours`.
     pub(super) fn check(&self, behaviours: usize) -> Result<(), String> {
         if self.columns.len() != behaviours {
-            return Err("its metrics do not match its behaviours".to_owned());
+            return Err("its metrics do not match its versions".to_owned());
         }
         let seeds = self.finished_seed_count();
         let is_complete = |column: &BehaviourTally| {

@@ -300,7 +300,7 @@ impl TestOptions {
     ) -> Result<TestCheckpointState, Error> {
         let too_many = |_| {
             Error::Input(format!(
-                "--shard: the test has {} combinations: expected at most as many shards",
+                "--shard: the test has {} runs: expected at most as many shards",
                 all.count()
             ))
         };

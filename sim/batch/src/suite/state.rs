@@ -92,7 +92,7 @@ impl TrialOutline for TestReport {
 
     const KIND: &str = "rebound.test-state";
     const JOB: &str = "test";
-    const PARTS: &str = "combinations";
+    const PARTS: &str = "runs";
 
     fn has_failed(row: &CombinationResult) -> bool {
         !row.failures.is_empty()

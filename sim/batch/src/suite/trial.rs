@@ -175,7 +175,7 @@ impl Combination<'_> {
             stage: self.stage,
             replay: case.replay() + &trace_option,
             keep: format!(
-                "rebound check --bless {}{servers}{trace_option}",
+                "rebound check --keep {}{servers}{trace_option}",
                 arguments_without_hash(&case.plan)
             ),
             scenario: scenario.clone(),

@@ -89,7 +89,7 @@ impl CheckpointedJobState for SweepCheckpointState {
                 &self.scenario_hash,
                 &expected.scenario_hash,
             ),
-            ("behaviour", &self.behaviour, &expected.behaviour),
+            ("version", &self.behaviour, &expected.behaviour),
         ])?;
 
         for (flag, theirs, ours) in [

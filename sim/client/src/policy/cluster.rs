@@ -40,7 +40,7 @@ pub struct ClusterClientPolicy {
     pub ask_timeout: Option<Duration>,
     /// The response to a `MOVED` that points to the node that sent it.
     pub own_address: SelfRedirectAction,
-    /// The node that reads are sent to. A replica serves them only if the policy sets `readonly`.
+    /// The node that reads are sent to. A replica serves them only if the library sets `readonly`.
     pub read_from: ReadFrom,
     /// The response to `-TRYAGAIN`: surface or retry.
     pub on_tryagain: ErrorAction,

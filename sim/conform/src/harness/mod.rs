@@ -102,7 +102,7 @@ impl RandomSource for FixedSeedRng {
 /// # Panics
 /// Panics if there is no such behaviour.
 pub fn behaviour(name: &str) -> &'static Behaviour {
-    Behaviour::named(name).unwrap_or_else(|| panic!("no behaviour {name}"))
+    Behaviour::named(name).unwrap_or_else(|| panic!("no version {name}"))
 }
 
 impl Harness {

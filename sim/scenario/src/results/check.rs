@@ -145,7 +145,7 @@ pub struct RegressionSeed {
     pub verdict: Verdict,
     /// The checks that have a finding, in alphabetical order.
     pub findings: Vec<CheckId>,
-    /// Hash of the trace, 32 hexadecimal digits; empty until it is known (`check --bless`
+    /// Hash of the trace, 32 hexadecimal digits; empty until it is known (`check --keep`
     /// fills it in).
     pub trace_hash: String,
     /// The reason for keeping the seed.

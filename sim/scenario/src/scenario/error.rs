@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::field_names::RENAMED_FIELDS;
 use rebound_server::text::hint;
 use rebound_server::text::{escape, truncate};
 
@@ -91,8 +92,21 @@ impl FieldError {
             (path, inner) if inner.starts_with('[') => format!("{path}{inner}"),
             (path, inner) => format!("{path}.{inner}"),
         };
-        FieldError::new(path, reword(&error.inner().to_string(), range))
+        let message = use_documented_names(&error.inner().to_string());
+        FieldError::new(path, reword(&message, range))
     }
+}
+
+/// Renames the fields that serde expects in a scenario. The field that it found stays as written.
+fn use_documented_names(serde: &str) -> String {
+    let start = serde.rfind(", expected ").unwrap_or(0);
+    let (found, expected) = serde.split_at(start);
+
+    let mut expected = expected.to_owned();
+    for (stored, documented) in RENAMED_FIELDS {
+        expected = expected.replace(&format!("`{stored}`"), &format!("`{documented}`"));
+    }
+    format!("{found}{expected}")
 }
 
 /// Rewords a serde error in the terms of JSON, on one line of bounded length.
@@ -117,7 +131,7 @@ fn reword(serde: &str, range: Option<[u64; 2]>) -> String {
 }
 
 /// Words that users write in place of each other. A hint names the one that is valid in its place.
-const SYNONYMS: [&str; 17] = [
+const SYNONYMS: [&str; 18] = [
     "nodes servers hosts instances",
     "node server host target on",
     "timeline steps events actions",
@@ -131,7 +145,8 @@ const SYNONYMS: [&str; 17] = [
     "partition isolate split netsplit",
     "latency delay rtt spike extra network",
     "loss loss_ppm network drop packet_loss",
-    "behaviour version release image",
+    "chance chance_ppm probability",
+    "behaviour version versions release image",
     "config settings conf",
     "policy clients client library driver",
     "run command commands cmd failover",
@@ -164,8 +179,16 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
     // Every second part stands between backticks.
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
 
-    // Serde does not list the aliases, which can be misspelt too.
-    let corrected = rebound_server::text::nearest(found, &["version", "library"]).unwrap_or(found);
+    // The list has only one name of a renamed field, but the other can be misspelt too.
+    let renamed = [
+        "behaviour",
+        "version",
+        "policy",
+        "library",
+        "loss_ppm",
+        "chance_ppm",
+    ];
+    let corrected = rebound_server::text::nearest(found, &renamed).unwrap_or(found);
     // If the name has a synonym that is valid here, the hint is based on that synonym.
     let groups = SYNONYMS
         .iter()

@@ -71,13 +71,13 @@ pub struct ScenarioFile {
     /// The origin, such as an issue, a report or a measurement. Ignored.
     #[expect(dead_code, reason = "for editors and readers")]
     pub source: Option<String>,
-    /// The run for which an audit or a fault search saved the scenario. `check --bless` keeps it.
+    /// The run for which an audit or a fault search saved the scenario. `check --keep` keeps it.
     pub reproduces: Option<SavedRun>,
     /// Makes `rebound conform` also run the scenario on real servers. A step that cannot run there
     /// is then an error. Default false.
     #[serde(default)]
     pub live: bool,
-    /// The servers' behaviour: a version, or a version with remedies. Default `8.0.0-rc1`.
+    /// The servers' version, with any remedies. Default `8.0.0-rc1`.
     pub behaviour: Option<BehaviourName>,
     /// The servers: 1 to 2,000. Optional with `cluster.shards`.
     pub nodes: Vec<NodeSection>,
@@ -206,7 +206,7 @@ pub struct NodeSection {
     /// In a cluster, the entry of `names` that it announces to clients
     /// (`cluster-announce-hostname`). Default: its own name.
     pub hostname: Option<String>,
-    /// Its behaviour, if it differs from that of the other nodes.
+    /// Its version, if it differs from that of the other nodes.
     pub behaviour: Option<BehaviourName>,
     /// Its configuration; overrides the scenario's field by field.
     pub config: Option<ConfigOverrides>,
@@ -355,10 +355,10 @@ pub struct ClientGroupSection {
     pub start: Option<NameList>,
     /// The start time, or an interval from which it is drawn uniformly. Default: 0 to 100ms.
     pub arrive: Option<ClientStartWindow>,
-    /// The client library: a preset's name, or an object with `preset` and overrides. Default
+    /// The client library: its name, or an object with `preset` and overrides. Default
     /// `valkey-go`; in a cluster `valkey-go-cluster`.
     pub policy: Option<ClientPolicySpec>,
-    /// Sends READONLY on each connection. Default: the policy's setting.
+    /// Sends READONLY on each connection. Default: the library's setting.
     pub readonly: Option<bool>,
     /// The commands that the applications issue.
     #[serde(default)]
@@ -385,7 +385,7 @@ pub struct SentinelSection {
     /// and each other after two seconds. Default false.
     #[serde(default)]
     pub new: bool,
-    /// Their release. Default: `9.1` if the behaviour is 9.1 or later, and otherwise `9.0`.
+    /// Their release. Default: `9.1` if the servers' version is 9.1 or later, and otherwise `9.0`.
     pub version: Option<SentinelRelease>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,
@@ -930,7 +930,7 @@ pub enum TieBreakSpec {
 #[serde(deny_unknown_fields, expecting = "an expectation, which is an object")]
 #[serde(rename = "Expected")]
 pub struct ExpectationSpec {
-    /// The behaviours it applies to. Default: the scenario's.
+    /// The versions it applies to. Default: the scenario's.
     pub behaviours: Option<Vec<BehaviourName>>,
     /// The real servers it applies to, in place of all other expectations: a product such as
     /// `valkey`, a version such as `redis-7.0`, or a range such as `valkey-9.0 to 9.1.2`.

@@ -235,7 +235,7 @@ fn node_obstacles(node: &NodePlan) -> Vec<String> {
     let mut reasons = Vec::new();
     if let Some(behaviour) = node.behaviour {
         reasons.push(format!(
-            "its behaviour is set to {}, but a real server has its own",
+            "its version is set to {}, but a real server has its own",
             behaviour.name
         ));
     }

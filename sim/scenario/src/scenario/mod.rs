@@ -23,6 +23,7 @@ mod exercise;
 mod extensions;
 pub mod external_clients;
 mod fault_names;
+mod field_names;
 mod format;
 mod identity;
 #[doc(hidden)]
@@ -98,6 +99,8 @@ pub use plan::{
 pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{behaviour_named, defect_named};
+#[doc(hidden)]
+pub use syntax::to_yaml::to_yaml;
 
 #[doc(hidden)]
 pub use dns_format::ProxyHealthCheck;

@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::account_secrets::{AccountSecret, conceal_sentinel_password, conceal_user};
 use super::config_line::split_config_line;
 use super::error::{FieldError, ScenarioError};
+use super::field_names::documented_path;
 use super::format::{ClientGroupSection, SentinelSection};
 use super::load::validate;
 use super::normalize::{
@@ -244,6 +245,7 @@ impl ScenarioOverride {
         ];
         let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
+        known.extend(["version", "library"]);
 
         let near = nearest(&self.key, &known);
         let near = near.map_or(String::new(), |name| {
@@ -539,7 +541,7 @@ impl Plan {
             ScenarioError {
                 file: format!("{} with{}", self.path, options.collect::<String>()),
                 position: None,
-                path,
+                path: documented_path(&path),
                 message,
             }
         };

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use super::field_names::RENAMED_FIELDS;
 use super::format::ScenarioFile;
 use super::identity::NO_VOLUME;
 use super::normalize::{PASSWORD_SETTINGS, SENTINEL_SETTINGS};
@@ -46,22 +47,15 @@ fn add_field_aliases(schema: &mut Value) {
         fields.values_mut().for_each(add_field_aliases);
     }
 
-    for (field, alias) in [
-        ("behaviour", "behavior"),
-        ("behaviour", "version"),
-        ("behaviours", "behaviors"),
-        ("behaviours", "versions"),
-        ("policy", "library"),
-        ("loss_ppm", "loss"),
-        ("chance_ppm", "chance"),
-    ] {
+    let american = [("behaviour", "behavior"), ("behaviours", "behaviors")];
+    for (field, alias) in american.into_iter().chain(RENAMED_FIELDS) {
         if schema["properties"].get(field).is_none() {
             continue;
         }
         add_alias(schema, field, alias);
         if field.ends_with("_ppm") {
             schema["properties"][alias] = json!({
-                "description": format!("`{field}` as a percentage, such as 2%."),
+                "description": format!("The {alias} as a percentage, such as 2%."),
                 "anyOf": [{"type": "string", "pattern": r"^([0-9]*\.?[0-9]+ *%|0)$"}, {"const": 0}],
             });
         }

@@ -277,7 +277,7 @@ impl<'de> Deserialize<'de> for ClientPolicySpec {
             type Value = ClientPolicySpec;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a policy's name such as \"valkey-go\", or an object with \"preset\" and overrides")
+                f.write_str("a library's name such as \"valkey-go\", or an object with \"preset\" and overrides")
             }
 
             fn visit_str<E: de::Error>(self, name: &str) -> Result<ClientPolicySpec, E> {
@@ -322,13 +322,13 @@ impl JsonSchema for ClientPolicySpec {
         object.insert("required".to_owned(), serde_json::json!(["preset"]));
         if let Some(Value::Object(properties)) = object.get_mut("properties") {
             let preset = serde_json::json!({
-                "description": "The preset that the other fields change.",
+                "description": "The library whose parameters the other fields change.",
                 "enum": &names
             });
             properties.insert("preset".to_owned(), preset);
         }
         json_schema!({
-            "description": "A client library: a preset's name, or a preset with changes.",
+            "description": "A client library: its name, or an object with changes to its parameters.",
             "anyOf": [{"enum": names}, object]
         })
     }
@@ -405,7 +405,7 @@ impl JsonSchema for BehaviourName {
         );
         json_schema!({
             "description": "A server's version (any release of it), or a version with remedies \
-                            joined by + (see `rebound behaviours`); ` but DEFECT` injects a \
+                            joined by + (see `rebound versions`); ` but DEFECT` injects a \
                             defect (see `rebound mutate`).",
             "anyOf": [
                 {"enum": names},

@@ -126,7 +126,7 @@ pub struct BenchmarkCase {
 
 /// A built-in case or a user's scenario, ready to run.
 pub struct PreparedCase {
-    /// The value of `--case` that selects it.
+    /// The value of `--failover` that selects it.
     pub name: String,
     /// The recovery, as a clause that "sooner" or "later" can follow.
     pub event: &'static str,

@@ -41,7 +41,7 @@ const SEEDS: u64 = 1_000;
 struct VirtualTimeCompareOptions<'a> {
     arguments: &'a Arguments,
     servers: &'a VirtualTimeServerBinaries,
-    /// The values of `--behaviour`.
+    /// The values of `--version`.
     requested_behaviours: &'a [&'static Behaviour],
     seeds: Range<u64>,
 }

@@ -105,7 +105,7 @@ impl VirtualTimeServerBinaries {
         let mut assignment = BinaryAssignment::uniform(server);
         let mut left_out = Vec::new();
 
-        // The binary's own version decides whether it can sync, even if `--behaviour` names another.
+        // The binary's own version decides whether it can sync, even if `--version` names another.
         let binary = &self.binaries[server];
         let default = Behaviour::of_server(&binary.version).unwrap_or(binary.behaviour);
 

@@ -17,7 +17,7 @@ pub fn table(scenario: &ScenarioComparison) -> Markup {
     }
     if !same.is_empty() {
         html.push(markup!(
-            "<details>\n<summary>{} the same under all behaviours</summary>\n{}</details>\n",
+            "<details>\n<summary>{} the same under all versions</summary>\n{}</details>\n",
             count(same.len() as u64, "figure"),
             render_rows(scenario, &same)
         ));

@@ -24,8 +24,8 @@ pub fn page(comparison: &TabulatedComparison) -> String {
 
     let seeds = format!("seeds {}", report.seeds);
     let title = match &report.scenarios[..] {
-        [only] => format!("{}: behaviours compared over {seeds}", only.scenario),
-        _ => format!("Behaviours compared over {seeds}"),
+        [only] => format!("{}: versions compared over {seeds}", only.scenario),
+        _ => format!("Versions compared over {seeds}"),
     };
     let columns = report
         .scenarios
@@ -70,7 +70,7 @@ fn render_section(
         "<section>\n<h2>{}</h2>\n{}{}{}{}{}{}\
          <p class=\"faint\">Scenario <code>{}</code>{}</p>\n</section>\n",
         scenario.scenario,
-        harms.map(|harms| harms::table("Behaviour", harms)),
+        harms.map(|harms| harms::table("Version", harms)),
         summary::section(number, scenario, harms),
         metrics::table(scenario),
         unvalidated_notes(scenario),

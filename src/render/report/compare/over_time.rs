@@ -85,7 +85,7 @@ fn render_row(
         .fold(0.0, |max: f64, value| max.max(*value));
     let mut html = markup!("<h4>{}</h4>\n", measure.label());
     if max == 0.0 {
-        html.push(markup!("<p>None under any behaviour.</p>\n"));
+        html.push(markup!("<p>None under any version.</p>\n"));
         return html;
     }
 

@@ -35,10 +35,10 @@ pub fn section(number: usize, scenario: &ScenarioComparison, harms: Option<&Harm
     let checks = checks(scenario);
     let name = &scenario.scenario;
     let caption = format!("{name}: runs flagged by each check");
-    let mut table = Table::new(&caption).text("Behaviour").numbers(&checks);
+    let mut table = Table::new(&caption).text("Version").numbers(&checks);
     let caption = format!("{name}: the run with the most findings of each check");
     let mut worst = Table::new(&caption)
-        .text("Behaviour")
+        .text("Version")
         .text("Check")
         .number("Seed")
         .number("Findings in that seed")

@@ -72,7 +72,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
         Markup::fixed("<a class=\"skip\" href=\"#detail\">To the diagrams</a>\n"),
         html::heading(
             &title,
-            &markup!("The same scenario and seed under each behaviour."),
+            &markup!("The same scenario and seed under each version."),
         ),
         html::caveats(&warnings),
         details().next().map(scenario_section).unwrap_or_default(),

@@ -229,7 +229,7 @@ fn worst_seed(row: &HeatMapRow) -> &str {
 }
 
 /// Renders the heat map of redirects by seed and time.
-pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
+pub fn redirects(map: &RedirectHeatMap) -> Markup {
     let section = |body: Markup| html::section("Redirects over time", &body);
     let has_redirects = map
         .rows
@@ -263,7 +263,7 @@ pub fn redirects(report: &SweepReport, map: &RedirectHeatMap) -> Markup {
         .map(|row| place(parse_seed(&row.from)))
         .collect();
 
-    let table = rows_as_table(report, map);
+    let table = rows_as_table(map);
     let (each, which_seed) = match per_row {
         1 => ("a row is a seed".to_owned(), ""),
         many => (
@@ -306,14 +306,14 @@ fn parse_seed(text: &str) -> u64 {
 
 /// Returns the heat map's table. It has each row's total and peak, since all cells would be
 /// unreadable.
-fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
+fn rows_as_table(map: &RedirectHeatMap) -> Table {
     let mut table = Table::new("Redirects by seed, and when most of them happened")
         .number("From seed")
         .number("Runs")
         .number("Redirects")
         .text("Peak interval")
         .number("In that interval")
-        .text("Replay of the worst seed")
+        .number("Worst seed")
         .sortable();
 
     for row in &map.rows {
@@ -345,7 +345,7 @@ fn rows_as_table(report: &SweepReport, map: &RedirectHeatMap) -> Table {
             Cell::count(sum),
             Cell::text(&when),
             Cell::text(&most),
-            Cell::html(command(&replay_line(report, worst_seed(row)))),
+            Cell::number(worst_seed(row), parse_seed(worst_seed(row)) as f64),
         ]);
     }
     table

@@ -4,8 +4,7 @@ use rebound_batch::compare::Metric;
 use rebound_engine::CompactSort;
 use rebound_sim::results::{FlaggedCleanContrast, SweepReport};
 
-use crate::render::html::{Cell, Markup, Table, command, markup};
-use crate::render::report::command_line;
+use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::comparison::rows;
 use crate::render::text::format::grouped;
 
@@ -18,7 +17,7 @@ const MIN_EFFECT_SIZE: f64 = 0.75;
 
 /// Renders the section. It is empty unless the report has the data, which needs both flagged and
 /// clean runs.
-pub fn section(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
+pub fn section(report: &SweepReport) -> Markup {
     let detail = report.detail.as_ref();
     let figures = detail.map_or(&[][..], |detail| &detail.apart[..]);
     if figures.is_empty() {
@@ -67,30 +66,21 @@ pub fn section(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
         }
         html.push(table.render());
     }
-    html.push(render_note(report, worst_seed));
+    html.push(render_note());
     html.push(markup!("</section>\n"));
     html
 }
 
-/// Renders the list of compared metrics and the `rebound cause` command.
-fn render_note(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
+/// Renders the list of compared metrics.
+fn render_note() -> Markup {
     let compared = Metric::ALL
         .into_iter()
         .filter(|metric| !is_checked(*metric));
     let compared: Vec<&str> = compared.map(Metric::words).collect();
-    let cause = worst_seed.map(|seed| {
-        let scenario = command_line::scenario_of(report);
-        let line = command_line::for_seed("cause", &scenario, seed, &report.behaviour);
-        markup!(
-            " This command finds the root cause of one run: {}",
-            command(&line)
-        )
-    });
     markup!(
         "<p class=\"note\">This compares {}, but not what the checks count. A difference shows \
-         correlation, not cause.{}</p>\n",
+         correlation, not cause. <code>rebound cause</code> finds the root cause of one run.</p>\n",
         compared.join(", "),
-        cause
     )
 }
 

@@ -33,7 +33,7 @@ pub fn page(
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(report, detail),
-            charts::redirects(report, &detail.redirects),
+            charts::redirects(&detail.redirects),
         ]
         .into_iter()
         .collect(),
@@ -50,7 +50,7 @@ pub fn page(
         summary::findings(report, &extensions.owners),
         summary::worst(report),
         summary::flagged_seeds(report),
-        flagged_vs_clean::section(report, worst_seed.as_deref()),
+        flagged_vs_clean::section(report),
         charts::chains(report),
         spread,
         html::section("Totals", &summary::facts(report)),

@@ -14,6 +14,11 @@ use crate::render::text::summary::findings::{unlisted_seeds_note, worst_runs};
 use crate::render::text::summary::owners::owner_names;
 use crate::render::text::summary::{SummaryOpening, step_count};
 
+const OTHER_SEEDS: &str = "The same command explains any other seed on this page.";
+
+/// The number of flagged seeds above which their list is folded.
+const MAX_UNFOLDED_SEEDS: usize = 100;
+
 /// Returns the page title.
 pub fn title(report: &SweepReport) -> String {
     format!(
@@ -45,29 +50,28 @@ pub fn heading(report: &SweepReport) -> Markup {
 
 /// Explains the most important finding, and names the seeds that did the most harm.
 pub fn notable(report: &SweepReport, runs: &NotableRuns, worst_seed: Option<&str>) -> Markup {
-    let replay = |seed: &str| command(&replay_line(report, seed));
     let mut facts = Vec::new();
     if let Some(seed) = worst_seed {
         let run = command(&run_line(report, seed));
-        facts.push(("worst seed", markup!("Start with seed {}: {}", seed, run)));
+        facts.push((
+            "worst seed",
+            markup!("Start with seed {}: {}<br>{}", seed, run, OTHER_SEEDS),
+        ));
+    } else {
+        let run = command(&run_line(report, &report.seeds.from));
+        facts.push(("first seed", markup!("{}<br>{}", run, OTHER_SEEDS)));
     }
     if let Some(found) = &runs.finding {
         let seed = &found.seed;
         let owner = found.owner.name();
         let text = format!("Seed {seed} (owner: {owner}): {}", found.why);
-        facts.push((
-            found.check.name(),
-            markup!("{}<br>Replay: {}", html::prose(&text), replay(seed)),
-        ));
+        facts.push((found.check.name(), html::prose(&text)));
     }
     for (label, seed, harm) in worst_runs(runs) {
-        let text = markup!("{}, in seed {}<br>Replay: {}", harm, seed, replay(seed));
+        let text = markup!("{}, in seed {}", harm, seed);
         facts.push((label, text));
     }
 
-    if facts.is_empty() {
-        return Markup::default();
-    }
     html::section("What happened", &html::facts(&facts))
 }
 
@@ -151,7 +155,6 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
         .text("Causes")
         .text("Owners")
         .number("First seed")
-        .text("Replay")
         .sortable();
 
     let runs = report.verdicts.total();
@@ -161,11 +164,6 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
         let mut causes =
             causes.map(|(cause, tally)| format!("{cause}: {}", grouped(tally.findings)));
         let first = report.finding_first.get(check).map_or("", String::as_str);
-        let replay = if first.is_empty() {
-            Markup::default()
-        } else {
-            command(&replay_line(report, first))
-        };
         table.row(vec![
             Cell::text(check),
             Cell::count(seeds),
@@ -174,7 +172,6 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
             Cell::text(&causes.join(", ")),
             Cell::text(&owner_names(&owners.of(check, None))),
             seed_cell(first),
-            Cell::html(replay),
         ]);
     }
     html::section(TITLE, &table.render())
@@ -196,7 +193,6 @@ pub fn worst(report: &SweepReport) -> Markup {
         let mut table = Table::new("The seeds with the longest chains of redirects")
             .number("Seed")
             .number("Longest chain")
-            .text("Replay")
             .sortable();
         let chains = report.worst_seeds.iter().map(|seed| seed.max_chain);
         let most = chains.fold(1, u64::max) as f64;
@@ -204,7 +200,6 @@ pub fn worst(report: &SweepReport) -> Markup {
             table.row(vec![
                 seed_cell(&seed.seed),
                 Cell::count(seed.max_chain).bar(seed.max_chain as f64 / most),
-                Cell::html(command(&replay_line(report, &seed.seed))),
             ]);
         }
         section.push(table.render());
@@ -218,7 +213,7 @@ pub fn worst(report: &SweepReport) -> Markup {
     section
 }
 
-/// Renders each flagged seed with the command that explains it.
+/// Lists the flagged seeds.
 pub fn flagged_seeds(report: &SweepReport) -> Markup {
     let seeds = &report.flagged_seeds;
     if seeds.count == 0 {
@@ -229,16 +224,19 @@ pub fn flagged_seeds(report: &SweepReport) -> Markup {
         "{}, the lowest first",
         count(seeds.first.len() as u64, "flagged seed")
     );
-    let mut table = Table::new(&caption).number("Seed").text("Command");
-    for seed in &seeds.first {
-        table.row(vec![
-            seed_cell(seed),
-            Cell::html(command(&run_line(report, seed))),
-        ]);
-    }
+    let numbers = seeds.first.join(", ");
+    let list = if seeds.first.len() > MAX_UNFOLDED_SEEDS {
+        markup!(
+            "<details>\n<summary>{}</summary>\n<p>{}</p>\n</details>\n",
+            caption,
+            numbers
+        )
+    } else {
+        markup!("<p>{}: {}.</p>\n", caption, numbers)
+    };
 
     let note = unlisted_seeds_note(seeds).map(|note| markup!("<p class=\"note\">{}</p>\n", note));
-    html::section("Flagged seeds", &markup!("{}{}", note, table.render_long()))
+    html::section("Flagged seeds", &markup!("{}{}", note, list))
 }
 
 /// Describes the redirects of a sweep in which no command was seen to get two.

@@ -24,7 +24,7 @@ use super::trial::{self, TrialTable};
 use crate::output::Output;
 
 const COLUMNS: [&str; 9] = [
-    "case",
+    "failover",
     "seeds",
     "median outage",
     "mean change",
@@ -343,7 +343,7 @@ pub fn totals(comparison: &BuildComparison) -> String {
     });
     format!(
         "{}: {}.",
-        count(comparison.cases.len() as u64, "case"),
+        count(comparison.cases.len() as u64, "failover"),
         counts.join(", ")
     )
 }
@@ -376,7 +376,7 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         text += &format!(" The first seed is {}.", report.first_seed);
     }
     if comparison.cases.iter().any(|row| row.result.lacks_seeds()) {
-        text += " For more seeds, raise --max-time or --seeds, or select a --case.";
+        text += " For more seeds, raise --max-time or --seeds, or select a --failover.";
     }
     escape(&text)
 }

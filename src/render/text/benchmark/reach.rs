@@ -12,14 +12,14 @@ pub(super) fn of_patch(comparison: &BuildComparison) -> Option<String> {
     let lines = count(reach.lines(), "changed line");
 
     Some(if reach.lines() == 0 {
-        "No changed line has code, so it is unknown whether a case met the patch.".to_owned()
+        "No changed line has code, so it is unknown whether a run met the patch.".to_owned()
     } else if reach.reached() == 0 {
-        "No case executed a changed line, so this result says little about the patch.".to_owned()
+        "No run executed a changed line, so this result says little about the patch.".to_owned()
     } else if reach.reached() < reach.lines() {
         let reached = grouped(reach.reached());
-        format!("The cases executed {reached} of {lines}, and say nothing about the others.")
+        format!("The runs executed {reached} of {lines}, and say nothing about the others.")
     } else {
-        "The cases executed every changed line.".to_owned()
+        "The runs executed every changed line.".to_owned()
     })
 }
 
@@ -37,7 +37,7 @@ pub(super) fn of_unknown_reach(comparison: &BuildComparison) -> Option<String> {
         ""
     };
     Some(format!(
-        "It is unknown whether the cases executed the code that differs{advice}."
+        "It is unknown whether the runs executed the code that differs{advice}."
     ))
 }
 
@@ -69,7 +69,7 @@ pub fn details(comparison: &BuildComparison) -> Vec<String> {
     }
     if reach.reached() < reach.lines() {
         lines.push(
-            "To reach the other lines, write a scenario and pass it as --case FILE.".to_owned(),
+            "To reach the other lines, write a scenario and pass it as --failover FILE.".to_owned(),
         );
     }
     lines

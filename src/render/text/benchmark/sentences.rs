@@ -138,7 +138,7 @@ pub(super) fn of_difference(row: &BenchmarkRow, difference: &BuildDifference) ->
             let builds = result.builds.iter().flatten();
             let counts = builds.map(|build| build.never_recovered).join(" → ");
             format!(
-                "The case {case} has {change}: {counts} of {}.",
+                "The failover {case} has {change}: {counts} of {}.",
                 result.measured_seeds
             )
         }
@@ -210,7 +210,7 @@ fn without_difference(rows: &[BenchmarkRow]) -> String {
             "No difference was found. The mean change of the outage is at most {} in {} of {}.",
             mean_span(coarsest as i64),
             resolutions.len(),
-            count(rows.len() as u64, "case")
+            count(rows.len() as u64, "failover")
         )
     } else {
         "Too few seeds were measured to see a difference of any size.".to_owned()
@@ -241,7 +241,7 @@ fn of_unmeasured(comparison: &BuildComparison) -> Option<String> {
     Some(format!(
         "A run could not be measured in {} of {}, such as {first}",
         obstacles.len(),
-        count(comparison.cases.len() as u64, "case")
+        count(comparison.cases.len() as u64, "failover")
     ))
 }
 
@@ -279,7 +279,7 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
         }
         (RegressionCheck::Undecided, None) if inconclusive > 0 => format!(
             "The result is inconclusive in {}.",
-            count(inconclusive as u64, "case")
+            count(inconclusive as u64, "failover")
         ),
         (RegressionCheck::Undecided, None) => {
             format!("The new harm in {names} is no pass: --max-regression judges it.")

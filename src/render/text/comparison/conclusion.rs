@@ -92,7 +92,7 @@ pub fn conclusion(scenario: &ScenarioComparison) -> String {
     let inconclusive = names(|verdicts| verdicts.flagged == 0 && verdicts.inconclusive > 0);
 
     let mut sentences = vec![if clean.is_empty() {
-        "No behaviour is clean in every run.".to_owned()
+        "No version is clean in every run.".to_owned()
     } else {
         format!("Every run is clean under {clean}.")
     }];

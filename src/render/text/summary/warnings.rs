@@ -104,7 +104,7 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
         };
         if preset.lacks_comparison() {
             warnings.push(format!(
-                "The preset \"{}\" was never compared with its running library.",
+                "The model of \"{}\" was never compared with its running library.",
                 preset.name
             ));
         }
@@ -119,9 +119,9 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
         let mut names = preset.not_looked_up();
         names.retain(|name| used.contains(&name.as_str()) && !is_overridden(name));
         let warning = format!(
-            "The result may depend on {} of the preset \"{preset}\" that nobody looked up in the \
-             library: {}. Compare `rebound policies {preset}` with your client, and override them \
-             in \"policy\".",
+            "The result may depend on {} of \"{preset}\" that nobody looked up in the \
+             library: {}. Compare `rebound libraries {preset}` with your client, and override them \
+             in \"library\".",
             count(names.len() as u64, "value"),
             names.join(", "),
             preset = preset.name,
@@ -179,8 +179,8 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
         let fix =
             preset(&format!("{name}-sentinel")).map_or("sentinel-aware", |preset| preset.name);
         format!(
-            "The clients {} use the preset \"{name}\", which never asks the Sentinels for the \
-             primary. If your application does, set \"policy\": \"{fix}\".",
+            "The clients {} use the library \"{name}\", which never asks the Sentinels for the \
+             primary. If your application does, set \"library\": \"{fix}\".",
             join_names(&groups)
         )
     })
@@ -269,7 +269,7 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
 
         let warning = format!(
             "Version {version} is simulated as {simulated}, so differences between them are not \
-             modelled. Name \"{simulated}\" to confirm; `rebound behaviours` lists all versions."
+             modelled. Name \"{simulated}\" to confirm; `rebound versions` lists all versions."
         );
         warnings.push(warning);
     }

@@ -105,7 +105,7 @@ impl<'a> SeedRetest<'a> {
             None => shell_word(&format!("{kept},{}", tested.name)).to_string(),
         };
         format!(
-            "rebound compare {} --seeds 0..100 --behaviours {both}",
+            "rebound compare {} --seeds 0..100 --versions {both}",
             plan.arguments()
         )
     }

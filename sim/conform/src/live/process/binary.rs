@@ -61,8 +61,8 @@ impl ServerBinary {
         let Some(behaviour) = behaviour else {
             let known: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
             return Err(LiveError::new(format!(
-                "server {shown}: the model has no behaviour for version {label}; there are {}; \
-                 --behaviour NAME compares it with one of them anyway",
+                "server {shown}: the model has no version {label}; there are {}; \
+                 --version NAME compares it with one of them anyway",
                 known.join(", ")
             )));
         };

@@ -155,7 +155,8 @@ fn resolve_policy(
         let names: Vec<&str> = PRESETS.iter().map(|preset| preset.name).collect();
         return Err(FieldError::new(
             path,
-            no_such("policy", "policies", &choice.preset, &names),
+            no_such("library", "libraries", &choice.preset, &names)
+                + "; `rebound libraries` lists them",
         ));
     };
     let policy: Policy = check::with_changes(path, &preset.policy(), &choice.overrides)?;
@@ -164,7 +165,7 @@ fn resolve_policy(
     if policy.sentinel.is_some() && !names.has_sentinels() {
         bail!(
             path,
-            "\"{}\" needs Sentinels, but there are none: expected another policy, or \"sentinel\": {{}} in the scenario",
+            "\"{}\" needs Sentinels, but there are none: expected another library, or \"sentinel\": {{}} in the scenario",
             choice.preset
         );
     }
@@ -206,7 +207,7 @@ fn check_policy_mode(path: &str, preset: &str, policy: &Policy, cluster: bool) -
             )
         }
         (true, false) => format!(
-            "\"{preset}\" is for clusters, but these servers are not one: expected another policy, or \"cluster\": {{}} in the scenario"
+            "\"{preset}\" is for clusters, but these servers are not one: expected another library, or \"cluster\": {{}} in the scenario"
         ),
     };
     Err(FieldError::new(path, message))

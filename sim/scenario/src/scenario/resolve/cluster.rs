@@ -114,7 +114,7 @@ pub(super) fn check_no_failover(
             let section = own.map_or("config".to_owned(), |_| format!("nodes[{index}].config"));
             bail!(
                 format!("{section}.{key}"),
-                "\"if-empty\" is new in 9.2, but {} runs {}: expected true, false, or \"behaviour\": \"9.2\"",
+                "\"if-empty\" is new in 9.2, but {} runs {}: expected true, false, or \"version\": \"9.2\"",
                 quoted(&node.name),
                 behaviour.name
             );

@@ -62,7 +62,7 @@ pub(crate) fn server_expectations(written: &[ExpectationSpec]) -> Result<Vec<Ser
         if expected.behaviours.is_some() {
             bail!(
                 path,
-                "both \"behaviours\" and \"servers\": write an entry for each"
+                "both \"versions\" and \"servers\": write an entry for each"
             );
         }
         let Some(reason) = expected
@@ -154,7 +154,7 @@ fn resolve_behaviours(
     if written.is_empty() {
         bail!(
             format!("{path}.behaviours"),
-            "an empty list: expected at least one behaviour"
+            "an empty list: expected at least one version"
         );
     }
 
@@ -174,7 +174,7 @@ fn duplicate_error(path: String, behaviour: &Behaviour) -> FieldError {
     FieldError::new(
         path,
         format!(
-            "a second expectation for \"{}\": expected one per behaviour",
+            "a second expectation for \"{}\": expected one per version",
             behaviour.name
         ),
     )

@@ -177,7 +177,7 @@ impl<'s> ScenarioNameTable<'s> {
                 }
                 Some(_) => Err(FieldError::new(
                     path,
-                    "the policy does not use Sentinel: expected a node, or a policy such as \"sentinel-aware\"",
+                    "the library does not use Sentinel: expected a node, or a library such as \"sentinel-aware\"",
                 )),
             }
         })

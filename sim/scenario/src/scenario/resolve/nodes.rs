@@ -272,15 +272,15 @@ pub(super) fn node_behaviour(path: String, name: &BehaviourName) -> Result<&'sta
     if behaviour.remedies.has(Remedy::ExpireDownReports) {
         bail!(
             path,
-            "\"expire-down-reports\" is a Sentinel rule: expected it in the scenario's behaviour"
+            "\"expire-down-reports\" is a Sentinel rule: expected it in the scenario's version"
         );
     }
     match behaviour.client_guard {
         RedirectLoopGuard::AsLibrary => Ok(behaviour),
         RedirectLoopGuard::Everywhere => Err(FieldError::new(
             path,
-            "\"bounce-guard\" is a client rule: expected it in the scenario's behaviour, or in \
-             a client's policy",
+            "\"bounce-guard\" is a client rule: expected it in the scenario's version, or in \
+             a client's library",
         )),
     }
 }

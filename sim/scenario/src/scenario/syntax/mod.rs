@@ -3,6 +3,7 @@
 mod encoding;
 mod json;
 mod manifest;
+pub(super) mod to_yaml;
 mod yaml;
 
 use std::path::Path;

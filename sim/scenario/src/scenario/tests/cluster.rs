@@ -371,7 +371,7 @@ fn clients_that_do_not_fit_a_cluster() {
         "/clients",
         group(json!({"name": "app", "policy": {"preset": "warm-cluster", "scope": "client"}})),
         "clients[0]",
-        &["policy.scope"],
+        &["library.scope"],
     );
 }
 
@@ -423,7 +423,7 @@ fn a_policy_that_contradicts_itself_is_a_mistake() {
     );
     let error = parse_value(&document).expect_err("a new connection moves the whole client");
     assert_eq!(error.path, "clients[0]");
-    assert!(error.to_string().contains("policy.scope"), "{error}");
+    assert!(error.to_string().contains("library.scope"), "{error}");
 }
 
 #[test]

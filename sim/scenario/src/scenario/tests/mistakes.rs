@@ -45,7 +45,7 @@ fn names_that_do_not_exist() {
     check_mistakes(
         r#"
         /nam | 1 | nam | unknown field "nam" & nearest: "name"
-        /behaviour | "8.0.0-rc11" | behaviour | no behaviour & nearest: "8.0.0-rc1"
+        /behaviour | "8.0.0-rc11" | behaviour | no version & nearest: "8.0.0-rc1"
         /nodes/1/replica_off | "old" | nodes[1].replica_off | nearest: "replica_of"
         /nodes/1/replica_of | "odl" | nodes[1].replica_of | no node "odl" (nearest: "old"; nodes are "old", "new")
         /behaviour | "8.0.1+target-hold" | behaviour | no remedy "target-hold" & nearest: "target-holds"
@@ -61,7 +61,7 @@ fn names_that_do_not_exist() {
         /nodes/1/hostname | "db" | nodes[1].hostname | only cluster nodes announce a hostname
         /timeline/- | {"at": "1s", "do": {"point": {"name": "db", "to": "new"}}} | timeline[0].do.point.name | no name "db"
         /clients/0/start | ["old", "app"] | clients[0].start[1] | no node "app"
-        /clients/0/policy | "valkey_goo" | clients[0].policy | no policy & nearest: "valkey-go"
+        /clients/0/policy | "valkey_goo" | clients[0].policy | no library & nearest: "valkey-go"
         /clients/0/policy | {"preset": "warm", "max_redirect": 5} | clients[0].policy.max_redirect | nearest: "max_redirects"
         /clients/0/policy | {"preset": "warm", "redirect_delay": {"hig": "1s"}} | clients[0].policy.redirect_delay.hig | nearest: "high"
         /clients/0/policy | {"preset": "warm", "on_readonly": {"retri": {"attempts": 1}}} | clients[0].policy.on_readonly | unknown value "retri" & nearest: "retry"
@@ -78,7 +78,7 @@ fn names_that_do_not_exist() {
         /checks | {"bouce": {}} | checks.bouce | nearest: "bounce"
         /expect/- | {"verdict": "flagged", "findings": ["bounces"]} | expect[0].findings[0] | nearest: "bounce"
         /expect/- | {"verdict": "flaged"} | expect[0].verdict | nearest: "flagged"
-        /expect/- | {"verdict": "clean", "behaviours": ["8.3.9"]} | expect[0].behaviours[0] | no behaviour "8.3.9"
+        /expect/- | {"verdict": "clean", "behaviours": ["8.3.9"]} | expect[0].behaviours[0] | no version "8.3.9"
         /tie_break | "fifi" | tie_break | nearest: "fifo"
         /network/tcp | {"rto": "1s"} | network.tcp.rto | unknown field "rto" & rto_min
         "#,
@@ -319,7 +319,7 @@ fn invalid_sentinel_settings_are_rejected() {
     let group = json!({"name": "more", "start": "sentinel/1"});
     let error = beside_sentinel(json!({}), "/clients/-", group);
     assert!(
-        error.contains("the policy does not use Sentinel"),
+        error.contains("the library does not use Sentinel"),
         "{error}"
     );
     let path = json!({"from": "sentinal", "to": "old"});

@@ -187,7 +187,7 @@ impl Behaviour {
     pub fn options(&self) -> String {
         match self.binaries() {
             Some(binaries) => binaries.options(),
-            None => format!("--behaviour {}", shell_word(self.name)),
+            None => format!("--version {}", shell_word(self.name)),
         }
     }
 }

@@ -240,59 +240,59 @@ fn describe_error(name: &str, error: &BehaviourNameError) -> String {
     match error {
         BehaviourNameError::Unknown(part) => {
             let names: Vec<&str> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
-            let mut problem = no_such("behaviour", "behaviours", part, &names);
+            let mut problem = no_such("version", "versions", part, &names);
             if part != name {
-                problem = format!("behaviour {quoted_name}: {problem} before the remedies");
+                problem = format!("version {quoted_name}: {problem} before the remedies");
             }
             // The message omits a long list of names.
-            problem + "; `rebound behaviours` lists them"
+            problem + "; `rebound versions` lists them"
         }
         BehaviourNameError::UnknownRemedy(part) => {
             let names: Vec<&str> = Remedy::ALL.into_iter().map(Remedy::name).collect();
             let problem = no_such("remedy", "remedies", part, &names);
-            format!("behaviour {quoted_name}: {problem}")
+            format!("version {quoted_name}: {problem}")
         }
         BehaviourNameError::UnknownDefect(part) => {
-            format!("behaviour {quoted_name}: {}", no_such_defect(part))
+            format!("version {quoted_name}: {}", no_such_defect(part))
         }
         BehaviourNameError::Twice(remedy) => {
             let remedy = remedy.name();
             format!(
-                "behaviour {quoted_name} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
+                "version {quoted_name} names \"{remedy}\" twice (or its name already includes it): {suggestion}"
             )
         }
         BehaviourNameError::Contradiction(first, second) => format!(
-            "behaviour {quoted_name}: \"{}\" and \"{}\" both change {}: {suggestion}",
+            "version {quoted_name}: \"{}\" and \"{}\" both change {}: {suggestion}",
             first.name(),
             second.name(),
             first.axis().description()
         ),
         BehaviourNameError::InBase(remedy, base) => format!(
-            "behaviour {quoted_name}: {} includes \"{}\": {suggestion}",
+            "version {quoted_name}: {} includes \"{}\": {suggestion}",
             base.name(),
             remedy.name()
         ),
         BehaviourNameError::ContradictsBase(remedy, included, base) => format!(
-            "behaviour {quoted_name}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
+            "version {quoted_name}: \"{}\" and \"{}\", which {} includes, both change {}: {suggestion}",
             remedy.name(),
             included.name(),
             base.name(),
             remedy.axis().description()
         ),
         BehaviourNameError::NeedsCapa(remedy, base) => format!(
-            "behaviour {quoted_name}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
+            "version {quoted_name}: \"{}\" changes redirects, but {} has no CLIENT CAPA redirect: \
              {suggestion}",
             remedy.name(),
             base.name()
         ),
         BehaviourNameError::NeedsRefusals(remedy, base) => format!(
-            "behaviour {quoted_name}: \"{}\" needs vote refusals, which {} does not send \
+            "version {quoted_name}: \"{}\" needs vote refusals, which {} does not send \
              (FAILOVER_AUTH_NACK, 9.2): {suggestion}",
             remedy.name(),
             base.name()
         ),
         BehaviourNameError::NeedsMigrations(remedy, base) => format!(
-            "behaviour {quoted_name}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
+            "version {quoted_name}: \"{}\" needs CLUSTER MIGRATESLOTS, which {} does not have: \
              {suggestion}",
             remedy.name(),
             base.name()
@@ -504,7 +504,7 @@ mod tests {
     #[test]
     fn each_mistake_says_what_is_valid_instead() {
         for (name, parts) in [
-            ("8.0.1b", &["no behaviour \"8.0.1b\"", "\"8.0.1\""][..]),
+            ("8.0.1b", &["no version \"8.0.1b\"", "\"8.0.1\""][..]),
             ("8.0.1c+target-holds", &["before the remedies", "\"8.0.1\""]),
             (
                 "8.0.1+target-hold",

@@ -1,0 +1,105 @@
+//! Logs that are given in place of a scenario or a configuration file.
+
+use crate::program::Lab;
+
+const CLIENT_LOG: &str = "\
+Error: Too many Cluster redirections. Last error: ReplyError: MOVED 42 10.0.0.2:6379
+    at handleError (index.js:1:1)
+";
+const SENTINEL_LOG: &str = "\
+1:X 03 Mar 2026 10:05:05.000 # +sdown master prod 10.0.0.1 6379
+1:X 03 Mar 2026 10:05:06.000 # -failover-abort-no-good-slave master prod 10.0.0.1 6379
+1:X 03 Mar 2026 10:05:09.000 # +tilt #tilt mode entered
+";
+const SERVER_LOG: &str =
+    "7:S 03 Mar 2026 10:05:16.000 # Currently unable to failover: Failover attempt expired.\n";
+const JSON_LOG: &str = r#"{"name": "web", "msg": "Socket closed unexpectedly"}
+{"name": "web", "msg": "retrying"}
+"#;
+
+/// Runs a command that must refuse a log, and returns the anchors of the entries that it names.
+fn entries(lab: &Lab, line: &str) -> Vec<String> {
+    let ended = lab.shell(line);
+    assert_eq!(ended.code, 2, "{line}: {}", ended.stderr);
+    assert!(
+        ended.stderr.contains("looks like a log"),
+        "{line}: {}",
+        ended.stderr
+    );
+
+    let lines = ended.stderr.lines();
+    lines
+        .filter_map(|line| line.trim().strip_prefix("docs/symptoms.md#"))
+        .map(str::to_owned)
+        .collect()
+}
+
+#[test]
+fn a_log_leads_to_the_entries_of_its_messages() {
+    let lab = Lab::empty();
+    for (file, log, expected) in [
+        ("errors.txt", CLIENT_LOG, &["too-many-redirects"][..]),
+        ("sentinel.log", SENTINEL_LOG, &["no-good-replica", "tilt"]),
+        ("server.log.1", SERVER_LOG, &["unable-to-fail-over"]),
+        ("web.log", JSON_LOG, &["connection-closed-or-refused"]),
+        (
+            "pasted",
+            "READONLY You can't write against a read only replica.",
+            &["readonly"],
+        ),
+        ("quiet", "1:M 03 Mar 2026 10:00:00.100 * Ready\n", &[]),
+    ] {
+        lab.write(file, log);
+        assert_eq!(entries(&lab, &format!("rebound drill {file}")), expected);
+    }
+}
+
+#[test]
+fn a_huge_log_is_searched_from_its_end() {
+    let lab = Lab::empty();
+    let filler = format!("{}\n", "x".repeat(1023)).repeat(9 << 10);
+    lab.write("app.log", &(filler + CLIENT_LOG));
+
+    let error = lab.run(&["merge", "app.log"]).stderr;
+    assert!(error.contains("Only its last 8 MiB"), "{error}");
+    assert!(error.contains("#too-many-redirects"), "{error}");
+}
+
+#[test]
+fn any_command_recognises_a_log() {
+    let lab = Lab::empty();
+    lab.write("app.log", CLIENT_LOG);
+    for command in [
+        "",
+        "init",
+        "run",
+        "sweep",
+        "compare",
+        "replay",
+        "report",
+        "check",
+        "check-history",
+        "merge",
+        "run canary",
+        "drill - <",
+        "run - <",
+    ] {
+        let line = format!("rebound {command} app.log");
+        assert_eq!(entries(&lab, &line), ["too-many-redirects"], "{line}");
+    }
+}
+
+#[test]
+fn a_faulty_input_that_quotes_a_message_is_no_log() {
+    let lab = Lab::empty();
+    for (command, file, text) in [
+        ("run", "s.yaml", "# TTL exhausted\nname: s\nnodes: 5\n"),
+        ("drill", "valkey.conf", "# TTL exhausted\nrepl-timeout x\n"),
+        ("run", "jepsen.log", "3 :invoke :read nil\n"),
+    ] {
+        lab.write(file, text);
+        let ended = lab.run(&[command, file]);
+        assert_eq!(ended.code, 2, "{file}");
+        assert!(!ended.stderr.contains("like a log"), "{}", ended.stderr);
+    }
+}

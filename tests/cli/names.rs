@@ -1,0 +1,138 @@
+//! The names that users meet in errors, in lists and in the YAML that Rebound writes.
+
+use std::path::Path;
+
+use rebound_sim::scenario::{load, parse, to_yaml};
+use serde_json::{Value, json};
+
+use crate::program::Lab;
+
+const RETIRED_FIELDS: [&str; 5] = [
+    "behaviour",
+    "behaviours",
+    "policy",
+    "loss_ppm",
+    "chance_ppm",
+];
+
+#[test]
+fn errors_name_only_the_documented_fields() {
+    let lab = Lab::empty();
+    for (field, options, expected) in [
+        ("network: {los: 2%}", "", "nearest: \"loss\""),
+        (
+            "clients: [{name: c, polcy: warm}]",
+            "",
+            "nearest: \"library\"",
+        ),
+        ("clients: [{name: c, library: x}]", "", "no library \"x\""),
+        (
+            "clients: [{name: c}]",
+            "--set library=x",
+            "clients[0].library",
+        ),
+        ("expect: [{version: [9.1]}]", "", "nearest: \"versions\""),
+        ("", "--set version=x", "version: no version \"x\""),
+        (
+            "timeline: [{at: 1s, do: {loss: {from: a, to: a}}}]",
+            "",
+            "missing field \"loss\"",
+        ),
+    ] {
+        lab.write(
+            "s.yaml",
+            &format!("name: s\nnodes: [{{name: a}}]\n{field}\n"),
+        );
+        let error = lab.shell(&format!("rebound run s.yaml {options}")).stderr;
+
+        assert!(error.contains(expected), "{error}");
+        assert!(
+            !RETIRED_FIELDS.iter().any(|name| error.contains(name)),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn lists_are_short_and_a_name_gives_the_details() {
+    let lab = Lab::empty();
+    for (command, name, detail) in [
+        ("versions", "9.1", "A command passes these gates"),
+        ("versions", "target-holds", "Cures: "),
+        ("libraries", "ioredis-cluster", "max_redirects"),
+    ] {
+        let list = lab.run(&[command]).stdout;
+        assert!(list.lines().count() <= 45 && list.contains(name), "{list}");
+        assert!(lab.run(&[command, name]).stdout.contains(detail), "{name}");
+    }
+}
+
+#[test]
+fn the_starter_is_the_scenario_of_the_readme() {
+    let lab = Lab::empty();
+    let (_, rest) = include_str!("../../README.md")
+        .split_once("file=failover.yaml\n")
+        .unwrap();
+    let shown = parse(rest.split("```").next().unwrap(), "failover.yaml").unwrap();
+
+    assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 0);
+    assert_eq!(load(&lab.path("s.yaml")).unwrap().written, shown.written);
+
+    let edited = lab.read("s.yaml").replace("50", "5");
+    lab.write("s.yaml", &edited);
+    assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 2);
+    assert_eq!(lab.read("s.yaml"), edited);
+    assert_eq!(lab.run(&["init", "-o", "s.yaml", "--force"]).code, 0);
+}
+
+#[test]
+fn the_extension_selects_the_format_of_a_scenario() {
+    for command in [
+        "init --mode cluster --no-variations --force",
+        "scenarios handover-lossy",
+        "shrink blocked-clients",
+    ] {
+        let lab = Lab::empty();
+        // A command may replace its own earlier output in either format.
+        for file in ["s.json", "s.yml", "s.yml"] {
+            let ended = lab.shell(&format!("rebound {command} -o {file}"));
+            assert_eq!(ended.code, 0, "{command}: {}", ended.stderr);
+        }
+
+        let written = |file| load(&lab.path(file)).unwrap().written;
+        assert!(lab.read("s.json").starts_with('{'), "{command}");
+        assert!(lab.read("s.yml").contains("\nversion: "), "{command}");
+        assert_eq!(written("s.yml"), written("s.json"), "{command}");
+    }
+}
+
+#[test]
+fn every_built_in_scenario_means_the_same_in_yaml() {
+    let (_, list) = Lab::empty().json(&["scenarios"]);
+    for entry in list["scenarios"].as_array().unwrap() {
+        let file = format!("scenarios/{}.json", entry["name"].as_str().unwrap());
+        let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
+        let yaml = to_yaml(&std::fs::read_to_string(&path).unwrap()).unwrap();
+
+        let converted = parse(&yaml, "s.yaml").expect(&yaml);
+        assert_eq!(converted.written, load(&path).unwrap().written, "{yaml}");
+        for name in RETIRED_FIELDS {
+            let key = format!("{name}:");
+            assert!(
+                !yaml.split([' ', '\n', '{']).any(|word| word == key),
+                "{yaml}"
+            );
+        }
+    }
+}
+
+#[test]
+fn text_stays_text_in_yaml() {
+    for text in [
+        "", "no", "null", "8.10", "1e3", "a: b", "a #b", "*a", "a, b]", "a\n\"b\"", "é ",
+    ] {
+        let document = json!({"description": text, "names": [text]});
+        let yaml = to_yaml(&document.to_string()).unwrap();
+        assert_eq!(serde_saphyr::from_str::<Value>(&yaml).unwrap(), document);
+    }
+}
