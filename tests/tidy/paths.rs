@@ -12,7 +12,6 @@ const DEVELOPER_PAGES: &[&str] = &[
     "docs/development/real-server-design.md",
     "docs/development/testing.md",
     "docs/development/architecture.md",
-    "docs/appendix/determinism.md",
     "docs/explanation/performance.md",
 ];
 

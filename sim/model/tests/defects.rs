@@ -240,18 +240,3 @@ fn no_defect_is_forgotten() {
     listed.sort_unstable();
     assert_eq!(listed, InjectedDefect::ALL);
 }
-
-/// The table of `docs/appendix/defects.md`.
-#[test]
-fn the_page_lists_each_defect() {
-    let row =
-        |defect: InjectedDefect| format!("| `{}` | {} |\n", defect.name(), defect.description());
-    let table: String = InjectedDefect::ALL.into_iter().map(row).collect();
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/appendix/defects.md");
-    let page = std::fs::read_to_string(page).expect("docs/appendix/defects.md can be read");
-    let is_there = page.contains(&table);
-    assert!(
-        is_there,
-        "docs/appendix/defects.md lacks these rows:\n{table}"
-    );
-}

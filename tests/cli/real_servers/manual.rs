@@ -53,7 +53,7 @@ fn page_rehearse_a_failover() {
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn page_check_against_real_servers() {
-    check_page("docs/appendix/conformance.md");
+    check_page("docs/explanation/fidelity.md");
 }
 
 #[test]

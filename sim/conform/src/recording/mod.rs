@@ -5,9 +5,12 @@
 //! - `A`, `B`, … are servers.
 //! - `PA`, `PB`, … are the proxies in front of them. Everything but a client connects to a server
 //!   through its proxy.
-//! - Any other name is a client.
+//! - `busA`, `busB`, … or `bus*` are the proxies of the cluster bus, and `s1`, … are Sentinels.
+//! - Any other name is a client. It starts with `c` (declared `CLIENT CAPA redirect`), `r` (also
+//!   `READONLY`), `p` (neither) or `n` (sends one command).
 //!
-//! See `docs/appendix/recording-format.md`.
+//! The first line is `meta`, and one line is `end`. Lines may be up to 50 ms out of order, and a
+//! recording may last an hour. Unknown fields are ignored.
 
 pub(crate) mod compaction;
 pub(crate) mod error;

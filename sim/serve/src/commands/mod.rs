@@ -1,5 +1,8 @@
 //! The handlers of real clients' commands, run once the checks of `processCommand` pass. Each is
 //! named after its command, and gives the replies of Valkey 8.0.1 unless it says otherwise.
+//!
+//! Unlike in Valkey, every write adds about 30 bytes to the replication offset, and the operator's
+//! keys are invisible. Inline requests follow the quoting rules from before 9.0.
 
 mod cluster;
 mod connection;

@@ -1,7 +1,7 @@
 //! Warnings that a run on the model uses something that the model ignores or is known to get wrong.
 //!
-//! Each entry stands for rows that can change a verdict, of "Known differences" in
-//! `docs/appendix/conformance.md` or of the simplifications in `docs/appendix/server-model.md`.
+//! Each entry is a difference that can change a verdict. `docs/appendix/server-model.md` has the
+//! main ones.
 
 use itertools::Itertools;
 use rebound_engine::{Duration, Time};

@@ -1,5 +1,5 @@
 //! Compaction of a recording, so that it is small enough for a repository and keeps all that a
-//! comparison reads. `docs/appendix/recording-format.md` lists the rules.
+//! comparison reads.
 //!
 //! Lines are kept or dropped, never changed.
 

@@ -6,8 +6,6 @@ use std::path::Path;
 
 use serde::Deserialize;
 
-const SOURCE_ONLY: &str = "S";
-
 /// The evidence for one rule.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
@@ -25,20 +23,10 @@ pub struct Confirmed {
 }
 
 impl Confirmed {
-    /// Returns the letters for the Evidence column: recordings, live, tests, or only the source.
-    fn evidence(&self) -> String {
-        let kinds = [
-            ('R', !self.recordings.is_empty() || self.not_kept.is_some()),
-            ('L', !self.live.is_empty()),
-            ('T', !self.tests.is_empty()),
-        ];
-        let present = kinds.into_iter().filter(|(_, exists)| *exists);
-        let letters: String = present.map(|(letter, _)| letter).collect();
-        if letters.is_empty() {
-            SOURCE_ONLY.to_owned()
-        } else {
-            letters
-        }
+    /// Returns whether anything but Valkey's source confirms the rule.
+    fn has_evidence(&self) -> bool {
+        let is_recorded = !self.recordings.is_empty() || self.not_kept.is_some();
+        is_recorded || !self.live.is_empty() || !self.tests.is_empty()
     }
 }
 
@@ -128,25 +116,9 @@ pub fn read(text: &str) -> BTreeMap<String, Confirmed> {
 
 /// Returns the problems in the evidence: names that do not exist, and rules with neither evidence
 /// nor a reason for its absence.
-pub fn mistakes(
-    rules: &[super::rules::Rule],
-    confirmed: &BTreeMap<String, Confirmed>,
-    known: &ExistingEvidence,
-) -> Vec<String> {
+pub fn mistakes(confirmed: &BTreeMap<String, Confirmed>, known: &ExistingEvidence) -> Vec<String> {
     let mut mistakes = Vec::new();
-    for rule in rules {
-        match confirmed.get(&rule.text).map(Confirmed::evidence) {
-            None => mistakes.push(format!("confirmed.json lacks {:?}", rule.text)),
-            Some(evidence) if evidence != rule.evidence => {
-                mistakes.push(format!("{:?}: the evidence is {evidence}", rule.text));
-            }
-            Some(_) => {}
-        }
-    }
     for (rule, by) in confirmed {
-        if !rules.iter().any(|r| r.text == *rule) {
-            mistakes.push(format!("the page has no rule {rule:?}"));
-        }
         let named = [
             ("test", &by.tests, &known.tests),
             ("recording", &by.recordings, &known.recordings),
@@ -157,7 +129,7 @@ pub fn mistakes(
                 mistakes.push(format!("{rule:?}: there is no {what} {name:?}"));
             }
         }
-        if by.evidence() == SOURCE_ONLY && by.source_only.is_none() {
+        if !by.has_evidence() && by.source_only.is_none() {
             mistakes.push(format!(
                 "{rule:?}: nothing confirms it, and \"source_only\" does not say why"
             ));

@@ -1,7 +1,6 @@
 //! Checks that the documentation claims no more evidence for the model than exists.
 
 mod confirmed;
-mod rules;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
@@ -11,7 +10,6 @@ use rebound_conform::ModelAgreement;
 
 use confirmed::ExistingEvidence;
 
-const MODEL_PAGE: &str = "docs/appendix/server-model.md";
 const REPORT: &str = "reports/recordings.md";
 
 /// Renders the report, with a row for each script and a column for each server.
@@ -64,18 +62,13 @@ pub fn assert_report_is_current(agreements: &[ModelAgreement]) {
 }
 
 #[test]
-fn each_documented_rule_has_the_evidence_it_claims() {
+fn each_rule_has_the_evidence_it_claims() {
     let package = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let page = std::fs::read_to_string(package.join("../..").join(MODEL_PAGE)).expect(MODEL_PAGE);
     let confirmed = confirmed::read(include_str!("confirmed.json"));
-    let mistakes = confirmed::mistakes(
-        &rules::of(&page),
-        &confirmed,
-        &ExistingEvidence::found(package),
-    );
+    let mistakes = confirmed::mistakes(&confirmed, &ExistingEvidence::found(package));
     assert!(
         mistakes.is_empty(),
-        "{MODEL_PAGE} and confirmed.json disagree:\n{}",
+        "confirmed.json has mistakes:\n{}",
         mistakes.join("\n")
     );
 }

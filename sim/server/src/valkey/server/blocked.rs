@@ -1,5 +1,9 @@
 //! Blocked clients (`blocked.c`): `BLPOP`, `XREAD`, `WAIT`, postponed commands, `CLIENT UNBLOCK`,
 //! and the effect of a role change on them.
+//!
+//! The model has one key for each `BLPOP`, and one stream without groups for each `XREAD`, whose
+//! woken client skips the gates. `CLIENT UNBLOCK … ERROR` drops a postponed command, which Redis
+//! 6.2 and 7.0 still run.
 
 use super::client::BlockingOperation;
 use super::execute::blocking_deadline;

@@ -362,7 +362,8 @@ impl Server {
         self.disk.file = ReplicaOfLine::Initial;
     }
 
-    /// Generates the node's next replication ID.
+    /// Generates the node's next replication ID (`changeReplicationId`, 8.0.1). IDs are numbered,
+    /// not random.
     pub(super) fn new_replid(&mut self) -> ReplId {
         self.replid_count += 1;
         ReplId::new(self.node, self.replid_count)

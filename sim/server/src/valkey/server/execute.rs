@@ -510,7 +510,8 @@ impl Server {
         Reply::Int(receivers)
     }
 
-    /// Delivers a message to the local subscribers, and returns their number.
+    /// Delivers a message to the local subscribers, and returns their number
+    /// (`pubsubPublishMessage`, 8.0.1). Subscriptions survive changes of role.
     pub(super) fn publish(
         &mut self,
         channel: u32,

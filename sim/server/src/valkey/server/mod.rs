@@ -2,6 +2,9 @@
 //!
 //! A turn is the work of Valkey's main thread between two sleeps: readable connections, then due
 //! timers, then `beforeSleep`. The submodules follow Valkey's source files and functions.
+//!
+//! That order is the one of `aeMain` (8.0.1). The model reads input in the order of arrival, and
+//! socket by socket only after a `pause`. It has no fast expiry and no `dynamic-hz`.
 
 mod backlog;
 mod blocked;

@@ -1,5 +1,7 @@
 //! The replica's side of replication: changes of primary, the handshake, and the incoming stream
 //! (`replicationSetPrimary`, `syncWithPrimary`, `replicaTryPartialResynchronization`).
+//!
+//! Reading a reply never blocks here, whereas half a line stalls a real server for up to 5 s.
 
 use super::blocked::RoleChange;
 use super::download::HeaderWait;

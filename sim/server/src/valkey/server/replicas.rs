@@ -1,4 +1,7 @@
 //! The primary's side of replication: the replicas and their offsets.
+//!
+//! Unlike Valkey, the model does not time out a replica while its snapshot is being sent, and does
+//! not recount the good replicas when it loses one. `repl-backlog-ttl` is fixed.
 
 use super::output_buffers::OutputBufferUsage;
 use super::{ConnSlot, Effect, EventLoopTurn, Server};

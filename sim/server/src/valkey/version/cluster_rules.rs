@@ -1,6 +1,10 @@
 //! Version differences in cluster mode, as data.
 //!
 //! Most of them are in `cluster_legacy.c`. Each field names its pull request or its source.
+//!
+//! Some releases differ from their modelled version. Valkey 8.0.3 and 8.0.4 drop the stale packets
+//! of a demoted primary, and 8.1.0 does not. 9.1.0 crashes with a node timeout below 30 ms, but the
+//! model follows 9.1.2. Redis 7.2 counts the failure reports of primaries without slots.
 
 /// The delay between the failure of a primary and its replica's request for votes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

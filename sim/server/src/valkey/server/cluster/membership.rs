@@ -216,6 +216,8 @@ impl Cluster {
         Ok(Reply::Ok)
     }
 
+    /// Removes a node, and bans it (`clusterBlacklistAddNode`, 8.0.1). In the model, its replicas
+    /// count as empty primaries until they report.
     fn forget(&mut self, peer: NodeId, until: u32, turn: &mut EventLoopTurn<'_>) {
         self.blacklist.retain(|entry| entry.node != peer);
         self.blacklist.push(BlacklistEntry { node: peer, until });

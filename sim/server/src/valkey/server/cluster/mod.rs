@@ -3,6 +3,10 @@
 //! [`Cluster`] cannot borrow the server that owns it. It reads a copy of the replication state, and
 //! queues changes such as a new primary in `actions`. The server applies those before it does
 //! anything else.
+//!
+//! The bus has no buffer limits and no accept limit (PR 2009). Saving `nodes.conf` takes no time,
+//! whereas real saves widen the window for epoch collisions. `cluster-message-gossip-perc` is fixed
+//! at 10, and `cluster-allow-pubsubshard-when-down` is always on.
 
 mod commands;
 mod cron;

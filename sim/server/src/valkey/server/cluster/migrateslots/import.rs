@@ -1,5 +1,9 @@
 //! The target's side of a slot migration, from `CLUSTER SYNCSLOTS ESTABLISH` until it owns the
 //! slots or has deleted the imported keys.
+//!
+//! A promoted replica deletes an unfinished import (`clusterCleanSlotImportsOnPromotion`, 9.0).
+//! Unlike Valkey, the target counts incoming keys in `DBSIZE`, `KEYS` and `SCAN`, and imports while
+//! it is paused. Valkey issue 4545 is not modelled.
 
 use super::{MigratingSlotsOwner, MigrationJob, MigrationJobSide};
 use crate::valkey::server::cluster::Cluster;
