@@ -35,7 +35,7 @@ pub enum Severity {
 
 /// The manual's explanation of each check, under a third-level heading.
 const CHECKS_PAGE: &str = include_str!("../../../docs/checks/README.md");
-/// The exact rule and the causes of each check, under a second-level heading.
+/// The causes and the limits of each check, under a second-level heading.
 const RULES_PAGE: &str = include_str!("../../../docs/appendix/check-rules.md");
 
 impl CiRule {
