@@ -82,7 +82,7 @@ jobs:
           command: sweep
           scenario: scenarios/handover-slow.json
           # Keep the quotes: YAML reads 9.0 as the number 9.
-          behaviour: "8.0.1"
+          server-version: "8.0.1"
           seeds: 0..100000
           max-time: 30m
           junit: reports/sweep.xml

@@ -1,6 +1,6 @@
 # A cluster for `FAILOVER moved-name`: the nodes of each shard announce one host name.
 name: shard-names
-behaviour: "9.1"
+version: "9.1"
 cluster: {}
 nodes:
   - {name: a, hostname: shard-1}
