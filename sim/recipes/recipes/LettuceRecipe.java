@@ -13,9 +13,15 @@
 //   new connection after a RedisReadOnlyException, or end each failover with
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
-// Limit (timeout, subscriber): No option makes Lettuce leave a frozen server promptly,
-//   because its host still answers, and a command timeout keeps the connection. Kill the
-//   frozen process. Or lower that timeout from 60 s, and reconnect when it expires.
+// Limit (dns, standalone, sentinel, timeout, subscriber): No option makes Lettuce leave a
+//   frozen server promptly, because its host still answers, and a command timeout keeps the
+//   connection. Kill the frozen process. Or lower that timeout from 60 s, and reconnect
+//   when it expires.
+//   Fails: frozen-primary
+// Limit (cluster, timeout, topology, subscriber): No option makes Lettuce leave a frozen
+//   node before its next periodic refresh. Kill the frozen process. Or lower the command
+//   timeout from 60 s, and call refreshPartitionsAsync() on the RedisClusterClient when it
+//   expires.
 //   Fails: frozen-primary
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
 //   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to

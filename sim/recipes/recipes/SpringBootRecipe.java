@@ -13,9 +13,15 @@
 //   the factory's resetConnection() after a READONLY error, or end each failover with
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
-// Limit (timeout, subscriber): No setting makes Lettuce leave a frozen server promptly:
-//   even spring.data.redis.timeout keeps the connection. Kill the frozen process. Or lower
-//   that timeout from 60 s, and call the factory's resetConnection() when it expires.
+// Limit (dns, standalone, sentinel, timeout, subscriber): No setting makes Lettuce leave a
+//   frozen server promptly: even spring.data.redis.timeout keeps the connection. Kill the
+//   frozen process. Or lower that timeout from 60 s, and call the factory's
+//   resetConnection() when it expires.
+//   Fails: frozen-primary
+// Limit (cluster, timeout, topology, subscriber): No setting makes Lettuce leave a frozen
+//   node before its next periodic refresh. Kill the frozen process. Or lower the command
+//   timeout from 60 s, and call refreshPartitionsAsync() on the factory's
+//   getNativeClient(), a RedisClusterClient, when it expires.
 //   Fails: frozen-primary
 // Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
 //   connection by the command timeout of 60 s. Lower that if all your calls are shorter.

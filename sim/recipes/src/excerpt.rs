@@ -139,12 +139,15 @@ impl FittedRecipe {
     pub fn upgrade(&self) -> Option<String> {
         let installed = self.usage.version?;
         let needed = self.needed_version().filter(|needed| installed < *needed)?;
-        let client = self.client_name();
+        let mut advice = format!("Upgrade {} to {needed} or later first", self.client_name());
+        if self.is_of_framework() {
+            // A framework can pin the version of its client.
+            advice += &format!(", with a {} that allows it", self.name());
+        }
 
         if self.usage.predates(self.recipe.header.requires) {
             return Some(format!(
-                "Upgrade {client} to {needed} or later first. Its version reads {installed}, with \
-                 which the recipe does not work."
+                "{advice}. Its version reads {installed}, with which the recipe does not work."
             ));
         }
 
@@ -156,8 +159,8 @@ impl FittedRecipe {
             .unique()
             .join(" and ");
         Some(format!(
-            "Upgrade {client} to {needed} or later first, and test again. Its version reads \
-             {installed}, which lacks or mishandles {lacking}."
+            "{advice}, and test again. Its version reads {installed}, which lacks or mishandles \
+             {lacking}."
         ))
     }
 
@@ -182,7 +185,8 @@ impl FittedRecipe {
         } else {
             format!(
                 "If a framework builds the client, they must reach each of its {client} \
-                 connections. If it does not pass them on, give it a client or a pool of your own."
+                 connections. If it does not pass them on, give it a client or a pool of your own. \
+                 A worker that exits on an error also needs a supervisor."
             )
         };
 

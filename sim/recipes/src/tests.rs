@@ -250,3 +250,17 @@ fn a_subscriber_gets_no_timeout_that_would_end_a_quiet_subscription() {
         );
     }
 }
+
+#[test]
+fn a_subscriber_on_the_pool_of_django_redis_keeps_its_quiet_subscription() {
+    let mut program = usage("dns", &[Timeout, DeadConnection]);
+    program.subscribes = true;
+
+    for (version, has_timeout) in [("6.4.0", false), ("8.1.0", true)] {
+        let files = ["/env/site-packages/django_redis/pool.py"];
+        let recipes = detect(&[("redis-py", version)], &files, "").recipes(&program);
+
+        let text = recipes[0].excerpt().unwrap().text;
+        assert_eq!(text.contains("SOCKET_TIMEOUT"), has_timeout, "{text}");
+    }
+}

@@ -64,6 +64,11 @@ fn a_long_blocking_call_is_told_to_block_for_less() {
     let text = output(&lab(), &command, 1);
     assert_in_order(&text, &["405 s", "TCP_KEEPIDLE"]);
     assert!(!text.contains("already has its timeouts"), "{text}");
+
+    // The shorter call then gets a timeout that cures the program.
+    let text = advice("library=redis-py block=2 read=405 connect=5", 1);
+    assert_in_order(&text, &["READ_TIMEOUT_SECONDS = 7"]);
+    advice("library=redis-py block=2 read=7 connect=5", 0);
 }
 
 #[test]

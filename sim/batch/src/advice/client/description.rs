@@ -27,8 +27,8 @@ impl ProgramRemedy {
         let mut causes: BTreeSet<RecipeTag> = parts
             .into_iter()
             .flat_map(|(_, tags)| tags)
+            .chain(self.related_causes())
             .copied()
-            .chain(self.related_cause())
             .collect();
 
         // A JVM that leaves its server would dial the cached address of that server next.
@@ -138,7 +138,7 @@ fn point_to_options(recipe: &FittedRecipe) -> Option<String> {
 fn describe_untested(change: &SuggestedScenarioChange) -> String {
     let how = match &change.behaviour {
         Some(release) => {
-            format!("with `--behaviour {release}`, or with that release as `--server`")
+            format!("with `--version {release}`, or with that release as `--server`")
         }
         None => "after the change".to_owned(),
     };

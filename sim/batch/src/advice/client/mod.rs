@@ -72,6 +72,7 @@ impl ClientAdviser<'_> {
         if is_about_time {
             remedies = self.of_delays();
         } else if reason.kind() == ReasonKind::StoppedEarly
+            && timeouts::has_overdue_wait(&self.stalls(), &self.profile.usage)
             && let Some(missing) = self.missing_timeouts()
         {
             // A thread that waits for good also stops its work, while the others are served.

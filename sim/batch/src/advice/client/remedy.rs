@@ -62,8 +62,8 @@ impl ProgramRemedy {
         )
     }
 
-    /// Returns a cause whose options are printed with it, although no sentence asks for them.
-    pub(super) fn related_cause(&self) -> Option<RecipeTag> {
+    /// Returns the causes whose options are printed with it, although no sentence asks for them.
+    pub(super) fn related_causes(&self) -> &'static [RecipeTag] {
         let waits_for_reply = matches!(
             self,
             Self::ShortenBlock
@@ -71,13 +71,15 @@ impl ProgramRemedy {
                 | Self::SetTimeouts(MissingTimeouts { read: true, .. })
         );
 
-        if waits_for_reply {
-            Some(RecipeTag::DeadConnection)
+        if matches!(self, Self::SetTimeouts(missing) if missing.doubts_connect()) {
+            &[RecipeTag::DeadConnection, RecipeTag::Connect]
+        } else if waits_for_reply {
+            &[RecipeTag::DeadConnection]
         } else if *self == Self::Diagnosed(ClientRemedy::RestartConsumer) {
             // The consumer may also have stopped because its library gave up.
-            Some(RecipeTag::Reconnect)
+            &[RecipeTag::Reconnect]
         } else {
-            None
+            &[]
         }
     }
 
@@ -180,10 +182,10 @@ fn timeouts(missing: MissingTimeouts, usage: &RecipeUse) -> Vec<GeneralRemedy> {
             "Give up a connection attempt within {connect} s.",
             &[RecipeTag::Connect],
         ));
-    } else if missing.may_lack_connect && !missing.is_read_exhausted {
+    } else if missing.doubts_connect() {
         parts.push((
             "The run does not show whether the client also has a connect timeout.",
-            &[RecipeTag::Connect],
+            &[],
         ));
     }
 

@@ -64,6 +64,11 @@ fn evidence(
 }
 
 impl MissingTimeouts {
+    /// Returns whether a connect timeout is advised only because no run shows one.
+    pub(super) fn doubts_connect(self) -> bool {
+        self.may_lack_connect && !self.is_read_exhausted
+    }
+
     /// Returns `None` unless one of the stalls of an outage lacked a timeout.
     pub(super) fn find(stalls: &[&ConnectionStall], usage: &RecipeUse) -> Option<MissingTimeouts> {
         let read_timeout = usage.read_timeout();
@@ -95,6 +100,13 @@ impl MissingTimeouts {
             ..MissingTimeouts::default()
         })
     }
+}
+
+/// Returns whether the advised timeout would have ended one of the stalls. Work that stops after a
+/// shorter wait has another cause, such as an uncaught error.
+pub(super) fn has_overdue_wait(stalls: &[&ConnectionStall], usage: &RecipeUse) -> bool {
+    let limit = usage.read_timeout() + TOLERANCE;
+    stalls.iter().any(|stall| stall.length() > limit)
 }
 
 /// Returns the settings that a run shows the program to have.
@@ -175,6 +187,15 @@ mod tests {
             find(&[&abandoned(Reply, 1), &abandoned(Sentinel, 20)]),
             Some(only_sentinel)
         );
+    }
+
+    #[test]
+    fn only_a_wait_beyond_the_advised_timeout_explains_stopped_work() {
+        let usage = RecipeUse::default();
+        let [brief, long] = [1, 20].map(|seconds| abandoned(Reply, seconds));
+
+        assert!(!has_overdue_wait(&[&brief], &usage));
+        assert!(has_overdue_wait(&[&brief, &long], &usage));
     }
 
     #[test]
