@@ -2,10 +2,13 @@
 
     python3 benches/init_cost.py REBOUND
 
-It prints the processor time until the first risk, the last risk and the end. It needs Linux.
+It prints the processor time until a terminal shows the first risk and the last one, and until the
+end. It needs Linux.
 """
 
+import contextlib
 import os
+import pty
 import re
 import subprocess
 import sys
@@ -32,14 +35,29 @@ def processor_seconds(pid: int) -> float:
     return sum(int(ticks) for ticks in fields[11:15]) / os.sysconf("SC_CLK_TCK")
 
 
+def shows_risk(output: bytes, number: int) -> bool:
+    """A title follows a line break, the padding of a progress line, or an escape sequence."""
+    return re.search(rb"(?:\n|  |\[\d*[A-Za-z])%d\. [A-Z]" % number, output) is not None
+
+
 def measure(command: list[str], folder: str) -> tuple[list[float], float]:
     """Returns the processor seconds until each risk, and those of the whole command."""
-    until_risks = []
-    with subprocess.Popen(command, cwd=folder, stdout=subprocess.PIPE, text=True) as process:
-        assert process.stdout
-        for line in process.stdout:
-            if re.match(r"\d+\. ", line):
-                until_risks.append(processor_seconds(process.pid))
+    until_risks: list[float] = []
+    screen, terminal = pty.openpty()
+    environment = os.environ | {"TERM": "xterm"}
+
+    with subprocess.Popen(
+        command, cwd=folder, env=environment, stdout=terminal, stderr=terminal
+    ) as process:
+        os.close(terminal)
+        shown = b""
+        # The read fails once the command has closed its terminal.
+        with contextlib.suppress(OSError):
+            while chunk := os.read(screen, 65536):
+                shown += chunk
+                while shows_risk(shown, len(until_risks) + 1):
+                    until_risks.append(processor_seconds(process.pid))
+        os.close(screen)
         total = processor_seconds(process.pid)
 
     if not until_risks or process.returncode not in (0, 1, 3):

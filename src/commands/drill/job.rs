@@ -202,6 +202,12 @@ impl DrillJob<'_> {
         report.drills = drills;
         print_now(&report.opening_text(out), out)?;
 
+        // A fix takes seconds to find, so a terminal shows the later risks meanwhile.
+        let titles: Vec<String> = (1..)
+            .zip(&report.risks)
+            .map(|(number, risk)| format!("{number}. {}", risk.title))
+            .collect();
+
         let mut search = None;
         for (number, risk) in (1..).zip(&mut report.risks) {
             print_now(&text::risk(number, risk, out), out)?;
@@ -210,7 +216,8 @@ impl DrillJob<'_> {
             }
 
             let search = search.get_or_insert_with(|| RemedySearch::new(rehearsal, &report.drills));
-            let advice = out.with_spinner("trying changes", || search.treat(risk));
+            let advice =
+                out.with_preview("trying changes", &titles[number..], || search.treat(risk));
             ended = advice.map(|advice| report.advice.extend(advice));
             print_now(&text::fix(risk), out)?;
         }
