@@ -110,6 +110,9 @@ pub struct ImportUnknown {
     pub settings_of: BTreeSet<bool>,
     #[serde(skip)]
     pub scope: UnknownScope,
+    /// True if a process reads a file that is not among the inputs.
+    #[serde(skip)]
+    pub is_missing_file: bool,
 }
 
 /// Everything that the user is told besides the scenario. Pods share files, so entries repeat.
@@ -318,6 +321,7 @@ impl ImportNotes {
             script: None,
             scope,
             settings_of: self.settings_of.clone(),
+            is_missing_file: false,
         });
     }
 
@@ -334,6 +338,15 @@ impl ImportNotes {
         }
     }
 
+    /// Notes that a container reads a file which is not among the inputs.
+    pub(crate) fn missing_file(&mut self, place: &InputPlace, message: String) {
+        let index = self.unknowns.len();
+        self.unknown_in_script_at("start", place, message);
+        if let Some(added) = self.unknowns.get_mut(index) {
+            added.is_missing_file = true;
+        }
+    }
+
     /// Like [`Self::unknown_in_script_at`], for a text that has no place. A repeated text is dropped.
     pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
         if self.mark_reported(&text) {
@@ -347,6 +360,7 @@ impl ImportNotes {
             script: Some(script),
             scope: UnknownScope::All,
             settings_of: self.settings_of.clone(),
+            is_missing_file: false,
         });
     }
 

@@ -84,6 +84,17 @@ impl InitReport {
                 count(unknowns, "unknown")
             ));
         }
+        if self
+            .notes
+            .unknowns
+            .iter()
+            .any(|unknown| unknown.is_missing_file)
+        {
+            lines.push(
+                "A configuration file was not read, so the figures use defaults in its place."
+                    .to_owned(),
+            );
+        }
         lines
     }
 }

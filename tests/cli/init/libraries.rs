@@ -53,7 +53,7 @@ fn an_uncovered_client_is_an_unknown_until_the_user_chooses_a_preset() {
         let drill = format!("nodes clients --drill planned-failover --max-outage 10s {QUICK}");
 
         let (code, report) = table(&lab, &drill);
-        let unknown = format!("No preset covers {library} {version}");
+        let unknown = format!("No model covers {library} {version}");
         assert_eq!(code, 3, "{report}");
         assert!(report.to_string().contains(&unknown), "{report}");
 

@@ -345,7 +345,7 @@ fn a_mistake_is_named_with_its_place_or_its_fix() {
         ("short", "short:3: expected a line of CLUSTER NODES"),
         ("nodes sentinel", "both a cluster and Sentinels"),
         ("sentinel --service prd", "nearest: \"prod\""),
-        ("sentinel --client hiredis", "no preset for a sentinel"),
+        ("sentinel --client hiredis", "not modelled for a sentinel"),
         ("valkey --drill rolling-upgrade", "pass --from"),
         ("valkey --out valkey --force", "is also an input"),
     ] {

@@ -49,6 +49,7 @@ fn a_directive_applies_where_haproxy_applies_it() {
             "only_primary",
             json!(false),
         ),
+        ("bind :6379", "bind :6379 name db tfo", "fall", json!(3)),
     ] {
         let scenario = scenario(old, new);
         assert_eq!(
@@ -67,7 +68,7 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
         ("inter 2s", "weight 0", 7),
         ("mode tcp", "mode http", 3),
         ("mode tcp", "maxconn 10", 1),
-        ("bind :6379", "bind :6379 accept-proxy", 2),
+        ("bind :6379", "bind :6379 name db accept-proxy", 2),
         ("inter 2s", "init-addr none", 7),
         ("mode tcp", "timeout server 30", 3),
         ("mode tcp", "timeout client 5s", 1),

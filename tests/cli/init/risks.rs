@@ -392,3 +392,99 @@ fn the_longest_drill_has_a_sparse_load() {
     assert_eq!(report["scenario"]["clients"][0]["count"], 1);
     assert!(report["drills"][0]["figures"]["outage_ns"].as_u64() > Some(200 * SECOND));
 }
+
+#[test]
+fn servers_at_a_loopback_address_are_lost_together() {
+    let lab = lab();
+    lab.write("local", &lab.read("prod").replace("10.0.0.1", "127.0.0.1"));
+    let line = "local aof --drill host-loss --seeds 1 --no-advice";
+
+    let (code, text) = drill(&lab, line);
+    assert_eq!(code, 1, "{text}");
+    assert_in_order(&text, &["one host", "stops the service"]);
+
+    let (code, text) = drill(&lab, &format!("{line} --placement separate-hosts"));
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn a_proxy_before_two_primaries_is_the_first_risk() {
+    let lab = lab();
+    lab.write(
+        "proxy.cfg",
+        "listen db\n  bind :6379\n  server a a:6379 check\n  server b b:6379 check\n",
+    );
+
+    for (arguments, is_split) in [("", true), ("--replicaof a 6379", false)] {
+        lab.write(
+            "pair.yml",
+            &format!(
+                "services:\n  a:\n    image: valkey/valkey:9.1\n  b:\n    \
+                 image: valkey/valkey:9.1\n    command: valkey-server {arguments}\n"
+            ),
+        );
+        let report = report(
+            &lab,
+            "pair.yml proxy.cfg --drill primary-crash --seeds 1 --no-advice",
+        );
+
+        let cause = report["risks"][0]["why"].to_string();
+        assert_eq!(cause.contains("both primaries"), is_split, "{cause}");
+    }
+}
+
+#[test]
+fn a_missing_volume_is_a_risk_without_a_real_server_but_never_a_pass() {
+    let lab = lab();
+    lab.write(
+        "bare.yaml",
+        "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: db}\n\
+         spec: {template: {spec: {containers: [{name: db, image: 'valkey/valkey:9.1'}]}}}\n",
+    );
+    let line = "bare.yaml --drill quick-restart --seeds 1";
+
+    let (code, text) = drill(&lab, line);
+    assert_eq!(code, 1, "{text}");
+    assert_in_order(
+        &text,
+        &["erases all data", "persistent volume", "only estimates"],
+    );
+
+    let (code, text) = drill(&lab, &format!("{line} --max-outage 1h"));
+    assert_eq!(code, 3, "{text}");
+}
+
+#[test]
+#[ignore = "slow: runs every drill with each remedy"]
+fn a_change_gets_no_credit_for_a_drill_that_it_does_not_alter() {
+    let report = report(
+        &lab(),
+        "prod aof --placement one-host --drill host-loss,planned-failover --seeds 1",
+    );
+
+    let advice = report["advice"].as_array().unwrap();
+    let of_loss = advice
+        .iter()
+        .find(|advice| advice["drill"] == "host-loss" && advice["worst"] == "loss");
+    assert_eq!(
+        of_loss.unwrap()["remedy"]["with"],
+        "the processes on separate hosts"
+    );
+}
+
+#[test]
+fn a_file_that_was_not_read_is_named_above_the_figures() {
+    let lab = lab();
+    lab.write(
+        "one.yml",
+        "services:\n  db:\n    image: valkey/valkey:9.1\n    \
+         command: valkey-server /etc/db.conf\n    volumes: ['../db.conf:/etc/db.conf']\n",
+    );
+    let line = "--drill quick-restart --seeds 1 --no-advice";
+
+    let (_, text) = drill(&lab, &format!("one.yml {line}"));
+    assert_in_order(&text, &["was not read", "lost writes", "../db.conf"]);
+
+    let (_, text) = drill(&lab, &format!("one.yml aof {line}"));
+    assert!(!text.contains("was not read"), "{text}");
+}

@@ -110,6 +110,8 @@ impl DrillChange {
     /// Returns whether it acts on a cause of the `symptoms`. Any other gain would be luck.
     pub fn addresses(&self, symptoms: &HarmSymptoms) -> bool {
         match self {
+            // It is no candidate against a loss, but it does leave a replica that has the writes.
+            DrillChange::Server(ServerChange::Topology(TopologyChange::SeparateHosts)) => true,
             DrillChange::Server(change) => change.addresses(symptoms),
             DrillChange::Client(_) => !symptoms.loses_in_restart,
         }

@@ -90,8 +90,7 @@ impl DrillExperiment<'_> {
         let AdviceTarget { kind, harm, .. } = self.target;
         let safety = self.safety;
 
-        // A disaster is a loss of old data, or an outage that lasts until a repair.
-        let mut findings = SafetyFindings::new(kind.is_disaster(harm.measured));
+        let mut findings = SafetyFindings::new(kind, harm.measured);
         safety.run(self.runs, &safety.as_assumed, changes, &mut findings)?;
         let extremes = safety.extremes_for(self.runs, changes);
         safety.run(self.runs, &extremes, changes, &mut findings)?;

@@ -85,7 +85,7 @@ pub struct DrillRemedy {
     harm: DrillHarm,
     /// The values of `--set` that are part of those changes.
     set: Vec<String>,
-    /// The drills that get worse, without losing more data.
+    /// The drills that get worse.
     costs: Vec<RemedyCost>,
     /// The same under a light load, such as at the extremes of assumptions, as sentences.
     costs_at_extremes: Vec<String>,

@@ -123,29 +123,34 @@ impl<'a> AdviceRuns<'a> {
         Ok(row.and_then(|row| row.harm()))
     }
 
+    /// Returns the drill with exactly these changes in each of its positions, if it can run. A position
+    /// is one way for the drill to meet the deployment, such as which pod is the primary.
+    fn positions(&self, drill: FailoverKind, all: &[DrillChange]) -> Option<Vec<(usize, Trial)>> {
+        let variations = self.variations(drill, all);
+        let mut positions = Vec::new();
+        for (position, trial) in self.rehearsal.positions(drill, &variations) {
+            if trial.obstacle().is_some() {
+                return None;
+            }
+            positions.push((position, edit(drill, trial, all)?));
+        }
+        (!positions.is_empty()).then_some(positions)
+    }
+
+    /// Identifies the scenarios of a drill with exactly these changes.
+    pub fn hashes(&self, drill: FailoverKind, all: &[DrillChange]) -> Option<Vec<u128>> {
+        Some(hashes(&self.positions(drill, all)?))
+    }
+
     /// Returns the row of a drill with exactly these changes, if each of its runs is complete.
     pub fn row_with_only(
         &self,
         drill: FailoverKind,
         all: &[DrillChange],
     ) -> Result<Option<Arc<DrillOutcome>>, Error> {
-        // A position is one way for the drill to meet the deployment, such as which pod is primary.
-        let mut positions = Vec::new();
-        for (position, trial) in self
-            .rehearsal
-            .positions(drill, &self.variations(drill, all))
-        {
-            if trial.obstacle().is_some() {
-                return Ok(None);
-            }
-            let Some(trial) = edit(drill, trial, all) else {
-                return Ok(None);
-            };
-            positions.push((position, trial));
-        }
-        if positions.is_empty() {
+        let Some(positions) = self.positions(drill, all) else {
             return Ok(None);
-        }
+        };
 
         remember(&self.rows, hashes(&positions), || {
             match DrillOutcome::measure(drill, &positions, &self.rehearsal.settings) {

@@ -4,14 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
 use rebound_batch::Error;
-use rebound_batch::advice::rule::{only_delays, worsens};
+use rebound_batch::advice::rule::{HarmKind, only_delays, worsens};
 use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
 use super::change::DrillChange;
 use super::runs::{AdviceRuns, ScreeningCase};
-use crate::harm::DrillHarm;
+use crate::harm::{DrillHarm, SECOND};
 use crate::sensitivity::MAX_NODES;
 
 /// A change shifts all timing, so a result is worse only if this many unchanged runs all beat it.
@@ -39,9 +39,11 @@ pub struct SafetyFindings {
     pub objection: Option<RemedyObjection>,
     /// True if the changes cure a disaster, beside which a longer outage that ends is no real price.
     pub may_add_delay: bool,
+    /// True if the changes are meant to prevent a loss of old data.
+    saves_old_data: bool,
     /// True if any of the `costs` is a real price, which the reader must weigh.
     pub is_trade_off: bool,
-    /// The runs that get worse without losing more data, with their answers before and after.
+    /// The runs that get worse at an acceptable price, with their answers before and after.
     pub costs: Vec<(ScreeningCase, [DrillHarm; 2])>,
     pub untried_drills: BTreeSet<&'static str>,
     pub untried_assumptions: BTreeSet<&'static str>,
@@ -55,11 +57,20 @@ enum CaseSafety {
 }
 
 impl SafetyFindings {
-    pub fn new(may_add_delay: bool) -> SafetyFindings {
+    /// Begins the checks of changes against one `kind` of a drill's `harm`.
+    pub fn new(kind: HarmKind, harm: FailoverFigures) -> SafetyFindings {
         SafetyFindings {
-            may_add_delay,
+            may_add_delay: kind.is_disaster(harm),
+            saves_old_data: kind == HarmKind::Loss && harm.loses_old_data,
             ..SafetyFindings::default()
         }
+    }
+
+    /// Returns whether a new loss is a trade-off instead of an objection. To withhold the AOF for the
+    /// writes of under a second would leave all data at risk.
+    fn tolerates_loss(&self, after: DrillHarm) -> bool {
+        let is_brief = after.lost_span_ns.is_some_and(|span| span < SECOND);
+        self.saves_old_data && is_brief && !after.measured.loses_old_data && after.outage().ends()
     }
 
     fn add(&mut self, case: &ScreeningCase, result: CaseSafety, changes: &[DrillChange]) {
@@ -77,7 +88,7 @@ impl SafetyFindings {
             CaseSafety::Worse(answers) => {
                 let [before, after] = answers.map(|harm| harm.measured);
                 let figures = DrillChange::figures(changes, before, after);
-                if figures.withholds() {
+                if figures.withholds() && !self.tolerates_loss(answers[1]) {
                     self.objection = Some(RemedyObjection::Withheld(case.clone(), answers));
                     return;
                 }
@@ -252,4 +263,32 @@ fn check(
         before = before.worst(harm);
     }
     Ok(CaseSafety::Safe)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn loss(span_ns: u64, loses_old_data: bool) -> DrillHarm {
+        let mut harm = DrillHarm::from(FailoverFigures {
+            lost_writes: Some(3),
+            loses_old_data,
+            write_outage: Some(OutageLength::Ns(0)),
+            read_outage: Some(OutageLength::Ns(0)),
+            ..FailoverFigures::default()
+        });
+        harm.lost_span_ns = Some(span_ns);
+        harm
+    }
+
+    #[test]
+    fn only_old_data_is_worth_a_brief_loss_in_another_drill() {
+        let of_old = SafetyFindings::new(HarmKind::Loss, loss(60 * SECOND, true).measured);
+        assert!(of_old.tolerates_loss(loss(SECOND / 2, false)));
+        assert!(!of_old.tolerates_loss(loss(SECOND / 2, true)));
+        assert!(!of_old.tolerates_loss(loss(2 * SECOND, false)));
+
+        let of_recent = SafetyFindings::new(HarmKind::Loss, loss(9 * SECOND, false).measured);
+        assert!(!of_recent.tolerates_loss(loss(SECOND / 2, false)));
+    }
 }

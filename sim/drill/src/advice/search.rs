@@ -164,17 +164,21 @@ impl<'a> RemedySearch<'a> {
         effect: ChangeEffect,
     ) -> Result<Option<DrillRemedy>, Error> {
         let symptoms = symptoms(target);
+        let drill = target.row.failover;
         let mut count = 0;
 
         for remedy in &self.remedies {
-            let own = &self.runs.earlier[count..count + remedy.changes.len()];
-            count += own.len();
-            if !own.iter().any(|change| change.addresses(&symptoms)) {
+            let so_far = &self.runs.earlier[..count + remedy.changes.len()];
+            let (before, own) = so_far.split_at(count);
+            count = so_far.len();
+
+            // A change that leaves the drill as it was must not get the credit of an earlier one.
+            let alters_drill = self.runs.hashes(drill, before) != self.runs.hashes(drill, so_far);
+            if !alters_drill || !own.iter().any(|change| change.addresses(&symptoms)) {
                 continue;
             }
 
-            let so_far = &self.runs.earlier[..count];
-            if let Some(row) = self.runs.row_with_only(target.row.failover, so_far)?
+            if let Some(row) = self.runs.row_with_only(drill, so_far)?
                 && let Some(harm) = row.harm()
                 && target.effect_of(so_far, harm) >= effect
             {

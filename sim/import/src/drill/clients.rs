@@ -123,7 +123,7 @@ fn infer_preset(
 ) -> Result<&'static ClientLibraryPreset, String> {
     let uncovered = |stand_in: &str| {
         format!(
-            "No preset covers {library} in {mode} mode, so the drill uses {stand_in}. Choose a preset \
+            "No model covers {library} in {mode} mode, so the drill uses {stand_in}. Choose a library \
              with --client, or run your program with `rebound test`."
         )
     };
@@ -143,7 +143,7 @@ fn infer_preset(
 
     match coverage {
         VersionCoverage::Covered => notes.assume(format!(
-            "{library} has its default settings, as in the preset {} (--client).",
+            "{library} has its default settings, as in the modelled {} (--client).",
             preset.name
         )),
         VersionCoverage::Unreported => notes.assume(format!(
@@ -159,7 +159,7 @@ fn infer_preset(
 fn note_limits(preset: &ClientLibraryPreset, notes: &mut ImportNotes) {
     if preset.lacks_comparison() {
         notes.assume(format!(
-            "The preset {} follows its library's source, but was never compared with the running library.",
+            "The modelled {} follows its library's source, but was never compared with the running library.",
             preset.name
         ));
     }
@@ -349,7 +349,7 @@ fn preset_for(library: &str, mode: DeploymentMode) -> Result<&'static ClientLibr
         .map(|preset| preset.name.trim_end_matches(&suffix))
         .collect();
     Err(format!(
-        "--client: {} has no preset for a {mode} deployment{}; `rebound policies` lists them",
+        "--client: {} is not modelled for a {mode} deployment{}; `rebound libraries` lists those that are",
         quoted(library),
         hint("libraries", library, &libraries)
     ))

@@ -284,7 +284,7 @@ impl InitInputs {
                 && let Some(InputLine { place, text }) = &facts.missing_file
             {
                 notes.about_settings([is_sentinel], |notes| {
-                    notes.unknown_in_script_at("start", place, text.clone())
+                    notes.missing_file(place, text.clone())
                 });
             }
 

@@ -100,8 +100,7 @@ impl ProxySettings {
             }
             ["timeout", kind, _] if is_listed(kind, HARMLESS_TIMEOUTS) => {}
             ["timeout", kind, value] => self.set_timeout(kind, value).ok_or(keyword)?,
-            ["bind", _, ref flags @ ..] if flags.iter().all(|flag| is_listed(flag, "tfo v4v6")) => {
-            }
+            ["bind", _, ref flags @ ..] if are_harmless_on_bind(flags) => {}
             ["retries", count] => self.retries = Some(count.parse().or(Err(keyword))?),
             ["maxconn", count] => self.connection_limits.push(count.parse().or(Err(keyword))?),
             ["balance", method] if is_listed(method, "first leastconn roundrobin static-rr") => {
@@ -209,4 +208,13 @@ impl ProxySettings {
         }
         (server, result)
     }
+}
+
+/// Returns whether the options of a `bind` line leave every client able to connect as usual.
+fn are_harmless_on_bind(options: &[&str]) -> bool {
+    let mut rest = options;
+    while let ["tfo" | "v4v6", tail @ ..] | ["id" | "name", _, tail @ ..] = rest {
+        rest = tail;
+    }
+    rest.is_empty()
 }
