@@ -86,6 +86,10 @@ pub fn for_log(input: &Path) -> Option<String> {
         // Opening a pipe for a second time could block.
         return None;
     };
+    if text.contains('\0') {
+        return None;
+    }
+
     let (name, content) = if is_piped {
         ("standard input".to_owned(), recognise_text(&text))
     } else {

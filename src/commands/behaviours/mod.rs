@@ -17,7 +17,7 @@ use self::rules::{BehaviourRuleRow, CLUSTER, CLUSTER_NOTES, REDIS, REMEDIED, STA
 use crate::arguments::behaviour_named;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::text::format::{faint, name_with_aliases, wrap};
+use crate::render::text::format::{faint, labelled, name_with_aliases, wrap};
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 use crate::render::text::width;
@@ -195,10 +195,13 @@ fn render_list() -> String {
         )
     };
 
-    let mut remedies = AlignedTable::new(2, [Left, Left]);
-    for remedy in Remedy::ALL {
-        remedies.push([remedy.name(), remedy.summary()]);
-    }
+    let longest_name = Remedy::ALL.iter().map(|remedy| remedy.name().len()).max();
+    // Two columns of indentation, and two after the name.
+    let column = longest_name.unwrap_or(0) + 4;
+    let remedies: String = Remedy::ALL
+        .iter()
+        .map(|remedy| labelled(&format!("  {}", remedy.name()), column, remedy.summary()))
+        .collect();
 
     let usage = "`rebound versions NAME` describes a version or a remedy. --verbose compares the \
                  rules of all versions.";
@@ -210,7 +213,7 @@ fn render_list() -> String {
             "Remedies, which + adds to a version, as in 9.1+target-holds:",
             ""
         ),
-        remedies.render(),
+        remedies,
         wrap(usage, "")
     )
 }
