@@ -2,9 +2,9 @@
 
 #![allow(dead_code, reason = "the guest and the simulator each use a subset")]
 
-use crate::arch::ELF_MACHINE;
+use crate::arch::{ABSENT_ADVICE, ELF_MACHINE};
 use crate::layout::HUGE_PAGE_BYTES;
-use crate::syscall::{MMAP, PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
+use crate::syscall::{EINVAL, MADVISE, MMAP, PR_SET_NO_NEW_PRIVS, PRCTL, SECCOMP, syscall};
 
 pub(crate) const ALLOW: u32 = 0x7fff_0000;
 pub(crate) const TRAP: u32 = 0x0003_0000;
@@ -107,6 +107,20 @@ impl SeccompFilter {
             BpfInstruction(LOAD, 0, 0, length),
             BpfInstruction(JUMP_IF_AT_LEAST, 0, 1, HUGE_PAGE_BYTES as u32),
             BpfInstruction(RETURN, 0, 0, action),
+        ])
+    }
+
+    /// Fails an `madvise` with [`ABSENT_ADVICE`], as a Linux without that feature does.
+    pub(crate) fn refuse_absent_advice(self) -> SeccompFilter {
+        let Some(advice) = ABSENT_ADVICE else {
+            return self;
+        };
+        self.with([
+            BpfInstruction(LOAD, 0, 0, NUMBER),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 3, MADVISE as u32),
+            BpfInstruction(LOAD, 0, 0, FIRST_ARGUMENT + 8 * 2),
+            BpfInstruction(JUMP_IF_EQUAL, 0, 1, advice),
+            BpfInstruction(RETURN, 0, 0, fail_with(EINVAL)),
         ])
     }
 

@@ -118,8 +118,9 @@ impl<'a> PreloadProcessBuilder<'a> {
             ])?;
             detach(&paths[1])?;
             confine(parent)?;
-            let filter =
-                SeccompFilter::new().on(&[sys::SOCKET, sys::IO_URING_SETUP], fail_with(sys::EPERM));
+            let filter = SeccompFilter::new()
+                .refuse_absent_advice()
+                .on(&[sys::SOCKET, sys::IO_URING_SETUP], fail_with(sys::EPERM));
             checked(filter.install(ALLOW))?;
             // SAFETY: The program is a C string, and both arrays are null-terminated lists of them.
             unsafe { execvpe(paths[0].as_ptr(), arguments.as_ptr(), environment.as_ptr()) };

@@ -38,7 +38,7 @@ pub(crate) fn trusted_address() -> u64 {
 
 constants! { i64:
     EPERM = 1, ENOENT = 2, ECHILD = 10, EAGAIN = 11, ENOMEM = 12, EACCES = 13, ENFILE = 23, EMFILE = 24,
-    EFBIG = 27, ENOSPC = 28, ENOSYS = 38, EDQUOT = 122, EFAULT = 14, ENAMETOOLONG = 36,
+    EFBIG = 27, ENOSPC = 28, ENOSYS = 38, EDQUOT = 122, EFAULT = 14, ENAMETOOLONG = 36, EINVAL = 22,
 }
 
 constants! { u64:

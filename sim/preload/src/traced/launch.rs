@@ -61,6 +61,7 @@ pub fn spawn_traced(
         checked(unsafe { syscall(sys::PTRACE, [0]) }).map_err(|_| io::ErrorKind::Unsupported)?;
         // The tracer cannot serve a call until this one has returned, so the `execve` is exempt.
         let filter = SeccompFilter::new()
+            .refuse_absent_advice()
             .on_placed_mapping(TRACE)
             .on(UNTRAPPED_CALLS, ALLOW)
             .on(absent_calls, fail_with(sys::ENOSYS))

@@ -25,6 +25,11 @@ pub const ELF_MACHINE: u16 = 183;
 /// The offset of `data` in `struct epoll_event`.
 pub const EPOLL_DATA_OFFSET: usize = 8;
 
+/// The advice that `madvise` does not know on the simulated machine: `MADV_FREE`. With it, Valkey's
+/// `checkLinuxMadvFreeForkBug` would fork at start-up, and exit because `/proc/self/smaps` is hidden.
+/// Allocators fall back to `MADV_DONTNEED`.
+pub(crate) const ABSENT_ADVICE: Option<u32> = Some(8);
+
 /// Addresses shortly below and at the start of Linux's range for position-independent executables.
 pub(crate) const BELOW_EXECUTABLES: u64 = 0xaaaa_0000_0000;
 pub(crate) const EXECUTABLES: u64 = 0xaaab_0000_0000;

@@ -23,6 +23,9 @@ pub const ELF_MACHINE: u16 = 62;
 /// The offset of `data` in `struct epoll_event`, which is packed.
 pub const EPOLL_DATA_OFFSET: usize = 4;
 
+/// The advice that `madvise` does not know on the simulated machine.
+pub(crate) const ABSENT_ADVICE: Option<u32> = None;
+
 /// Addresses shortly below and at the start of Linux's range for position-independent executables.
 pub(crate) const BELOW_EXECUTABLES: u64 = 0x5500_0000_0000;
 pub(crate) const EXECUTABLES: u64 = 0x5555_0000_0000;
