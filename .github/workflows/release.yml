@@ -12,7 +12,7 @@ jobs:
   build:
     strategy:
       matrix:
-        # Only the first runs real servers and programs. The others have the model.
+        # Linux runs real servers and programs. macOS has only the model.
         runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
@@ -35,10 +35,13 @@ jobs:
       - run: .ci/dist
       - run: tests/system/try_artefacts.sh target/artefacts
       - name: Try a real server, and the image
-        if: ${{ matrix.runner == 'ubuntu-24.04' }}
+        if: ${{ runner.os == 'Linux' }}
         run: |
           tests/system/try_artefacts.sh target/artefacts "$(.ci/servers target/servers --newest)"
           docker run --rm localhost/rebound-valkey rebound run handover-slow --server valkey-server
+      - name: Leave the jar, which is the same everywhere, to one runner
+        if: ${{ matrix.runner == 'ubuntu-24.04-arm' }}
+        run: rm target/artefacts/rebound-junit-*
       - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.runner }}

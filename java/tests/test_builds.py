@@ -142,8 +142,8 @@ def test_a_wait_for_the_fault_is_a_warning_or_on_demand_a_failure(project, capsy
 @pytest.mark.parametrize(
     ("option", "ci", "status", "reason"),
     [
-        ("-DargLine=-Dos.arch=aarch64", "", "skipped", "Linux on aarch64"),
-        ("-DargLine=-Dos.arch=aarch64", "true", "error", "CI is set"),
+        ("-DargLine=-Dos.arch=riscv64", "", "skipped", "Linux on riscv64"),
+        ("-DargLine=-Dos.arch=riscv64", "true", "error", "CI is set"),
         ("-Drebound.executable=./absent", "", "error", "put rebound in PATH"),
         ("-Dsurefire.includeJUnit5Engines=junit-jupiter", "", "error", "includeEngines"),
     ],

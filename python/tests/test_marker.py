@@ -235,11 +235,11 @@ def test_service(rebound, pytestconfig):
 
 
 def test_an_unsupported_platform_skips_except_in_ci(run, pytester, monkeypatch):
-    pytester.makeconftest("import platform\nplatform.machine = lambda: 'aarch64'")
+    pytester.makeconftest("import platform\nplatform.machine = lambda: 'riscv64'")
     source = SURVIVES + "@pytest.mark.skip\n@pytest.mark.rebound\ndef test_skipped(): pass"
     result = run(source)
     result.assert_outcomes(skipped=2)
-    result.stdout.fnmatch_lines(["SKIPPED*needs Linux on x86-64, and this is Linux on aarch64"])
+    result.stdout.fnmatch_lines(["SKIPPED*Linux on x86-64 or Arm, and this is Linux on riscv64"])
 
     monkeypatch.setenv("CI", "true")
     run(source).assert_outcomes(errors=1, skipped=1)

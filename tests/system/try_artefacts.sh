@@ -15,7 +15,7 @@ cd "$scratch"
 mkdir archive empty servers
 python3 -m venv wheel
 PATH=$scratch/wheel/bin pip install --quiet --no-index --find-links "$artefacts" rebound-valkey
-tar -xzf "$artefacts"/rebound-*-*.tar.gz -C archive --strip-components 1
+tar -xzf "$artefacts"/rebound-*-*-*.tar.gz -C archive --strip-components 1
 ls archive/{LICENSE-{APACHE,MIT,THIRD-PARTY},completions/rebound.bash,man/man1/rebound-run.1}
 cmp archive/rebound wheel/bin/rebound
 if [ "$(uname)" = Linux ]; then

@@ -49,9 +49,9 @@ class Simulator:
         return self._simulate(command.for_session(self.config))
 
     def _simulate(self, arguments: list[str]) -> SimulationResult:
-        if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
+        if platform.system() != "Linux" or platform.machine() not in ("x86_64", "aarch64"):
             found = f"{platform.system()} on {platform.machine()}"
-            raise UnsupportedPlatform(f"Rebound needs Linux on x86-64, and this is {found}")
+            raise UnsupportedPlatform(f"Rebound needs Linux on x86-64 or Arm, and this is {found}")
 
         start = time.perf_counter()
         ended = self._execute(arguments, self.environment)

@@ -13,8 +13,8 @@ final class HostPlatform {
     static void requireLinux() {
         String system = System.getProperty("os.name");
         String processor = System.getProperty("os.arch");
-        if (!system.equals("Linux") || !Set.of("amd64", "x86_64").contains(processor)) {
-            throw unsupported("Rebound needs Linux on x86-64 for virtual time, and this is "
+        if (!system.equals("Linux") || !Set.of("amd64", "x86_64", "aarch64").contains(processor)) {
+            throw unsupported("Rebound needs Linux on x86-64 or Arm for virtual time, and this is "
                     + system + " on " + processor + ".");
         }
     }
