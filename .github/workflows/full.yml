@@ -19,7 +19,7 @@ jobs:
         # Steps that need the same build share a job. tests/tidy checks that none is missing, except for
         # `histories`, whose data we may not distribute.
         steps: >-
-          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["dist", "largest_exploration"]' || '[
+          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "largest_exploration"]' || '[
             "slow_tests properties released_programs record_release",
             "docs packages peers artefacts presets runners other_platforms",
             "instructions expectations reports profiles browser shards",
@@ -70,3 +70,30 @@ jobs:
         run: cargo run --locked -- check --seeds-per-scenario 1
       - name: Compare the pinned digests
         run: cargo test --locked --test compat model_version
+
+  # Emulation hides missing cache flushes and memory barriers, so these tests need an Arm processor.
+  arm-hardware:
+    if: ${{ github.event.schedule != '47 2 * * 0' }}
+    runs-on: ubuntu-24.04-arm
+    container: rust:1-bookworm
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 20
+      - name: Prepare the container
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          apt-get update -qq
+          apt-get install -qq -y --no-install-recommends python3-venv
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - name: Test real servers and the test runners
+        run: .ci/run hosted runners
+      - name: Repeat a program of each runtime
+        if: ${{ !cancelled() }}
+        run: .ci/full programs
