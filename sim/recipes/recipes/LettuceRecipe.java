@@ -65,7 +65,8 @@ final class LettuceRecipe {
         // [connect] Gives up on a lost host. This limits only TCP's handshake, not TLS's.
         socket.connectTimeout(Duration.ofSeconds(2));
         // [dead-connection, subscriber, since 6.2.7] Leaves a lost host after 7 s. Add the
-        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64.
+        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
+        // or, on Arm, linux-aarch_64.
         if (EpollProvider.isAvailable()) {
             socket.keepAlive(SocketOptions.KeepAliveOptions.builder().enable().count(3)
                 .idle(Duration.ofSeconds(4)).interval(Duration.ofSeconds(1)).build());

@@ -25,6 +25,10 @@
 //   Fails: frozen-primary
 // Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
 //   connection by the command timeout of 60 s. Lower that if all your calls are shorter.
+// Limit (sentinel, connect): Without a pool, each pipeline and blocking call opens a
+//   connection, and asks the Sentinels in order. While the first one's host is lost, each
+//   such call waits for the connect timeout, and no option changes that order.
+//   Fails: silent-host-and-sentinel
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
 //   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
 //   each healthy node.
@@ -99,7 +103,8 @@ class SpringBootRecipe implements BeanPostProcessor {
         var own = client.getOptions();
         var options = own.mutate();
         // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
-        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64.
+        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
+        // or, on Arm, linux-aarch_64.
         options.socketOptions(withTimeouts(own.getSocketOptions()));
         // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
         options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
@@ -113,7 +118,8 @@ class SpringBootRecipe implements BeanPostProcessor {
         var own = (ClusterClientOptions) client.getOptions();
         var options = own.mutate();
         // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
-        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64.
+        // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
+        // or, on Arm, linux-aarch_64.
         options.socketOptions(withTimeouts(own.getSocketOptions()));
         // [topology] Asks for the slot map after a failure, and by default once a minute.
         var refresh = own.getTopologyRefreshOptions();

@@ -47,6 +47,7 @@ app.conf.broker_channel_error_retry = True
 # --- dns, standalone
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
 # call once. If you set the URL as CELERY_RESULT_BACKEND, add the parameter there.
+# The version is that of redis-py.
 url = str(app.conf.result_backend)
 if url.startswith(("redis://", "rediss://")) and "retry_on_error" not in url:
     separator = "&" if "?" in url else "?"
