@@ -169,8 +169,7 @@ pub fn run(
             Ok(_) => {
                 let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, settings);
                 if settings.command == DrillCommand::Drill
-                    && let Some(outcome) =
-                        estimate::loss_without_volume(drill, &positions[index], run)?
+                    && let Some(outcome) = estimate::loss_without_volume(&positions[index], run)?
                 {
                     return Ok(DrillRow { outcome });
                 }

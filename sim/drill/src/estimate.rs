@@ -2,7 +2,6 @@
 
 use rebound_batch::Error;
 use rebound_import::drill::approximate;
-use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::measure::{Trial, why_real_servers};
 
 use crate::cause::{RestartSource, RiskCause};
@@ -14,13 +13,12 @@ use crate::outcome::DrillOutcome;
 /// A modelled server can lose its data, but keeps its other files. That proves a loss, which would
 /// otherwise be missing from the risks, but never a pass.
 pub(crate) fn loss_without_volume(
-    drill: FailoverKind,
     positions: &[(usize, Trial)],
     measure: impl Fn(&[(usize, Trial)]) -> Result<DrillOutcome, Error>,
 ) -> Result<Option<DrillOutcome>, Error> {
     let mut approximations = Vec::new();
     for (position, trial) in positions {
-        if can_estimate(drill, trial)
+        if can_estimate(trial)
             && let Some(approximation) = approximate(trial)
         {
             approximations.push((*position, approximation));
@@ -46,11 +44,9 @@ pub(crate) fn loss_without_volume(
     Ok(Some(row))
 }
 
-fn can_estimate(drill: FailoverKind, trial: &Trial) -> bool {
+/// A node of a cluster also loses its identity, which changes both the loss and the recovery.
+fn can_estimate(trial: &Trial) -> bool {
     let plan = &trial.plan;
     let lacks_server = trial.behaviour.binaries().is_none() && why_real_servers(plan).is_some();
-
-    // A node of a cluster also loses its identity, so running replicas would not copy it.
-    let has_same_loss = plan.cluster.is_none() || drill == FailoverKind::AllPodsRestart;
-    lacks_server && has_same_loss && RestartSource::of(plan, 0) == RestartSource::NoVolume
+    lacks_server && plan.cluster.is_none() && RestartSource::of(plan, 0) == RestartSource::NoVolume
 }

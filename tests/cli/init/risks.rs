@@ -441,7 +441,7 @@ fn a_missing_volume_is_a_risk_without_a_real_server_but_never_a_pass() {
         "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: db}\n\
          spec: {template: {spec: {containers: [{name: db, image: 'valkey/valkey:9.1'}]}}}\n",
     );
-    let line = "bare.yaml --drill quick-restart --seeds 1";
+    let line = "bare.yaml --mode sentinel --replicas 2 --drill quick-restart --seeds 1";
 
     let (code, text) = drill(&lab, line);
     assert_eq!(code, 1, "{text}");
