@@ -472,7 +472,7 @@ fn the_answer_comes_first_and_fits_a_screen() {
     assert_says(
         &text,
         usize::MAX,
-        &["for 2.32s, from 1.00s.", "The servers own the bounce"],
+        &["for 2.32s, from 1.00s.", "GET #136 (owner: servers)"],
     );
     assert!(!text.contains(" 0 lost") && !text.contains("p99"), "{text}");
     let verbose = lab.run(&["run", SLOW, "--verbose"]).stdout;

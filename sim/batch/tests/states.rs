@@ -148,7 +148,7 @@ fn a_checkpoint_of_another_job_is_refused() {
     );
     refused_with(
         &|options| options.behaviour = Behaviour::named("7.2.7").expect("a name"),
-        "for behaviour",
+        "for version",
     );
     refused_with(
         &|options| options.seeds = seeds("3..9"),

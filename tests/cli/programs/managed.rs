@@ -323,7 +323,7 @@ fn a_command_that_the_service_is_too_old_for_gets_a_warning() {
         let ended = lab.shell(&format!(
             "rebound test --version 9.1 --platform {options} -- python3 -S mover.py"
         ));
-        let text = ended.stdout + &ended.stderr;
+        let text = (ended.stdout + &ended.stderr).replace('\n', " ");
         assert_eq!(text.contains("BLMOVE needs version 6.2"), warns, "{text}");
     }
 }

@@ -136,7 +136,7 @@ def check_foreign_seeds(x86: Machine) -> None:
         scenario = str(shutil.copy(HERE / "short.json", folder))
         check = ["check", scenario, f"--scenarios={folder}"]
         sweep = ["sweep", scenario, "--seeds=0..1", f"--resume={folder}/checkpoint"]
-        for arguments in ([*check, "--bless", "--seed=1"], sweep):
+        for arguments in ([*check, "--keep", "--seed=1"], sweep):
             origin.run([origin.rebound, *arguments, "--server", origin.server], (0,))
 
         for arguments, code in ((check, INCONCLUSIVE), (sweep, USAGE_ERROR)):

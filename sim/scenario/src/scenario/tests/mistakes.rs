@@ -112,7 +112,7 @@ fn values_of_the_wrong_kind() {
         /clients/0/arrive | [] | clients[0].arrive | expected a time such as "100ms"
         /clients/0/arrive | {"from": "0"} | clients[0].arrive | missing field "to"
         /clients/0/start | 0 | clients[0].start | expected a node's name
-        /clients/0/policy | true | clients[0].policy | expected a policy's name
+        /clients/0/policy | true | clients[0].policy | expected a library's name
         /clients/0/policy | {"preset": "warm", "linger": 5} | clients[0].policy.linger | expected a duration as a string
         /clients/0/count | 5000000000 | clients[0].count | a whole number from 1 to 100000
         /timeline/- | {"at": "-1s", "do": {"crash": {"node": "old"}}} | timeline[0].at | negative duration
