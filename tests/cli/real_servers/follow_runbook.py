@@ -192,6 +192,11 @@ class Operator:
         for placeholder, value in values.items():
             if placeholder in text:
                 text = text.replace(placeholder, str(value()))
+
+        if text.startswith("CLUSTER MEET"):
+            setting = ask(current_primary(), "CONFIG GET cluster-port")
+            if setting and setting[1] != "0":
+                text += f" {setting[1]}"
         return text
 
     def processes(self, target):

@@ -234,6 +234,7 @@ fn add_replica(plan: &Plan, site: &ChangeSite) -> Runbook {
     );
 
     if plan.cluster.is_some() {
+        runbook.require("If the primary sets `cluster-port`, append that port to CLUSTER MEET.");
         let join = [
             run("CLUSTER MEET <primary-ip> <primary-port>"),
             await_reply("CLUSTER NODES", &["<primary-id>"]),
