@@ -184,7 +184,7 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
     let mut all = rows.iter().flat_map(examples).collect_vec();
     all.sort_by_key(RiskExample::rank);
 
-    // A drill that stays down because no failover happens shows the same risk, and its cause.
+    // A permanent outage without a promotion already reports the missing failover and its cause.
     if all
         .iter()
         .any(|example| example.kind == RiskKind::NoRecovery && example.row.causes.lacks_failover)

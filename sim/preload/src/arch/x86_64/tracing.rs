@@ -49,7 +49,7 @@ impl Registers {
     /// `NT_X86_XSTATE`
     pub(crate) const EXTENDED_VECTOR_SET: u64 = 0x202;
 
-    /// Returns the number of the system call in progress, which is negative if there is none.
+    /// Returns the number of the current system call, or a negative value outside a system call.
     pub fn call_number(&self) -> i64 {
         self.orig_rax as i64
     }
