@@ -222,9 +222,6 @@ pub fn parse() -> Result<Cli, ExitCode> {
     let cli = match_arguments().and_then(|mut matches| {
         let mut cli = Cli::from_arg_matches(&matches)?;
         (cli.command_name, cli.command_matches) = matches.remove_subcommand().unwrap_or_default();
-        if let CliCommand::Init(arguments) = &mut cli.command {
-            arguments.note_options(&cli.command_matches);
-        }
         if cli.global.json {
             cli.global.format = OutputFormat::Json;
         }

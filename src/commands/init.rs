@@ -2,22 +2,16 @@
 //!
 //! With several drills or a limit, it prints the report of `rebound drill`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use clap::parser::ValueSource;
-use clap::{ArgMatches, Args, Command};
+use clap::Args;
 use rebound_drill::preparation::DrillSelection;
 use rebound_drill::settings::DrillCommand;
-use rebound_sim::scenario::shell_word;
 use rebound_trial::catalogue::FailoverKind;
 
 use super::drill::{DrillJob, RehearsalArguments, drill_parser};
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
-use crate::writer::{self, FileContent, OutputKind};
-
-/// The scenario of the README, with comments.
-const STARTER: &str = include_str!("starter.yaml");
+use crate::output::Output;
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
@@ -26,28 +20,19 @@ pub struct Arguments {
     /// drill` [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
     drill: Option<DrillSelection>,
-    /// Write the scenario to this file. A .yaml file gets YAML, and a starter if there is no other
-    /// argument [default: print JSON, with the report on standard error]
+    /// Write the scenario to this file, as YAML if it is a .yaml file [default: print JSON, with
+    /// the report on standard error]
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
     rehearsal: RehearsalArguments,
-    /// True if no argument describes a deployment or a drill.
-    #[arg(skip)]
-    is_bare: bool,
 }
 
 /// Writes the scenario or runs drills, and reports how each setting was treated.
+///
+/// Without arguments, the scenario is a Sentinel drill in every format. Scripts pass it to
+/// `rebound test`, and their programs connect to its Sentinels.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    // In JSON, the example stays a Sentinel drill, because scripts pass it to `rebound test`.
-    let wants_starter = arguments.is_bare && !out.json_wanted();
-    if wants_starter
-        && let Some(path) = &arguments.out
-        && writer::has_yaml_extension(path)
-    {
-        return write_starter(path, arguments.rehearsal.force, out);
-    }
-
     let selection = arguments.drill().map_err(Failure::usage)?;
     let is_set = matches!(
         selection,
@@ -61,45 +46,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         runs_drills: is_set || arguments.rehearsal.wants_results(),
         scenario_file: arguments.out.as_deref(),
     };
-    let exit = job.run(out)?;
-
-    if wants_starter && !out.quiet() {
-        print_message("for a short scenario to edit, run `rebound init -o failover.yaml`");
-    }
-    Ok(exit)
-}
-
-fn write_starter(path: &Path, may_replace: bool, out: &mut Output) -> Result<Exit, Failure> {
-    if !may_replace && writer::recognise(path) != FileContent::Nothing {
-        return Err(Failure::usage(format!(
-            "{} exists: pass --force to replace it",
-            path.display()
-        )));
-    }
-    writer::write(path, OutputKind::Scenario, STARTER)?;
-
-    if !out.quiet() {
-        let name = path.to_string_lossy();
-        let file = shell_word(&name);
-        out.text(&format!(
-            "Wrote {file}: a planned failover with 50 clients on a lossy network.\n\
-             Find the seeds in which clients bounce:\n  rebound sweep {file} --seeds 0..20\n"
-        ))?;
-    }
-    Ok(Exit::Clean)
+    job.run(out)
 }
 
 impl Arguments {
-    /// Records whether the command line describes a deployment or a drill.
-    pub fn note_options(&mut self, matches: &ArgMatches) {
-        let command = Arguments::augment_args(Command::new("init"));
-        self.is_bare = command
-            .get_arguments()
-            .map(|argument| argument.get_id().as_str())
-            .filter(|id| matches.value_source(id) == Some(ValueSource::CommandLine))
-            .all(|id| matches!(id, "out" | "force"));
-    }
-
     /// Returns the drill that was chosen or implied, if any.
     ///
     /// # Errors

@@ -112,7 +112,7 @@ pub fn write(path: &Path, kind: OutputKind, contents: impl AsRef<[u8]>) -> Resul
     Ok(files::write(path, contents)?)
 }
 
-pub fn has_yaml_extension(path: &Path) -> bool {
+fn has_yaml_extension(path: &Path) -> bool {
     path.extension()
         .is_some_and(|extension| extension == "yaml" || extension == "yml")
 }

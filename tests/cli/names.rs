@@ -68,21 +68,20 @@ fn lists_are_short_and_a_name_gives_the_details() {
 }
 
 #[test]
-fn the_starter_is_the_scenario_of_the_readme() {
+fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     let lab = Lab::empty();
-    let (_, rest) = include_str!("../../README.md")
-        .split_once("file=failover.yaml\n")
-        .unwrap();
-    let shown = parse(rest.split("```").next().unwrap(), "failover.yaml").unwrap();
+    for file in ["s.json", "s.yaml"] {
+        assert_eq!(lab.run(&["init", "-o", file]).code, 0);
+    }
 
-    assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 0);
-    assert_eq!(load(&lab.path("s.yaml")).unwrap().written, shown.written);
+    let written = |file| load(&lab.path(file)).unwrap().written;
+    assert_eq!(written("s.yaml"), written("s.json"));
+    assert!(lab.read("s.yaml").contains("\nsentinel: "));
 
     let edited = lab.read("s.yaml").replace("50", "5");
     lab.write("s.yaml", &edited);
     assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 2);
     assert_eq!(lab.read("s.yaml"), edited);
-    assert_eq!(lab.run(&["init", "-o", "s.yaml", "--force"]).code, 0);
 }
 
 #[test]
