@@ -26,6 +26,7 @@ fn entries(lab: &Lab, line: &str) -> Vec<String> {
         "{line}: {}",
         ended.stderr
     );
+    assert!(!ended.stderr.contains("helm"), "{line}: {}", ended.stderr);
 
     let lines = ended.stderr.lines();
     lines

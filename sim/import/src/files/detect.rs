@@ -176,7 +176,10 @@ fn explain_other_yaml(file: &str, manifest: &Manifest) -> String {
         format!(
             "{file} looks like the values of a Helm chart, which only the chart can interpret: run {helm}"
         )
-    } else {
+    } else if matches!(file.rsplit_once('.'), Some((_, "yaml" | "yml"))) {
         format!("{file} is not recognised: {EXPECTED}. For the values of a Helm chart, run {helm}")
+    } else {
+        // Other text, such as a log, often happens to be valid YAML.
+        format!("{file} is not recognised: {EXPECTED}")
     }
 }
