@@ -134,7 +134,8 @@ impl SettingChange {
             ),
             Self::RebootDownAfter => Runbook::new(
                 "Make the Sentinels fail over a restarted primary that is still loading its dataset.",
-                "A restart of the primary causes a failover even if loading would end soon.",
+                "A restart of the primary causes a failover even if loading would end soon. If \
+                 it ends during that failover, the old primary accepts writes that are then lost.",
             ),
             Self::NodeTimeout { .. } => Runbook::new(
                 "Make the cluster detect a dead primary sooner.",
@@ -150,7 +151,8 @@ impl SettingChange {
             ),
             Self::AnyReplicaAge => Runbook::new(
                 "Let a replica fail over however old its data are.",
-                "A failover can lose more writes.",
+                "A failover can lose more writes. A replica that has restarted empty can be \
+                 elected, which erases the keys of its shard.",
             ),
             Self::MaxClients { .. } => Runbook::new(
                 "Leave room for all clients at each node, beside the connections of other servers.",
