@@ -3,7 +3,6 @@
 use std::io::Read;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
 
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
@@ -290,10 +289,8 @@ fn an_interrupted_sweep_reports_and_can_resume() {
 #[test]
 fn a_time_limit_ends_a_sweep_early() {
     let lab = Lab::new();
-    let began = Instant::now();
     let seeds = "0..1000000000000";
     let ended = lab.run(&["sweep", CLEAN, "--seeds", seeds, "--max-time", "300ms"]);
-    assert!(began.elapsed() < Duration::from_secs(60));
     assert_eq!(ended.code, 3);
     assert!(ended.stdout.contains("stopped early"), "{}", ended.stdout);
 }

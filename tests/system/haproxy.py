@@ -22,11 +22,13 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from plain_servers import HOST, PlainProcess, reserve_port, run_rebound
+from plain_servers import HOST, PlainProcess, reserve_port, run_rebound, wait_until
 
 DIRECTIVES = json.loads(Path(__file__).with_name("haproxy.json").read_text())
 # The seconds after which a connection counts as never closed.
 PATIENCE = 8
+# HAProxy uses a server until it has failed its first checks.
+FIRST_CHECKS_SECONDS = 4
 
 
 def generate(rng: random.Random, port: int, nodes: list[PlainProcess]) -> str:
@@ -107,9 +109,11 @@ def compare(rebound: Path, server: Path, seed: int) -> str:
         for node, lines in zip(nodes, [[], [f"replicaof {HOST} {nodes[0].port}"]], strict=True):
             node.configure({}, lines)
             node.start()
+            wait_until(partial(node.ask, "PING"))
         proxy = cleanup.enter_context(subprocess.Popen(["haproxy", "-q", "-db", "-f", file]))
         cleanup.callback(proxy.kill)
-        time.sleep(4)
+        wait_until((nodes[0].folder / "admin").exists)
+        time.sleep(FIRST_CHECKS_SECONDS)
         if difference := measure(scenario["names"][0], port, nodes, cleanup):
             print(f"seed {seed}: {difference}\n{scenario['names']}\n{file.read_text()}", flush=True)
         return "different" if difference else "equal"

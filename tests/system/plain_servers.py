@@ -3,12 +3,14 @@
 import socket
 import subprocess
 import time
+from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from pathlib import Path
 
 HOST = "127.0.0.1"
 # Sentinels find replicas within one INFO period of 10 s, and each other within 2 s.
 SETTLE_SECONDS = 14
+PATIENCE_SECONDS = 180
 # The account of this script. It is given on the command line, so Rebound never sees it.
 PROBE_USER = ["--user", "probe", "on", ">probe", "~*", "+@all"]
 
@@ -71,6 +73,17 @@ class PlainProcess:
             if line.startswith("-"):
                 raise RuntimeError(self.folder.name, command, line)
             return replies.read(int(line[1:])).decode() if line.startswith("$") else line
+
+
+def wait_until(condition: Callable[[], object]) -> None:
+    """Polls a condition, for which a process that does not answer yet counts as false."""
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while time.monotonic() < deadline:
+        with suppress(OSError, RuntimeError):
+            if condition():
+                return
+        time.sleep(0.5)
+    raise TimeoutError(condition)
 
 
 def reserve_port(cleanup: ExitStack) -> int:

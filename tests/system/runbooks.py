@@ -14,18 +14,17 @@ import tempfile
 import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, suppress
+from contextlib import ExitStack
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from plain_servers import HOST, PROBE_USER, PlainProcess
+from plain_servers import HOST, PROBE_USER, PlainProcess, wait_until
 
 FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real_servers/follow_runbook.py"
 SERVICE = "mymaster"
 SLOTS = ["0 5460", "5461 10922", "10923 16383"]
-PATIENCE_SECONDS = 180
 
 
 @dataclass
@@ -48,19 +47,8 @@ class RunbookCase:
     must_lose: bool
 
 
-def wait_until(condition: Callable[[], object]) -> None:
-    """Polls a condition, for which a process that does not answer yet counts as false."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while time.monotonic() < deadline:
-        with suppress(OSError, RuntimeError):
-            if condition():
-                return
-        time.sleep(0.5)
-    raise TimeoutError(condition)
-
-
 class Container(PlainProcess):
-    """A server with only arguments, or a Sentinel whose file is written anew for each start."""
+    """A server with only arguments, or a Sentinel whose file is rewritten for each start."""
 
     def __init__(self, binary: Path, folder: Path, cleanup: ExitStack) -> None:
         """Creates it without settings."""
