@@ -64,4 +64,4 @@ class Header:
 
 
 def split_list(text: str) -> tuple[str, ...]:
-    return tuple(re.findall(r"[\w-]+", text))
+    return tuple(item.strip() for item in text.split(",") if item)

@@ -37,7 +37,8 @@ class Outcome:
 
         if not self.outages:
             burst = f" ({self.burst} at once)" if self.burst else ""
-            parts.append(f"{self.failed_calls} failed, {self.connections} dials{burst}")
+            dials = "1 dial" if self.connections == 1 else f"{self.connections} dials"
+            parts.append(f"{self.failed_calls} failed, {dials}{burst}")
         return "; ".join(parts) or f"{max(self.outages.values()):.1f} s"
 
 

@@ -149,9 +149,9 @@ def render(by_preset: dict[str, list[Comparison]]) -> str:
         totals.append([settings, agreement(cases), str(len(optimistic)), str(missed)])
 
     summary = table(
-        ["Settings", "Agree", "The preset does better", "Of those, the library is stuck"], totals
+        ["Settings", "Agree", "The model does better", "Of those, the library is stuck"], totals
     )
-    details = table(["Preset", "Agree", "Does better (preset / library)", "Does worse"], rows)
+    details = table(["Model", "Agree", "Does better (model / library)", "Does worse"], rows)
     return f"\n{summary}\n\n{details}\n\n"
 
 
