@@ -90,7 +90,8 @@ class Case:
         if self.drill == "partition":
             # A standalone primary keeps its clients, and its replication link survives.
             return self.mode != "standalone"
-        return self.drill != "client-partition"
+        # The service hides an online replacement, so that drill changes no role.
+        return self.drill not in ("client-partition", "planned-online")
 
 
 def identify(path: str) -> Server:
