@@ -22,7 +22,8 @@ def test_a_failure_shows_its_diagnosis_and_its_command(run, pytester):
     others = "import pytest\ndef test_skip(): pytest.skip('no')\ndef test_other(rebound): pass"
     result = run(f"{CRASH}    assert 1 == 2\n{others}", SENTINEL)
     result.assert_outcomes(failed=1, skipped=1, passed=1)
-    result.stdout.fnmatch_lines(["E*1 == 2", "*2.*Sentinel*", "Repeat: pytest *--rebound=*"])
+    detection = "*phase*Sentinels*(down-after-milliseconds)"
+    result.stdout.fnmatch_lines(["E*1 == 2", detection, "Repeat: pytest *--rebound=*"])
     assert 'failures="1"' in (pytester.path / "j.xml").read_text()
 
 

@@ -258,7 +258,7 @@ test("a check", async (t) => {
     assert.deepEqual(await shown(), ["failed", "drifted"]);
     await page.locator(".filter button", { hasText: "All" }).click();
     assert.deepEqual(await shown(), ["failed", "drifted", "passed", "passed"]);
-    assert.deepEqual(await cells(page, "Scenarios and behaviours"), [[SLOW, "passed", "passed", "drifted", "failed"]]);
+    assert.deepEqual(await cells(page, "Scenarios and versions"), [[SLOW, "passed", "passed", "drifted", "failed"]]);
     await page.locator(".filter button", { hasText: "Passed" }).click();
     assert.deepEqual(await shown(), ["passed", "passed"]);
     await page.locator(".filter input").fill("under MERGED");
@@ -279,7 +279,7 @@ test("a check", async (t) => {
   await t.test("leads from a scenario and behaviour to its items, and back to all", async () => {
     const { page, complaints, close } = await open(browser, path);
     const heads = () => page.locator("ol.items li:visible .of").allTextContents();
-    await page.locator("summary", { hasText: "1 scenario under 4 behaviours" }).click();
+    await page.locator("summary", { hasText: "1 scenario under 4 versions" }).click();
     const link = page.locator("table a", { hasText: "passed" }).first();
     for (const _ of ["once", "and again, with the same address"]) {
       await link.click();

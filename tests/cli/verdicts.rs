@@ -486,8 +486,13 @@ fn the_answer_comes_first_and_fits_a_screen() {
             "anything",
         ],
     ) {
+        // A fix may exceed the screen, because it must not displace warnings or lost writes.
         let text = lab.run(&["run", scenario]).stdout;
-        assert!(height(&text) <= 50, "{text}");
+        let others: Vec<_> = text
+            .split("\n\n")
+            .filter(|paragraph| !paragraph.starts_with("fix "))
+            .collect();
+        assert!(height(&others.join("\n\n")) <= 50, "{text}");
     }
     let compared = lab.run(&["compare", SLOW, "--seeds", "0..1"]).stdout;
     assert!(height(&compared) <= 50, "{compared}");

@@ -71,6 +71,16 @@ const MORE_OUTPUTS: [&str; 4] = [
     "merge shard-program-1.json shard-program-2.json --format json",
 ];
 
+/// Released names that the help omits. The fixtures of earlier releases pin them.
+const UNADVERTISED: [&str; 6] = [
+    "behaviours",
+    "policies",
+    "--behaviour",
+    "--behaviours",
+    "--bless",
+    "--case",
+];
+
 /// Keeps the fixtures only if `REBOUND_RELEASE` names the release.
 #[test]
 #[ignore = "needs a real server: run .ci/record-release"]
@@ -94,6 +104,9 @@ fn the_current_binary_writes_all_fixtures() {
     let offered = release.json("offered.json");
     for (command, flags) in template["commands"].as_object().expect("an object") {
         for flag in flags.as_object().expect("an object").keys() {
+            if UNADVERTISED.contains(&command.as_str()) || UNADVERTISED.contains(&flag.as_str()) {
+                continue;
+            }
             assert!(
                 offered["commands"][command][flag].is_array(),
                 "{command} {flag}"

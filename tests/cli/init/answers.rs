@@ -27,7 +27,8 @@ fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
         );
         let advice = &report["advice"][0];
         assert_eq!(code, 1);
-        assert_eq!(advice["harm"]["write_outage"], "until-restarted");
+        // After an earlier manual failover, the primary restarts as a replica, and serves only reads.
+        assert_eq!(advice["harm"]["write_outage"], "never-ends");
         assert_eq!(advice["harm"]["read_outage"], "until-restarted");
         assert_eq!(
             advice["remedy"]["with"],
