@@ -30,13 +30,19 @@ def run(folder, *command, **variables):
     return ended.stdout
 
 
+def assert_totals(suite):
+    for total, tag in [("tests", "testcase"), ("errors", "error"), ("failures", "failure")]:
+        assert int(suite.get(total)) == len(suite.findall(f".//{tag}")), suite.attrib
+
+
 def cases_in(reports):
     """Returns each test case by its name, without the types of its parameters."""
     cases = {}
     for file in reports.glob("TEST-*.xml"):
         suite = ElementTree.parse(file).getroot()
-        for total, tag in [("tests", "testcase"), ("errors", "error"), ("failures", "failure")]:
-            assert int(suite.get(total)) == len(suite.findall(f".//{tag}")), f"{total} in {file}"
+        # Surefire 3.5.4 writes totals of zero for a class with a nested one, even without Rebound.
+        if not any("$" in case.get("classname") for case in suite.iter("testcase")):
+            assert_totals(suite)
 
         for case in suite.iter("testcase"):
             method, _, rest = case.get("name").partition("(")
