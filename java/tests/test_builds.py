@@ -40,7 +40,7 @@ def cases_in(reports):
     cases = {}
     for file in reports.glob("TEST-*.xml"):
         suite = ElementTree.parse(file).getroot()
-        # Surefire 3.5.4 writes totals of zero for a class with a nested one, even without Rebound.
+        # Surefire 3.5.4 writes totals of zero for a class with nested tests, even without Rebound.
         if not any("$" in case.get("classname") for case in suite.iter("testcase")):
             assert_totals(suite)
 

@@ -82,6 +82,7 @@ fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     lab.write("s.yaml", &edited);
     assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 2);
     assert_eq!(lab.read("s.yaml"), edited);
+    assert_eq!(lab.run(&["init", "-o", "s.yaml", "--force"]).code, 0);
 }
 
 #[test]

@@ -24,11 +24,11 @@ use crate::exit::Failure;
 pub struct RehearsalArguments {
     /// Configuration files, manifests, pasted replies, or a valkey:// URL [default: an example deployment]
     ///
-    /// A log is not simulated. Rebound names the entries of docs/symptoms.md that explain its messages.
-    ///
     /// These are valkey.conf, sentinel.conf, nodes.conf, haproxy.cfg, Kubernetes manifests, a Compose
     /// file, an ElastiCache parameter group, and the output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT
     /// LIST or SENTINEL MASTERS; - is standard input
+    ///
+    /// A log is not simulated. Rebound names the entries of docs/symptoms.md that explain its messages.
     #[arg(value_name = "FILE")]
     files: Vec<PathBuf>,
     /// Ask the running deployment through this command, such as 'valkey-cli -h HOST --tls'

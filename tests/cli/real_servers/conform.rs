@@ -103,7 +103,7 @@ fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
     let report = Workspace::new().json("conform rolling-upgrade", &server("7.0.15"));
     assert_eq!(report["differ"], 0, "{report:#}");
     let left_out = report["runs"][0]["left_out"].to_string();
-    assert!(left_out.contains("do.restart.version"), "{left_out}");
+    assert!(left_out.contains("do.restart.behaviour"), "{left_out}");
 }
 
 #[test]
