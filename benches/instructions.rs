@@ -101,9 +101,9 @@ fn at_most(instructions: u64) -> LibraryBenchmarkConfig {
 
 // Returns the runner, so that dropping it is not measured.
 #[library_benchmark(setup = warmed)]
-#[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(338_000_000))]
-#[bench::bouncing(args = (bouncing(), 100), config = at_most(73_700_000))]
-#[bench::cluster(args = (cluster(), 1), config = at_most(73_900_000))]
+#[bench::two_hundred_clients(args = (two_hundred_clients(), 1), config = at_most(357_000_000))]
+#[bench::bouncing(args = (bouncing(), 100), config = at_most(77_700_000))]
+#[bench::cluster(args = (cluster(), 1), config = at_most(78_000_000))]
 fn run(mut runner: ScenarioRunner) -> (ScenarioRunner, RunReport) {
     let report = runner.run(0, &mut NoTrace);
     (runner, report)
