@@ -154,6 +154,17 @@ fn suggest_names_the_release_with_the_fix() {
 }
 
 #[test]
+fn suggest_prefers_direct_replicas_to_requiring_none() {
+    let lab = lab();
+    let text = lab
+        .shell("rebound compare min-replicas-after-failover --suggest --seeds 0..5")
+        .stdout;
+
+    assert!(text.contains("1. repoint the other replicas"), "{text}");
+    assert!(text.contains("2. min-replicas-to-write=0"), "{text}");
+}
+
+#[test]
 fn a_stalled_failover_gets_a_timeout() {
     let lab = lab();
     let fix = json_of(&lab, "sweep far.yaml --seeds 0..100")["fix"].take();

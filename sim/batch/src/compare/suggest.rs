@@ -79,14 +79,41 @@ struct RankedSuggestion {
     summary: VariantSummary,
     /// Its assessment for each harm, the worst harm first.
     assessments: Vec<ChangeAssessment>,
+    /// See [`CandidateChange::risks_data`].
+    risks_data: bool,
+    /// The total over all seeds.
+    lost_writes: u64,
 }
 
 impl RankedSuggestion {
-    /// Returns whether it is clearly better than `other` for the worst harm in which they differ.
+    /// Returns whether it is a safe substitute for `other`, or else clearly better for the worst harm
+    /// in which they differ.
     fn beats(&self, other: &RankedSuggestion) -> bool {
+        if self.is_safe_substitute_for(other) {
+            return true;
+        }
+        if other.is_safe_substitute_for(self) {
+            return false;
+        }
+
         let mut pairs = self.assessments.iter().zip(&other.assessments);
         let decisive = pairs.find(|(own, other)| own.beats(**other) || other.beats(**own));
         decisive.is_some_and(|(own, other)| own.beats(*other))
+    }
+
+    /// Returns whether only `other` risks data, although this change does nearly as well against
+    /// every harm. The scenario need not show that risk, so the figures alone would favour `other`.
+    fn is_safe_substitute_for(&self, other: &RankedSuggestion) -> bool {
+        let mut pairs = self.assessments.iter().zip(&other.assessments);
+        let does_nearly_as_well = pairs.all(|(own, other)| {
+            let is_as_certain = !own.may_be_luck || other.may_be_luck;
+            is_as_certain && own.effect >= other.effect.min(ChangeEffect::Most)
+        });
+
+        // A possible loss never outweighs a measured one.
+        let is_safer =
+            other.risks_data && !self.risks_data && self.lost_writes <= other.lost_writes;
+        is_safer && does_nearly_as_well
     }
 }
 
@@ -352,6 +379,8 @@ impl ScenarioChangeSearch<'_> {
             scenario,
             summary,
             assessments,
+            risks_data: candidate.risks_data,
+            lost_writes: runs.values().map(|(report, _)| report.writes.lost).sum(),
         }))
     }
 

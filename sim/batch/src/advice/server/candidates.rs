@@ -140,9 +140,12 @@ impl ServerChange {
                 symptoms.has_outage
             }
             Self::Procedure(FailoverWithTimeout) => governs(UNLIMITED_FAILOVER),
+            // Only direct replicas count towards `min-replicas-to-write`.
+            Self::Procedure(RepointReplicas) | Self::Topology(DirectReplicas) => lacks_replicas,
             // These act on the cause of a bounce, which has its own remedies.
-            Self::Procedure(RepointReplicas | OrderedSetSlot | AtomicMigration)
-            | Self::Topology(DirectReplicas | OwnAddresses) => false,
+            Self::Procedure(OrderedSetSlot | AtomicMigration) | Self::Topology(OwnAddresses) => {
+                false
+            }
             Self::Procedure(_)
             | Self::Topology(CloseProxySessions | ReadinessProbe | SavedRoles) => true,
         }
