@@ -5,7 +5,6 @@ use rebound_engine::Time;
 use rebound_sim::valkey::NodeId;
 
 use crate::cluster::ClusterHistory;
-use crate::harness::{ClientHandle, Harness};
 use crate::sentinels::SentinelHistory;
 use crate::{ComparedAspect, LiveFindings, ObservedRun, ReferenceModelRuns};
 
@@ -19,12 +18,6 @@ pub mod root {
         ObservedRun as Seen, after_warm_up as at_peace, check_live_support as judged_live,
         compare_recording as against_model, format_observations as rows, harness as bench,
         run_checks as judge,
-    };
-}
-
-pub mod harness {
-    pub use crate::harness::{
-        ClientHandle as Client, Harness as Bench, TimedServerLinkEvent as Passed,
     };
 }
 
@@ -78,26 +71,6 @@ pub mod verdict {
         FindingConfirmation as Verdict, FindingsWithLiveVerdict as FindingJudged,
         aborted_run as no_end, check_replies as sound, judge_findings as findings,
     };
-}
-
-impl Harness {
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `partition_bus`")]
-    pub fn part(&mut self, one: NodeId, other: NodeId) {
-        self.partition_bus(one, other);
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `heal_bus`")]
-    pub fn join(&mut self) {
-        self.heal_bus();
-    }
-
-    #[doc(hidden)]
-    #[deprecated(note = "renamed to `take_readable`")]
-    pub fn news(&mut self) -> Vec<ClientHandle> {
-        self.take_readable()
-    }
 }
 
 impl ReferenceModelRuns {

@@ -5,8 +5,8 @@
 //! it with the model.
 //!
 //! - [`recording`] defines the file format.
-//! - A recording of standalone servers is replayed step by step on the [`harness`], which also
-//!   drives the model's servers in tests.
+//! - A recording of standalone servers is replayed step by step on the [`harness`], which is the
+//!   crate `rebound-harness`.
 //! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
 //!   [`sentinels`], and for a live run by a [`ReferenceModelRuns`] and by [`distributions`].
 //! - [`live`] starts real servers in real time, runs a scenario on them and records it.
@@ -16,7 +16,6 @@ mod agreement;
 pub mod answer;
 mod compat;
 mod dispatch;
-pub mod harness;
 pub mod live;
 mod observe;
 pub mod recording;
@@ -33,6 +32,7 @@ pub use observe::findings::{LiveFindings, check_live_support, run_checks};
 pub use observe::live_plan::after_warm_up;
 pub use observe::observed::{ObservedHandshake, ObservedRun};
 pub use observe::{cluster, distributions, sentinels};
+pub use rebound_harness as harness;
 pub use recording::compaction::compact;
 pub use recording::error::RecordingError;
 pub use recording::parser::parse;

@@ -2,7 +2,6 @@
 
 #[path = "../../../tests/cases/mod.rs"]
 mod cases;
-mod conformance;
 mod false_rejections;
 mod folder;
 mod recorded;

@@ -44,6 +44,7 @@ impl ExistingEvidence {
         for folder in [
             "tests",
             "src",
+            "../harness",
             "../model",
             "../server",
             "../client",
