@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use rebound_batch::files;
-use rebound_batch::suite::{RunInputs, SavedTrace};
+use rebound_batch::program_test::{RunInputs, SavedTrace};
 use rebound_host::programs::ProgramCommand;
 use serde::{Deserialize, Serialize};
 

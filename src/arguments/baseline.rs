@@ -6,7 +6,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::baseline::{
     FindingBaselineStatus, FindingWithStatus, FindingsOfReport, check_scenario, follow,
 };
-use rebound_batch::suite::TestReport;
+use rebound_batch::program_test::TestReport;
 use rebound_sim::results::SweepReport;
 
 use super::input::{ReportInput, read_expecting};

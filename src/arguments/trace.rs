@@ -4,7 +4,7 @@ use std::path::Path;
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::suite::{InputDifference, RunInputs, SavedTrace};
+use rebound_batch::program_test::{InputDifference, RunInputs, SavedTrace};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::{escape, quoted};
 use rebound_sim::trace::NoTrace;

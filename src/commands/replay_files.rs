@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::suite::SavedTrace;
+use rebound_batch::program_test::SavedTrace;
 use serde_json::Value;
 
 use crate::exit::Failure;

@@ -5,7 +5,7 @@ use rebound_batch::audit::AuditReport;
 use rebound_batch::benchmark::BenchmarkReport;
 use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::TabulatedComparison;
-use rebound_batch::suite::{OnRequestReport, TestReport};
+use rebound_batch::program_test::{OnRequestReport, TestReport};
 use rebound_batch::{BisectReport, MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};

@@ -7,8 +7,8 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab};
+use crate::sampling::one_in;
 
 /// The `uses` value by which the example workflow calls the action.
 const CALL: &str = "./.rebound";

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use crate::cases::one_in;
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
+use crate::sampling::one_in;
 
 /// Returns a folder with the small histories that are stored beside this file.
 fn lab() -> Lab {

@@ -4,8 +4,8 @@
 use rebound_fuzz::{Inputs, Target};
 use serde_json::{Value, json};
 
-use crate::cases::{few_or_all, one_in};
 use crate::program::{CANARY, Ended, Lab};
+use crate::sampling::{few_or_all, one_in};
 
 /// A string that ends an attribute, an element and a line, moves the cursor and reverses the text
 /// direction.

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 /// The smallest valid scenario, under a name that no built-in scenario has.
 const MINE: &str = r#"{"name": "mine", "nodes": [{"name": "a"}]}"#;

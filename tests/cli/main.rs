@@ -3,8 +3,6 @@
 mod action;
 mod benchmark;
 mod bounced_clients;
-#[path = "../cases/mod.rs"]
-mod cases;
 mod causes;
 mod charts;
 mod commands;
@@ -50,6 +48,8 @@ mod regressions;
 mod reports;
 mod retests;
 mod rows;
+#[path = "../sampling/mod.rs"]
+mod sampling;
 mod serve;
 mod shards;
 mod since;

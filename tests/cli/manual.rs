@@ -22,8 +22,8 @@ use std::str::Lines;
 
 use itertools::Itertools;
 
-use crate::cases::few_or_all;
 use crate::program::Lab;
+use crate::sampling::few_or_all;
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 const GAP: &str = "…";

@@ -1,7 +1,7 @@
 //! Unwritable outputs give one clear line and exit code 2. A closed pipe is not an error.
 
-use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab};
+use crate::sampling::one_in;
 
 /// Returns every command that prints, in every format, with its exit code.
 fn printing() -> Vec<(String, i32)> {

@@ -4,8 +4,8 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-use crate::cases::one_in;
 use crate::program::{Ended, Lab, SLOW};
+use crate::sampling::one_in;
 
 const FILE: &str = "case.json";
 

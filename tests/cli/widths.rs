@@ -6,8 +6,8 @@ use std::path::Path;
 
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
-use crate::cases::one_in;
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sampling::one_in;
 
 /// Returns the output of a command on a terminal with `columns` columns.
 fn printed(lab: &Lab, columns: u16, line: &str) -> String {

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::cases::one_in;
 use crate::release::Release;
+use crate::sampling::one_in;
 use crate::schema::SearchSchema;
 
 /// Fields of a sweep's report that now need `--timing`.

@@ -50,14 +50,15 @@ mod ranges;
 pub mod rediscover;
 
 mod memory_limit;
+#[doc(hidden)]
+pub mod program_test;
+mod run_spec;
 mod saved_seed;
 pub mod schedule;
 mod seeds;
 mod shard;
 pub mod shrink;
 pub mod stored;
-#[doc(hidden)]
-pub mod suite;
 mod summary;
 pub mod swarm;
 mod sweep;

@@ -13,7 +13,7 @@ use serde::de::IgnoredAny;
 use crate::check::RegressionFile;
 use crate::error::Error;
 use crate::files;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 const EXPECTED: &str = "a schedule";
 

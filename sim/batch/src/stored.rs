@@ -15,8 +15,8 @@ use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, Checkpoint
 use crate::compare::{CompareCheckpointState, CompareReport, TabulatedComparison};
 use crate::error::Error;
 use crate::files;
+use crate::program_test::{TestCheckpointState, TestReport};
 use crate::seeds::Seeds;
-use crate::suite::{TestCheckpointState, TestReport};
 use crate::sweep::SweepCheckpointState;
 
 const EXPECTED: &str = "the result of a sweep, a comparison, an audit or a test (--resume)";

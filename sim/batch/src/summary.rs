@@ -4,7 +4,7 @@ use rebound_sim::results::Finding;
 use rebound_view::{NarratingSink, StoryFilter, StoryKind, StoryLine};
 
 use crate::error::Error;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// Returns the run's story, with the commands of the finding's client.
 ///

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState, Checkpointer};
 use crate::error::RunError;
 use crate::pool::{JobResultCollector, Pool, ResultOrder};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
 
 /// Executes one run of a trial. A program runs once, because its explanation replays the trace.

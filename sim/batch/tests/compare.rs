@@ -12,7 +12,7 @@ use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 const BEHAVIOURS: [&str; 12] = [
     "8.0.0-rc1",

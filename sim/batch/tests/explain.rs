@@ -4,7 +4,7 @@ use rebound_batch::explain::{OutagePhaseCause, run_with_phases};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::parse;
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 #[test]
 fn phases_cover_each_outage_and_under_five_percent_are_unexplained() {

@@ -1,10 +1,10 @@
 //! Integration tests of sweeps, comparisons, searches and shrinking.
 
-#[path = "../../../tests/cases/mod.rs"]
-mod cases;
 mod compare;
 mod explain;
 mod mutate;
+#[path = "../../../tests/sampling/mod.rs"]
+mod sampling;
 mod shrink;
 mod states;
 mod stopped;

@@ -10,7 +10,7 @@ use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, parse};
 use rebound_sim::valkey::Behaviour;
 
-use crate::cases::{few_or_all, one_in};
+use crate::sampling::{few_or_all, one_in};
 
 /// Loads a scenario of the library.
 fn shipped(name: &str) -> Arc<Plan> {

@@ -14,7 +14,7 @@ use rebound_sim::scenario::{Plan, parse};
 use rebound_sim::trace::{NoTrace, Record};
 use serde_json::Value;
 
-use crate::cases::few_or_all;
+use crate::sampling::few_or_all;
 
 /// Seeds of each scenario: the first is run in a fresh world, so a difference shows in the others.
 const SEEDS: u64 = 3;

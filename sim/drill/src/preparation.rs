@@ -9,7 +9,7 @@ use rebound_import::drill::{DrillError, guessed_library};
 use rebound_import::notes::ImportNotes;
 use rebound_import::variation::AssumedRange;
 use rebound_sim::scenario::Plan;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::measure::Trial;
 
 use crate::rehearsal::Rehearsal;
@@ -27,8 +27,8 @@ impl DrillSelection {
         let is_offered = is_managed || !drill.needs_platform();
         match self {
             Self::One(named) => named == drill,
-            Self::All => is_offered && drill.is_default_in(Init),
-            Self::Extended => is_offered && drill.is_extended_in(Init),
+            Self::All => is_offered && drill.is_default_in(TrialCommand::Drill),
+            Self::Extended => is_offered && drill.is_extended_in(TrialCommand::Drill),
         }
     }
 }
@@ -73,7 +73,7 @@ impl DrillPreparation {
         }
 
         let is_managed = rehearsal.deployment.platform.is_some();
-        let drills = FailoverKind::all_of(Init)
+        let drills = FailoverKind::all_of(TrialCommand::Drill)
             .filter(|drill| {
                 required.contains(drill)
                     || selection
@@ -170,7 +170,7 @@ fn left_out(rehearsal: &Rehearsal<'_>, prepared: &[PreparedDrill]) -> Vec<Failov
         return Vec::new();
     }
 
-    FailoverKind::all_of(Init)
+    FailoverKind::all_of(TrialCommand::Drill)
         .filter(|drill| prepared.iter().all(|(selected, _)| selected != drill))
         .filter(|drill| rehearsal.build(*drill, &[]).is_ok())
         .collect()

@@ -11,7 +11,7 @@ use rebound_sim::valkey::BEHAVIOURS;
 use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::{Value, json};
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 #[derive(Copy, Clone, Debug, PartialEq)]
 enum Topology {

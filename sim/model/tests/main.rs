@@ -1,8 +1,6 @@
 //! Integration tests of the model: whole runs of scenarios.
 
 mod allocations;
-#[path = "../../../tests/cases/mod.rs"]
-mod cases;
 mod causes;
 mod cluster_bus;
 mod defects;
@@ -12,6 +10,8 @@ mod healthy;
 mod isolated_server;
 mod orchestration;
 mod phases;
+#[path = "../../../tests/sampling/mod.rs"]
+mod sampling;
 mod scenarios;
 mod sentinels;
 mod server_errors;

@@ -18,7 +18,7 @@ use rebound_sim::results::{CheckId, RunReport, Verdict};
 use rebound_sim::scenario::{Expectation, ExpectedVerdict, Plan, load, parse};
 use rebound_sim::trace::{Event, NoTrace, Record};
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 const SEEDS: std::ops::Range<u64> = 0..2;
 

@@ -20,7 +20,7 @@ mod connection;
 mod faults;
 mod handshake;
 mod keepalive;
-mod losses;
+mod loss_log;
 mod network;
 mod path;
 mod prefetch;

@@ -1,6 +1,6 @@
 //! `check --trace-hash`, with which a report's `keep` command notices that it keeps another run.
 
-use rebound_batch::suite::saved_seed_of;
+use rebound_batch::program_test::saved_seed_of;
 use rebound_batch::verify::RunSpec;
 
 use super::Arguments;

@@ -105,11 +105,11 @@ pub struct RehearsalArguments {
 }
 
 pub fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
-    let drills = FailoverKind::all_of(TrialCommand::Init).map(DrillSelection::One);
+    let drills = FailoverKind::all_of(TrialCommand::Drill).map(DrillSelection::One);
     let sets = [DrillSelection::All, DrillSelection::Extended];
     one_of(drills.chain(sets), |selection| match selection {
         DrillSelection::One(drill) => {
-            PossibleValue::new(drill.drill_name()).aliases(drill.alias_in(TrialCommand::Init))
+            PossibleValue::new(drill.drill_name()).aliases(drill.alias_in(TrialCommand::Drill))
         }
         DrillSelection::All => "all".into(),
         DrillSelection::Extended => "extended".into(),

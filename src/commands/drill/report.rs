@@ -14,7 +14,7 @@ use rebound_import::notes::ImportNotes;
 use rebound_import::report::InitInputFileEntry;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{Plan, escape};
-use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::judge::TrialResult;
 use rebound_trial::observation::is_probe;
 use rebound_trial::platform::PlatformReport;
@@ -208,7 +208,7 @@ impl InitReport {
                     .iter()
                     .filter_map(|varied| varied.describe(!self.drills.is_empty())),
             )
-            .chain(trial::left_out_note(&self.left_out, Init))
+            .chain(trial::left_out_note(&self.left_out, TrialCommand::Drill))
             .collect()
     }
 

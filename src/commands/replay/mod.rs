@@ -9,7 +9,7 @@ use std::iter::Peekable;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{ArgGroup, Args};
-use rebound_batch::suite::judge_saved_run;
+use rebound_batch::program_test::judge_saved_run;
 use rebound_batch::verify::RunSpec;
 
 use rebound_sim::results::{CheckId, RunReport};

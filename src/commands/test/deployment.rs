@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rebound_batch::suite::DiscoveryMode;
+use rebound_batch::program_test::DiscoveryMode;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::platform::Platform;

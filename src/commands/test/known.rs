@@ -2,7 +2,7 @@
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::suite::{AcceptedFailure, TestReport};
+use rebound_batch::program_test::{AcceptedFailure, TestReport};
 use rebound_sim::results::Verdict;
 
 use crate::arguments::baseline::BaselineArguments;

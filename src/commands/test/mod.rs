@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use rebound_batch::suite::{self, DiscoveryMode, TestDeployment, TestError, TestOptions};
+use rebound_batch::program_test::{self, DiscoveryMode, TestDeployment, TestError, TestOptions};
 use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
 use rebound_sim::results::{Cause, CheckId};
@@ -135,9 +135,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                 out,
             );
         }
-        let (report, ended) =
-            progress::trials("runs", out, |listener| suite::test(&options, listener))?
-                .map_err(|error| advise(error, &options))?;
+        let (report, ended) = progress::trials("runs", out, |listener| {
+            program_test::test(&options, listener)
+        })?
+        .map_err(|error| advise(error, &options))?;
         let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });

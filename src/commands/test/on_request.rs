@@ -1,7 +1,9 @@
 //! `rebound test --on-request`: runs a test suite that asks for its own failovers.
 
 use clap::Args;
-use rebound_batch::suite::{OnRequestReport, OnRequestSettings, TestOptions, test_on_request};
+use rebound_batch::program_test::{
+    OnRequestReport, OnRequestSettings, TestOptions, test_on_request,
+};
 use rebound_sim::results::{Owner, Verdict};
 use rebound_sim::scenario::escape;
 

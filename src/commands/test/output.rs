@@ -1,7 +1,7 @@
 //! The output of a finished test, shared by `test` and `merge`.
 
 use itertools::chain;
-use rebound_batch::suite::{FailoverResult, TestReport, TestedProgram};
+use rebound_batch::program_test::{FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 
 use super::KnownFailures;

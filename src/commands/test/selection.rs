@@ -2,7 +2,7 @@
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use itertools::Itertools;
-use rebound_batch::suite::TestDeployment;
+use rebound_batch::program_test::TestDeployment;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
 
 use crate::arguments::one_of;

@@ -2,7 +2,7 @@
 
 use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::{CompareReport, TabulatedComparison};
-use rebound_batch::suite::TestReport;
+use rebound_batch::program_test::TestReport;
 use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 

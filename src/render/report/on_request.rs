@@ -1,7 +1,7 @@
 //! The HTML page of `rebound test --on-request`.
 
 use itertools::Itertools;
-use rebound_batch::suite::OnRequestReport;
+use rebound_batch::program_test::OnRequestReport;
 use rebound_sim::scenario::escape;
 
 use super::{assets, trial};

@@ -1,6 +1,6 @@
 //! The HTML page of `rebound test`.
 
-use rebound_batch::suite::{FailoverResult, TestReport};
+use rebound_batch::program_test::{FailoverResult, TestReport};
 
 use super::{assets, trial};
 use crate::render::html::{self, Markup, markup};

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_batch::advice::client::{NONE_NEEDED, is_prompt};
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::explain::ExplainedOutage;
-use rebound_batch::suite::{FailoverResult, TestDiagnosis, TestFinding};
+use rebound_batch::program_test::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::judge::ReasonKind;

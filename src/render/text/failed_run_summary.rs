@@ -1,7 +1,7 @@
 //! The short account of a finding of `rebound test`: its harm and its cause, without the evidence.
 
 use rebound_batch::explain::ExplainedOutage;
-use rebound_batch::suite::TestFinding;
+use rebound_batch::program_test::TestFinding;
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_trial::judge::ReasonKind;
 use rebound_trial::limits::LimitKind;

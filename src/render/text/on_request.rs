@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_batch::suite::{OnRequestReport, RequestWarning};
+use rebound_batch::program_test::{OnRequestReport, RequestWarning};
 use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::on_request::RequestResult;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::{Itertools, chain};
-use rebound_batch::suite::{BlindSpot, FailoverResult, TestReport, TestedProgram};
+use rebound_batch::program_test::{BlindSpot, FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};

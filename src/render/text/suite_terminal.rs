@@ -1,7 +1,7 @@
 //! The report of `rebound test` in a terminal. Without `--verbose`, it is about one screen long.
 
 use itertools::Itertools;
-use rebound_batch::suite::TestReport;
+use rebound_batch::program_test::TestReport;
 use rebound_sim::scenario::escape;
 use rebound_trial::judge::TrialResult;
 

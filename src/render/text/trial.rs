@@ -113,7 +113,7 @@ pub fn between_verdicts(verdict: &str, body: &str) -> String {
 pub fn left_out_note(left_out: &[FailoverKind], command: TrialCommand) -> Option<String> {
     let option = match command {
         TrialCommand::Test => "--failover all",
-        TrialCommand::Init => "--drill extended",
+        TrialCommand::Drill => "--drill extended",
     };
 
     let mut parts = Vec::new();

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{LIGHT_LOAD, init, lab, table, warnings};
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
     table(lab, &format!("{LIGHT_LOAD} --seeds 1 {arguments}"))

@@ -2,7 +2,7 @@
 
 use super::on_request::{assert_prints, command, lab};
 use super::{assert_in_order, output, report};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 const STRICT: &str = "--version 9.1 --fail-on client";
 

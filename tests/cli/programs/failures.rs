@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::{assert_in_order, lab_with, output, report};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 #[test]
 fn a_run_shows_failed_children_and_the_end_of_the_output() {

@@ -5,8 +5,8 @@
 use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 /// Sends a command to `HOST/PORT`, and prints the reply on one line.
 const SAY: &str = r#"say() { exec 3<>"/dev/tcp/$1" && printf '%s\r\n' "$2" >&3 && echo $(timeout 0.1 cat <&3 | tr -d '\r*'); }"#;

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::json;
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
-use crate::cases::few_or_all;
+use crate::sampling::few_or_all;
 
 /// A Bash function that sends a request on a new connection, and waits for the reply's first line.
 const SAY: &str = r#"say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r -t 0.2 <&3 )"#;

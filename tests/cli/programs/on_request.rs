@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 const MODEL: &str = "--version 9.1";
 

@@ -7,8 +7,8 @@ use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use serde_json::Value;
 
 use super::{assert_in_order, output, report};
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 const FOLLOWER: &str = "-- python3 -S follower.py";
 

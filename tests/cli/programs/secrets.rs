@@ -8,7 +8,7 @@ use flate2::read::ZlibDecoder;
 use serde_json::json;
 
 use super::{assert_in_order, lab_with, lossy_failover, output, report};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 /// Returns `text` with the diagrams and the timelines that pages embed.
 fn with_embedded_data(text: &str) -> String {

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 const TEST: &str = "test --version 9.1 --duration 5s";
 const CLIENT: &str = "python3 -S correct.py calls";

@@ -3,8 +3,8 @@
 use serde_json::json;
 
 use super::{Workspace, findings, sampled_servers, server};
-use crate::cases::one_in;
 use crate::deployments::{no_primary, primary_crash, settings};
+use crate::sampling::one_in;
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]

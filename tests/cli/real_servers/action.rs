@@ -5,8 +5,8 @@ use serde_json::Value;
 use super::audit_suite::PAIR;
 use super::server;
 use crate::action::act;
-use crate::cases::one_in;
 use crate::program::Lab;
+use crate::sampling::one_in;
 
 /// Returns what an audit of one seed has covered.
 fn coverage(scenario: &str, suite: &str) -> Value {

@@ -14,7 +14,7 @@ use rebound_sim::{ScenarioRunner, scenario};
 use serde_json::json;
 
 use super::{Workspace, server};
-use crate::cases::{few_or_all, one_in};
+use crate::sampling::{few_or_all, one_in};
 
 fn probe(version: &str) -> (&'static Behaviour, BuildCatalog) {
     let build = ServerBinarySelection::new(server(version))

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use super::{Workspace, assert_has, scripts, server, servers};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 /// Returns the output of a command, which must be the same with and without the filter.
 fn output_in_both(workspace: &Workspace, arguments: &str, server: &Path) -> String {

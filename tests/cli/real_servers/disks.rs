@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 
 use super::{Workspace, findings, sampled_servers};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 /// Writes `s.json`: one node with these settings, and a client that sets a new key every 20 ms.
 fn single_node(workspace: &Workspace, settings: &Value, timeline: &Value) {

@@ -8,8 +8,8 @@ use rebound_host::ServerBinarySelection;
 use rebound_sim::scenario::parse;
 
 use super::{Workspace, server};
-use crate::cases::one_in;
 use crate::explanations::{assert_opens_with, input};
+use crate::sampling::one_in;
 
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]

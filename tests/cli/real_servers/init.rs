@@ -3,7 +3,7 @@
 use std::process::Command;
 
 use super::{Workspace, server};
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 const LOAD: &str = "--no-variations --clients 1 --set pace.closed.think=200ms";
 

@@ -46,8 +46,8 @@ use std::process::{Command, Output};
 use rebound_sim::trace::{Record, ServerCoverage, Sink};
 use serde_json::Value;
 
-use crate::cases::one_in;
 use crate::program::PATH;
+use crate::sampling::one_in;
 
 /// A sink that keeps the coverage of a run.
 #[derive(Default)]

@@ -24,7 +24,7 @@ use super::symptom::{RunOutcome, Symptom};
 use super::{AuditOptions, outline, recent_lines, variants};
 use crate::error::{Error, RunError};
 use crate::pool::StopFlag;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use crate::{saved_seed, shrink};
 
 /// The most further seeds on which a difference is tried.

@@ -11,7 +11,7 @@ use rebound_sim::trace::{Record, ServerCoverage, Sink};
 
 use super::AuditOptions;
 use crate::error::{Error, RunError};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The most stretches of lines that are named.
 const MAX_STRETCHES: usize = 5;

@@ -711,7 +711,7 @@ mod tests {
     use super::*;
     use crate::audit::history::FullResyncAttempt;
     use crate::audit::setups::load;
-    use crate::verify::RunSpec;
+    use crate::run_spec::RunSpec;
 
     /// Runs a failover on the model, whose defects stand in for a patch.
     fn outcome(behaviour: &str, steps: &Value) -> RunOutcome {

@@ -19,7 +19,7 @@ use serde::Serialize;
 
 use crate::error::RunError;
 use crate::pool::{Pool, ResultOrder};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
 
 pub use reach::{PatchReach, WatchedPatch};

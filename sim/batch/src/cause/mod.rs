@@ -26,9 +26,9 @@ pub use report::{
 pub use report::{DecisiveLoss, FindingExtent, PacketLossAblation, RootCauseAnalysis};
 
 use crate::error::Error;
+use crate::run_spec::RunSpec;
 use crate::shrink::{describe_step, select_finding};
 use crate::summary;
-use crate::verify::RunSpec;
 use curve::{ReproductionCurve, ReproductionRateChange};
 use variations::{RootCauseExperiment, RootCauseRerunner};
 

@@ -9,7 +9,7 @@ use rebound_sim::world::ScenarioRunner;
 
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// One change to the run.
 #[derive(Clone, Debug)]

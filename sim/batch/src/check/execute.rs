@@ -17,7 +17,7 @@ use super::foreign_seeds;
 use super::tasks::RegressionTask;
 use crate::error::Error;
 use crate::panics::try_run;
-use crate::suite::KeptTest;
+use crate::program_test::KeptTest;
 use crate::verify::{RunSpec, mismatch, rdrand_note};
 
 /// The result of a check task.

@@ -19,7 +19,7 @@ use super::subject::CheckSubject;
 use crate::audit::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::files;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The `behaviour` of an entry that runs on the servers of the command line.
 const REAL_SERVERS: &str = "server";

@@ -12,7 +12,7 @@ use super::execute::{JudgedTask, excuse};
 use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
 use crate::error::Error;
-use crate::suite::{FailoverResult, KeptTest, TestError, TestFinding};
+use crate::program_test::{FailoverResult, KeptTest, TestError, TestFinding};
 
 /// The harm of an outage that does not end by itself.
 pub(super) const NO_RECOVERY: &str = "no-recovery";

@@ -1,10 +1,10 @@
 //! `rebound check`: reruns pinned regression seeds and verifies each scenario's expected results.
 
-mod bless;
 mod execute;
 mod expectation;
 mod file;
 mod foreign_seeds;
+mod keep;
 mod kept_tests;
 mod location;
 mod new_seeds;
@@ -188,7 +188,7 @@ pub fn check_and_list_skipped(
     Ok((results, omissions.skipped))
 }
 
-/// Like [`check_and_list_skipped`], for any software. Blessing also adds the flagged seeds of real
+/// Like [`check_and_list_skipped`], for any software. `check --keep` also adds the flagged seeds of real
 /// servers and programs.
 ///
 /// # Errors
@@ -203,7 +203,7 @@ pub fn check_subject(
     // Each regression entry has its own overrides. A check with any overrides therefore leaves the
     // entries out, unless it names runs to keep.
     let has_regressions = subject.overrides.is_empty() || subject.names_runs();
-    let blesses = options.bless && has_regressions;
+    let keeps = options.bless && has_regressions;
     let stored = if has_regressions {
         RegressionFile::read(&file)?
     } else {
@@ -223,7 +223,7 @@ pub fn check_subject(
     }
 
     let mut entries = stored.clone();
-    if blesses && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
+    if keeps && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
         if !options.folder.exists() {
             files::prepare_folder(&options.folder)?;
         }
@@ -268,8 +268,8 @@ pub fn check_subject(
     }
 
     let mut judged: Vec<JudgedTask> = judged.into_iter().flatten().collect();
-    let blessed = if blesses {
-        bless::bless(
+    let blessed = if keeps {
+        keep::update_entries(
             &mut entries,
             stored.len(),
             &selection.pinned,

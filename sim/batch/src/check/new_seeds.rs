@@ -19,7 +19,7 @@ use crate::audit::pinned::PinnedSymptom;
 use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use crate::{memory_limit, saved_seed};
 
 /// The most reports that are in memory at once.

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::file::RegressionEntry;
 use super::tasks::{PinnedTask, RegressionTaskKind};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// A kept seed that runs another version than its scenario now names.
 #[doc(hidden)]

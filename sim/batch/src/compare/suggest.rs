@@ -26,8 +26,8 @@ use crate::fix::{
     TargetHarm, main_finding,
 };
 use crate::pool::Pool;
+use crate::run_spec::RunSpec;
 use crate::seeds::Seeds;
-use crate::verify::RunSpec;
 
 /// The number of events that the default seeds of the baseline add up to.
 const BASELINE_EVENTS: u64 = 15_000_000;

@@ -27,7 +27,7 @@ pub use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhase, 
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
 
 use crate::error::{Error, RunError};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// A sink that finds each client group's worst outages, and passes the records on to another sink.
 pub struct WorstOutages<'a> {

@@ -10,7 +10,7 @@ use rebound_sim::valkey::NodeId;
 
 use super::report::RequiredSteps;
 use crate::error::{Error, RunError};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The number of causes whose steps are sought, the most harmful first.
 const CAUSES: usize = 2;

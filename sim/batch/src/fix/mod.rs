@@ -28,7 +28,7 @@ use crate::advice::report::{FindingFix, FixReruns, FixStatus};
 use crate::advice::rule::ChangeEffect;
 use crate::advice::search;
 use crate::error::Error;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use candidates::DiagnosedRun;
 
 /// The events that the reruns of one search may have together, which take under two processor

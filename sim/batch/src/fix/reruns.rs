@@ -17,7 +17,7 @@ use crate::advice::rule::OUTAGE_NOISE;
 use crate::error::{Error, RunError};
 use crate::explain::try_run_with_phases;
 use crate::pool::Pool;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// To build a world and its report costs about as much as this many events.
 const SETUP_EVENTS: u64 = 2_000;

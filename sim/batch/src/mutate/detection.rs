@@ -13,8 +13,8 @@ use super::report::{MutantOutcome, MutantResult, ScenarioMutationResults};
 use crate::check::{ExpectationTally, relax_for_sample_size};
 use crate::error::Error;
 use crate::panics::{catch_panic, try_run};
+use crate::run_spec::RunSpec;
 use crate::seeds::Seeds;
-use crate::verify::RunSpec;
 
 /// The runs of a scenario under the unmodified model.
 pub(super) struct UnmutatedRuns<'a> {

@@ -10,8 +10,8 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
 
 use crate::error::Error;
+use crate::run_spec::RunSpec;
 use crate::swarm::fuzzer::ExecutedFaultTrial;
-use crate::verify::RunSpec;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -27,8 +27,8 @@ pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
+use crate::run_spec::RunSpec;
 use crate::summary;
-use crate::verify::RunSpec;
 
 use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit};
 use search::{ShrinkInterruption, Shrinker};

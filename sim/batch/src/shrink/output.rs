@@ -7,7 +7,7 @@ use rebound_view::describe_choice;
 use serde_json::{Value, json};
 
 use super::candidate::{ShrinkCandidate, list};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The order of a scenario's fields. Unlisted fields follow.
 const ORDER: [&str; 20] = [

@@ -19,7 +19,7 @@ use super::late_pause::LatePauseDetector;
 use super::trial::FaultSearchTrial;
 use crate::error::{Error, RunError};
 use crate::panics::catch_run_panic;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The strategy by which a search times and places its injections.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

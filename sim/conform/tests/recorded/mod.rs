@@ -13,7 +13,7 @@ mod recordings;
 
 use rebound_sim::valkey::Behaviour;
 
-use crate::cases::few_or_all;
+use crate::sampling::few_or_all;
 
 /// The minimum number of facts in a meaningful comparison of a failover.
 const LEAST: u32 = 25;

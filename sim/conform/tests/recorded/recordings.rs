@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use rebound_conform::{ModelAgreement, compare_recording};
 use rebound_sim::valkey::Behaviour;
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 pub struct Recorded {
     /// The short name of the version.

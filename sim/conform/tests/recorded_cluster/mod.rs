@@ -15,7 +15,7 @@ use rebound_conform::recording::RecordingFileLine;
 use rebound_conform::{ComparedAspect, ConformanceOutcome, compare_recording};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
-use crate::cases::one_in;
+use crate::sampling::one_in;
 
 const BEHAVIOURS: [&str; 2] = ["8.0.0-rc1", "8.0.1"];
 

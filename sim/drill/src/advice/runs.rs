@@ -50,7 +50,7 @@ impl<'a> AdviceRuns<'a> {
             }
         }
 
-        let unchanged = FailoverKind::all_of(TrialCommand::Init).filter_map(|drill| {
+        let unchanged = FailoverKind::all_of(TrialCommand::Drill).filter_map(|drill| {
             let (built, _) = rehearsal.build(drill, &[]).ok()?;
             Some((drill.name(), built.plan))
         });

@@ -5,7 +5,7 @@ use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeEffect, HarmKind, worsens};
 use rebound_batch::advice::search::ChangeProposal;
 use rebound_sim::scenario::Plan;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand::Init};
+use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 
 use super::change::DrillChange;
 use super::experiment::{DrillExperiment, in_order};
@@ -31,9 +31,10 @@ pub struct RemedySearch<'a> {
 
 impl<'a> RemedySearch<'a> {
     pub fn new(rehearsal: &'a Rehearsal<'a>, table: &'a [DrillOutcome]) -> Self {
-        let drills = FailoverKind::all_of(Init)
+        let drills = FailoverKind::all_of(TrialCommand::Drill)
             .filter(|drill| {
-                drill.is_default_in(Init) || table.iter().any(|row| row.failover == *drill)
+                drill.is_default_in(TrialCommand::Drill)
+                    || table.iter().any(|row| row.failover == *drill)
             })
             .collect_vec();
         let runs = AdviceRuns::new(rehearsal, table);

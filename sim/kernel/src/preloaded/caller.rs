@@ -9,7 +9,7 @@ use rebound_preload::abi::{DATA_DIRECTORY, FIRST_VIRTUAL_FD};
 use rustix::io::Errno;
 
 use super::EmulatedKernel;
-use super::scheduler::ThreadWait;
+use super::thread_scheduler::ThreadWait;
 use crate::calls::futex::FutexWaiter;
 use crate::calls::log::CallLog;
 use crate::calls::machine::ResourceLimits;

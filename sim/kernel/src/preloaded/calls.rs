@@ -9,7 +9,7 @@ use rebound_preload::abi::request;
 use rustix::io::Errno;
 
 use super::process::SandboxedServerProcess;
-use super::scheduler::{SuspendedThread, ThreadWait};
+use super::thread_scheduler::{SuspendedThread, ThreadWait};
 use super::{Delays, EmulatedKernel, ServerDiskOrLogEvent};
 use crate::arch::{self, Sysno};
 use crate::calls::descriptors::open_emulated;

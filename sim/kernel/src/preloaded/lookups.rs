@@ -6,7 +6,7 @@ use rebound_engine::Duration;
 use rustix::io::Errno;
 
 use super::EmulatedKernel;
-use super::scheduler::ThreadWait;
+use super::thread_scheduler::ThreadWait;
 use crate::calls::{CallDisposition, CallResult, Caller};
 use crate::error::errno_result;
 use crate::memory::Address;

@@ -13,7 +13,7 @@ mod loading;
 mod lookups;
 mod preemption;
 mod process;
-mod scheduler;
+mod thread_scheduler;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -24,7 +24,7 @@ use rebound_preload::SharedMemoryChannel;
 use rustix::process::Pid;
 
 use self::process::SandboxedServerProcess;
-use self::scheduler::{SuspendedThread, ThreadWait};
+use self::thread_scheduler::{SuspendedThread, ThreadWait};
 use crate::calls::futex::FutexWaiter;
 use crate::calls::log::CallLog;
 use crate::calls::machine::ResourceLimits;

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use rebound_preload::traced::{Tracee, TraceeStatus};
 
 use super::EmulatedKernel;
-use super::scheduler::{CHECKS_PER_SECOND, SPIN_SECONDS, ThreadWait};
+use super::thread_scheduler::{CHECKS_PER_SECOND, SPIN_SECONDS, ThreadWait};
 use crate::calls::time::NEVER;
 use crate::calls::{CallDisposition, CallResult, Caller, futex};
 use crate::entropy::SeededEntropy;

@@ -90,7 +90,8 @@ pub enum FailoverKind {
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum TrialCommand {
     Test,
-    Init,
+    /// `rebound drill`, and `rebound init`.
+    Drill,
 }
 
 impl FailoverKind {
@@ -102,7 +103,7 @@ impl FailoverKind {
     /// Returns its name in `command`, if that offers it.
     pub fn name_in(self, command: TrialCommand) -> Option<&'static str> {
         let own = Some(self.name());
-        let [in_test, in_init] = match self {
+        let [in_test, in_drill] = match self {
             Crash => [own, Some("primary-crash")],
             SilentHost => [own, Some("host-loss")],
             SplitBrain => [own, Some("partition")],
@@ -130,15 +131,15 @@ impl FailoverKind {
         };
         match command {
             TrialCommand::Test => in_test,
-            TrialCommand::Init => in_init,
+            TrialCommand::Drill => in_drill,
         }
     }
 
     /// Returns the other command's name for it, unless `command` has a failover of that name.
     pub fn alias_in(self, command: TrialCommand) -> Option<&'static str> {
         let alias = self.name_in(match command {
-            TrialCommand::Test => TrialCommand::Init,
-            TrialCommand::Init => TrialCommand::Test,
+            TrialCommand::Test => TrialCommand::Drill,
+            TrialCommand::Drill => TrialCommand::Test,
         })?;
 
         let is_taken = Self::all_of(command).any(|kind| kind.name_in(command) == Some(alias));
@@ -151,7 +152,7 @@ impl FailoverKind {
     }
 
     pub fn drill_name(self) -> &'static str {
-        self.name_in(TrialCommand::Init).unwrap_or(self.name())
+        self.name_in(TrialCommand::Drill).unwrap_or(self.name())
     }
 
     /// Returns the failovers that `command` offers.
@@ -184,7 +185,7 @@ impl FailoverKind {
             // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
             TrialCommand::Test => !matches!(self, SplitBrain | PlannedFailover),
             // No setting of the servers prevents this loss.
-            TrialCommand::Init => self != LaggingReplica,
+            TrialCommand::Drill => self != LaggingReplica,
         }
     }
 

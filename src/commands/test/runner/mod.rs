@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use clap::Args;
-use rebound_batch::suite::{OnRequestReport, TestOptions};
+use rebound_batch::program_test::{OnRequestReport, TestOptions};
 
 use self::copies::CopiedPaths;
 use self::relay::ProgramRelay;

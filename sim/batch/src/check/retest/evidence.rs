@@ -12,8 +12,8 @@ use crate::audit::pinned::PinnedSymptom;
 use crate::check::execute::is_excused;
 use crate::error::{Error, RunError};
 use crate::paired::{is_conclusive, rules_out};
-use crate::suite::KeptTest;
-use crate::verify::RunSpec;
+use crate::program_test::KeptTest;
+use crate::run_spec::RunSpec;
 
 /// The fate of one finding in a retest.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

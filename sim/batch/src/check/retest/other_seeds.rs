@@ -18,7 +18,7 @@ use crate::check::execute::is_excused;
 use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
 use crate::paired::is_conclusive;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The most runs that one call of the pool gets, which bounds the memory for a huge seed count.
 const BATCH: usize = 256;

@@ -8,8 +8,8 @@ use crate::check::file::RegressionEntry;
 use crate::check::subject::CheckSubject;
 use crate::check::tasks::{RegressionTask, RegressionTaskKind};
 use crate::error::Error;
-use crate::suite::KeptTest;
-use crate::verify::RunSpec;
+use crate::program_test::KeptTest;
+use crate::run_spec::RunSpec;
 
 /// A kept seed, prepared for the software under test.
 pub(super) struct SeedRetest<'a> {

@@ -29,7 +29,7 @@ use super::{
 };
 use crate::Error;
 use crate::advice::client::{ClientAdviser, ClientProfile};
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// With one second to settle, this is the longest run that a scenario can have.
 const LONGEST_LOAD: Duration = Duration::secs(3599);

@@ -39,8 +39,8 @@ use serde_json::{Value, json};
 
 use crate::advice::client::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use crate::pool::{Pool, ResultOrder};
+use crate::run_spec::RunSpec;
 use crate::trials::TrialProgress;
-use crate::verify::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};

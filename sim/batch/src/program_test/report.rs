@@ -22,7 +22,7 @@ use super::opened_files::OpenedFiles;
 use super::trial::file_name;
 use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
 use crate::baseline::FindingBaselineStatus;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

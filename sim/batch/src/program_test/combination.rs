@@ -18,7 +18,7 @@ use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::opened_files::OpenedFiles;
 use crate::advice::client::ClientProfile;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);

@@ -28,7 +28,7 @@ use super::report::{TestDiagnosis, TestFinding};
 use super::{SavedTrace, TestDeployment, TestOptions};
 use crate::advice::client::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
 use crate::error::RunError;
-use crate::verify::RunSpec;
+use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed, trials};
 
 /// The first word of a saved scenario's symptom. The failover's name follows it.

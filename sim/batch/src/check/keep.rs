@@ -31,7 +31,7 @@ const EXTRA_TRIALS: u64 = 30;
 ///
 /// # Errors
 /// If the model panics.
-pub(super) fn bless(
+pub(super) fn update_entries(
     entries: &mut Vec<RegressionEntry>,
     first_new: usize,
     pinned: &[PinnedTask],
