@@ -32,7 +32,7 @@ pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
     SCENARIO_DIRECTORY, ScenarioSource, advise_init, behaviour_named, check_model_can_run,
-    check_runnable, load, load_plan, reject_configuration, report_all,
+    check_runnable, load, load_plan, reject_configuration, report_all, warn_of_empty_sections,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;

@@ -223,3 +223,23 @@ fn mistakes_get_one_message_each() {
         assert!(text.contains(part), "{arguments:?}: {text}");
     }
 }
+
+#[test]
+fn every_command_warns_of_an_empty_sentinel_section() {
+    let lab = Lab::empty();
+    let scenario = "name: s\nnodes: [{name: a}]\nexpect: [{verdict: clean}]\n\
+                    sentinel:\n  # down_after: 5s\n";
+    lab.write("s.yaml", scenario);
+
+    for line in [
+        "run s.yaml",
+        "replay s.yaml",
+        "sweep s.yaml --seeds 0..2",
+        "compare s.yaml --seeds 0..2 --versions 8.1,9.1",
+        "check s.yaml --seeds-per-scenario 1",
+    ] {
+        let ended = lab.shell(&format!("rebound {line}"));
+        let warnings = ended.stderr.matches("`sentinel: {}`").count();
+        assert_eq!((ended.code, warnings), (0, 1), "{line}: {}", ended.stderr);
+    }
+}

@@ -368,10 +368,16 @@ fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport)
     )
 }
 
-/// Warns of the limits that programs have met, and of seeds of `--seed` that were not kept.
+/// Warns of the limits that programs have met, of empty sections, and of seeds of `--seed` that were
+/// not kept.
 fn print_warnings(arguments: &Arguments, checks: &RegressionCheckResults) {
     let tasks = || checks.items.iter().map(|(task, _)| task);
-    let warnings = tasks().flat_map(|task| programs::warnings(&task.plan.program_reports()));
+    let warnings = tasks().flat_map(|task| {
+        let of_programs = programs::warnings(&task.plan.program_reports());
+        of_programs
+            .into_iter()
+            .chain(task.plan.empty_section_warnings())
+    });
     for warning in warnings.unique() {
         print_message(&format!("warning: {warning}"));
     }

@@ -147,6 +147,7 @@ fn load(
     let locate =
         |error: ScenarioError| broken((&FileLocation::of_error(&error)).into(), error.to_string());
     let plan = (source.load()).map_err(|errors| report_all(errors.into_iter().map(locate)))?;
+    crate::arguments::warn_of_empty_sections(&plan);
 
     let plan = arguments.behaviour.overrides.apply(&plan)?;
     let behaviour = behaviour.unwrap_or(plan.behaviour);

@@ -19,7 +19,7 @@ use super::programs::requests::RequestNames;
 use super::recovery::{ValidationError, independent_errors};
 use super::steps::{self, StepSpec};
 use super::syntax::{self, FORMATS, decode_text, line_and_column};
-use super::{json_path, resolve};
+use super::{json_path, nulls, resolve};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
 /// clients. A larger file is refused without being read to its end.
@@ -195,8 +195,22 @@ fn parse_text(
     Err(errors)
 }
 
-/// Validates a normalized document.
+/// Validates a normalized document, in which a field that is `null` counts as omitted.
 pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+    let mut document = Cow::Borrowed(document);
+    loop {
+        let error = match validate_as_written(&document, file, hash) {
+            Ok(plan) => return Ok(plan),
+            Err(error) => error,
+        };
+        match nulls::without_rejected_null(&document, error.field_error()) {
+            Some(smaller) => document = Cow::Owned(smaller),
+            None => return Err(error),
+        }
+    }
+}
+
+fn validate_as_written(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
     let mut steps = document["timeline"].as_array().into_iter().flatten();
     let mut names = RequestNames::default();
     if steps.any(|step| step["when"]["request"].is_string()) {

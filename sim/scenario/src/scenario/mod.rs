@@ -36,6 +36,7 @@ mod managed_service;
 mod memory;
 mod names;
 mod normalize;
+mod nulls;
 mod overrides;
 mod passwords;
 mod plan;

@@ -181,6 +181,10 @@ impl NormalizationResult {
         if path.ends_with(".do") {
             return;
         }
+        if object.get(name).is_some_and(Value::is_null) {
+            self.rename(path, object, name, &format!("{name}_ppm"));
+            return;
+        }
         let Some(text) = object.get(name).and_then(scalar_text) else {
             return;
         };
@@ -229,13 +233,19 @@ impl NormalizationResult {
                 continue;
             }
 
+            // Validation would accept some of these, and let them undo the scenario's own setting.
+            if config[&written].is_null() {
+                config.remove(&written);
+                continue;
+            }
+
             let value = &mut config[&written];
             if !PASSWORD_SETTINGS.contains(&&*key) {
                 normalize_setting_value(parameter.copied(), defaults.get(&key), value);
             } else if !value.is_boolean() {
                 // Keep only whether there is a password.
                 let text = scalar_text(value);
-                let has_password = !value.is_null() && text.is_none_or(|text| sets_password(&text));
+                let has_password = text.is_none_or(|text| sets_password(&text));
                 *value = has_password.into();
                 self.removed_password = true;
             }

@@ -22,6 +22,12 @@ pub(super) enum ValidationError {
 }
 
 impl ValidationError {
+    pub fn field_error(&self) -> &FieldError {
+        match self {
+            ValidationError::Structure(error) | ValidationError::Meaning(error) => error,
+        }
+    }
+
     pub fn into_inner(self) -> FieldError {
         match self {
             ValidationError::Structure(error) | ValidationError::Meaning(error) => error,

@@ -4,6 +4,7 @@ mod actions;
 mod cluster;
 mod dns;
 mod mistakes;
+mod nulls;
 mod policies;
 mod spellings;
 mod texts;

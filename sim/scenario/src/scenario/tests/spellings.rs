@@ -7,7 +7,7 @@ use crate::scenario::{Plan, ScenarioOverride, parse, read_with_all_errors, repla
 use rebound_engine::Duration;
 
 /// Returns everything that determines the runs of `plan`.
-fn meaning(mut plan: Plan) -> String {
+pub(super) fn meaning(mut plan: Plan) -> String {
     (plan.hash, plan.path, plan.overrides) = Default::default();
     plan.written = Value::Null.into();
     format!("{plan:?}")
