@@ -24,6 +24,7 @@ pub mod spellings;
 pub mod stdin;
 pub mod stored;
 mod trace;
+mod url_passwords;
 mod variables;
 mod window;
 

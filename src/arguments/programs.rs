@@ -199,9 +199,14 @@ impl ProgramArguments {
 
     /// Finds the executable of each `--program`, and that of the command after `--`.
     fn resolve(&self) -> Result<ProgramSet, Failure> {
-        let variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
+        let mut variables = ProgramVariables::parse(&self.variables, &self.plain_variables)?;
 
+        // This precedes every error that quotes a command.
         let trailing = shell_words::join(&self.trailing);
+        for command in self.programs.iter().chain([&trailing]) {
+            variables.add_url_passwords(command);
+        }
+
         let mut commands: Vec<_> = self
             .programs
             .iter()

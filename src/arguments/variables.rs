@@ -10,11 +10,15 @@ use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
 use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
 
+use super::url_passwords;
 use crate::exit::Failure;
 use crate::output::print_message;
 
 /// The ID of the group of options that run scripts.
 pub(super) const SCRIPT_OPTIONS: &str = "script_options";
+
+/// The variable that stands for the password in a URL. Further ones get a number.
+const URL_PASSWORD_VARIABLE: &str = "REBOUND_URL_PASSWORD";
 
 /// The values of `--env` and `--plain-env`, if there are scripts to receive them.
 ///
@@ -110,6 +114,45 @@ impl ProgramVariables {
         }
         variables.warn_of_short_secrets();
         Ok(variables)
+    }
+
+    /// Makes a secret of the password of each URL in a program's `command`, or warns if it cannot.
+    pub(super) fn add_url_passwords(&mut self, command: &str) {
+        static WARNING: Once = Once::new();
+
+        for password in url_passwords::find(command) {
+            let is_secret = self.conceal(&password) != password;
+            // With `--plain-env`, the user has said that the value may be shown.
+            let is_plain = self.plain.values().any(|value| value.contains(&password));
+            if is_secret || is_plain {
+                continue;
+            }
+
+            if password.len() < MIN_SECRET_BYTES {
+                WARNING.call_once(|| {
+                    print_message(&format!(
+                        "warning: reports show the password in the program's URL, because a value of \
+                         fewer than {MIN_SECRET_BYTES} bytes is not masked; use a longer one, or pass \
+                         the whole URL with --env"
+                    ));
+                });
+                continue;
+            }
+
+            let name = self.unused_url_variable();
+            register_secret(&name, password.as_bytes());
+            self.secret.insert(name, password.into());
+        }
+    }
+
+    fn unused_url_variable(&self) -> String {
+        let mut name = URL_PASSWORD_VARIABLE.to_owned();
+        let mut number = 1;
+        while self.secret.contains_key(&name) || self.plain.contains_key(&name) {
+            number += 1;
+            name = format!("{URL_PASSWORD_VARIABLE}_{number}");
+        }
+        name
     }
 
     fn warn_of_short_secrets(&self) {

@@ -117,3 +117,43 @@ fn errors_show_no_secret() {
         );
     }
 }
+
+#[test]
+fn the_password_of_a_url_is_masked_and_its_printed_command_replays() {
+    let lab = lab_with(json!([]));
+    lab.write("p.sh", r#"echo "cannot use $1, ${#1} letters"; exit 1"#);
+    let run = report(
+        &lab,
+        "run s.json --keep-files out -- sh p.sh redis://app:Zq7madeup@db:6379",
+    );
+
+    let kept = lab.shell("find out -type f -exec cat {} +").stdout;
+    assert_in_order(&kept, &["redis://app:${REBOUND_URL_PASSWORD}@db:6379"]);
+    assert!(!run.to_string().contains("Zq7"), "{run}");
+
+    let command = run["findings"][0]["replay"].as_str().unwrap();
+    let replay = lab.shell(&format!("REBOUND_URL_PASSWORD=Zq7madeup {command}"));
+    assert_eq!(replay.stderr, "");
+    assert_in_order(&replay.stdout, &["${REBOUND_URL_PASSWORD}", "29 letters"]);
+}
+
+#[test]
+fn a_test_saves_no_password_of_a_url() {
+    let lab = lossy_failover();
+    let ended = lab.shell(&format!(
+        "rebound test --version 9.1 --failover lost-reply --max-time 0 --junit out.xml \
+         -- {} redis://app:Zq7madeup@db:6379 2>&1; cat out.xml; find rebound-test -type f -exec cat {{}} +",
+        super::COUNTER
+    ));
+
+    assert_in_order(&ended.stdout, &["REBOUND_URL_PASSWORD", "<testsuites"]);
+    assert!(!ended.stdout.contains("Zq7"), "{}", ended.stdout);
+}
+
+#[test]
+fn a_password_of_a_url_that_is_too_short_to_mask_gets_one_warning() {
+    let lab = lab_with(json!([]));
+    let ended = lab.shell("rebound run s.json -- false redis://:1234@db");
+    let warnings = ended.stderr.matches("the password in the program's URL");
+    assert_eq!(warnings.count(), 1, "{}", ended.stderr);
+}
