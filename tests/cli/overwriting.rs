@@ -263,3 +263,20 @@ fn a_scenario_in_an_output_folder_gives_way_only_to_its_next_version() {
     lab.write(file, r#"{"name": "mine", "nodes": [{"name": "a"}]}"#);
     assert_refused(&lab, line, file, "it is a scenario");
 }
+
+#[test]
+fn a_replaced_file_keeps_its_mode() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let lab = lab();
+    for mode in [0o600, 0o664, 0o755] {
+        lab.write("out.txt", "");
+        fs::set_permissions(lab.path("out.txt"), fs::Permissions::from_mode(mode)).unwrap();
+
+        lab.shell("umask 022; rebound run s.yaml --no-advice -o out.txt");
+
+        assert!(lab.read("out.txt").contains("flagged"));
+        let found = fs::metadata(lab.path("out.txt")).unwrap().permissions();
+        assert_eq!(found.mode() & 0o777, mode);
+    }
+}

@@ -273,3 +273,18 @@ fn a_long_schedule_has_its_own_file_for_as_long_as_it_is_needed() {
     }
     assert!(!lab.path("kept").join(name).exists());
 }
+
+#[test]
+fn commands_that_keep_seeds_at_once_lose_none() {
+    let lab = crate::overwriting::lab();
+    let ended = lab.shell(
+        "for seed in 1 2 3 4 4; do rebound check s.yaml --keep --seed $seed -j 1 & done; wait",
+    );
+
+    let file: Value = serde_json::from_str(&lab.read("scenarios/regressions.json")).unwrap();
+    let entries = file["regressions"].as_array().unwrap();
+    let mut seeds: Vec<_> = entries.iter().map(|it| it["seed"].as_str()).collect();
+    seeds.sort_unstable();
+    assert_eq!(seeds, ["1", "2", "3", "4"].map(Some), "{}", ended.stderr);
+    assert_eq!(lab.json(&["check"]).1["totals"]["passed"], 4);
+}

@@ -149,8 +149,38 @@ impl RegressionFile {
             .any(|entry| entry.test.is_none() && entry.architecture_mismatch().is_some())
     }
 
+    /// Applies the changes from `before` to `after` to the file at `path`. `after` begins with one
+    /// entry for each of `before`, and its other entries are new.
+    ///
+    /// Another command or the user may have changed the file since `before` was read from it. Those
+    /// changes remain, except in an entry that both have changed.
+    pub(crate) fn update(
+        path: &Path,
+        before: &[RegressionEntry],
+        after: Vec<RegressionEntry>,
+    ) -> Result<(), Error> {
+        let _lock = files::lock_for_update(path);
+        let mut current = RegressionFile::read(path)?;
+
+        for (index, entry) in after.into_iter().enumerate() {
+            let old = before.get(index);
+            if old == Some(&entry) {
+                continue;
+            }
+
+            // A file that was written by hand may pin one run twice, so an equal entry goes first.
+            let unchanged = current.iter().position(|other| Some(other) == old);
+            let same_run = || current.iter().position(|other| other.is_same_run(&entry));
+            match unchanged.or_else(same_run) {
+                Some(position) => current[position] = entry,
+                None => current.push(entry),
+            }
+        }
+        RegressionFile::write(path, current)
+    }
+
     /// Replaces the file at `path` atomically.
-    pub(crate) fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
+    fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
         let unused = schedule_files::store(path, &mut regressions)?;
         let file = RegressionFile {
             schema: RegressionSeedFile::SCHEMA.to_owned(),
@@ -199,6 +229,17 @@ impl RegressionEntry {
             schedule_file: None,
         };
         entry.blessed(plan, run)
+    }
+
+    /// Returns whether both entries pin one run, whatever result they expect of it.
+    fn is_same_run(&self, other: &RegressionEntry) -> bool {
+        self.scenario == other.scenario
+            && self.set == other.set
+            && self.behaviour == other.behaviour
+            && self.programs == other.programs
+            && self.scripts == other.scripts
+            && self.architecture == other.architecture
+            && self.seed == other.seed
     }
 
     /// Gives a new entry its note.

@@ -280,7 +280,7 @@ pub fn check_subject(
         Vec::new()
     };
     if entries != stored {
-        RegressionFile::write(&file, entries)?;
+        RegressionFile::update(&file, &stored, entries)?;
     }
 
     let judged: Vec<_> = judged.into_iter().map(|task| task.result).collect();

@@ -54,8 +54,8 @@ fn folder(path: &Path) -> PathBuf {
 /// The prefix and suffix of temporary files.
 const TEMPORARY_AFFIXES: (&str, &str) = (".rebound-", ".unfinished");
 
-/// Creates a temporary file next to `path`, with the permissions of an ordinary new file, and
-/// removes those that killed processes left behind.
+/// Creates a temporary file next to `path`, and removes those that killed processes left behind. Its
+/// permissions are at most those of the file at `path`, or else those of an ordinary new file.
 ///
 /// The file is locked. The kernel releases the lock however the writer ends, so an unlocked
 /// temporary file is known to be abandoned.
@@ -69,7 +69,8 @@ fn create_temporary(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
     #[cfg(unix)]
     {
         use std::os::unix::fs::PermissionsExt;
-        builder.permissions(std::fs::Permissions::from_mode(0o666));
+        let mode = std::fs::metadata(path).map_or(0o666, |old| old.permissions().mode() & 0o666);
+        builder.permissions(std::fs::Permissions::from_mode(mode));
     }
     loop {
         let file = builder.tempfile_in(&folder)?;
@@ -80,6 +81,33 @@ fn create_temporary(path: &Path) -> std::io::Result<tempfile::NamedTempFile> {
             return Ok(file);
         }
     }
+}
+
+/// Gives `file` the mode and the owner of the file at `path`, if there is one.
+#[cfg(unix)]
+fn inherit_access(file: &File, path: &Path) {
+    use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
+
+    let Ok(old) = std::fs::metadata(path) else {
+        return;
+    };
+
+    // Only root may change the owner, but any member of the group may keep the group.
+    if fchown(file, Some(old.uid()), Some(old.gid())).is_err() {
+        let _ = fchown(file, None, Some(old.gid()));
+    }
+    // Some file systems have no modes. The temporary file is no more open than the old one anyway.
+    let _ = file.set_permissions(std::fs::Permissions::from_mode(old.mode() & 0o777));
+}
+
+/// Waits until no other process is updating a file in the folder of `path`. The lock lasts until the
+/// result is dropped. Returns `None` if the file system has no locks.
+///
+/// The lock is on the folder, because each write replaces the file itself.
+pub(crate) fn lock_for_update(path: &Path) -> Option<File> {
+    let folder = File::open(folder(&resolve_links(path))).ok()?;
+    folder.lock().ok()?;
+    Some(folder)
 }
 
 /// Removes the temporary files whose writers were killed.
@@ -156,7 +184,7 @@ pub fn are_same(one: &Path, other: &Path) -> bool {
     one == other || whole(one).is_some_and(|one| Some(one) == whole(other))
 }
 
-/// Writes `contents` to `path` atomically.
+/// Writes `contents` to `path` atomically. A file that it replaces keeps its mode.
 ///
 /// # Errors
 /// If the file cannot be written. Its previous contents are then intact.
@@ -174,6 +202,8 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), FileError> {
     let path = resolve_links(path);
     let mut file = create_temporary(&path).map_err(failed)?;
     file.write_all(contents).map_err(failed)?;
+    #[cfg(unix)]
+    inherit_access(file.as_file(), &path);
     file.as_file().sync_all().map_err(failed)?;
     file.persist(&path).map_err(|error| failed(error.error))?;
     Ok(())
