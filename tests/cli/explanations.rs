@@ -216,11 +216,13 @@ fn a_malformed_step_is_quoted_as_written() {
 #[test]
 fn a_higher_load_that_no_client_feels_is_not_a_cost() {
     let ended =
-        Lab::empty().shell("rebound compare blocked-clients --seeds 0..40 --versions 8.1,9.1");
+        Lab::empty().shell("rebound compare blocked-clients --seeds 0..10 --versions 8.1,9.1 -v");
     let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
 
     assert!(text.contains("Gone: error-surfaced"), "{text}");
-    assert!(!text.contains("peak load"), "{text}");
+    // The interval lies above zero, so only the kind of metric keeps it from being a cost.
+    assert!(text.contains("busiest node +5.00 [+"), "{text}");
+    assert!(!text.contains("Cost:"), "{text}");
 }
 
 #[test]

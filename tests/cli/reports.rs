@@ -78,13 +78,7 @@ fn its_own_runs_match_those_of_the_other_commands() {
         serde_json::json!({"schema": "rebound.report/1", "kind": "sweep", "path": "own.html"})
     );
     lab.run(&["report", "sweep.json", "--out", "theirs.html"]);
-    // Nothing but the speed may differ.
-    let lines = |name| -> Vec<String> {
-        let html = lab.read(name);
-        let lines = html.lines().filter(|line| !line.contains("<dt>throughput"));
-        lines.map(str::to_owned).collect()
-    };
-    assert_eq!(lines("own.html"), lines("theirs.html"));
+    assert_eq!(lab.read("own.html"), lab.read("theirs.html"));
     assert!(lab.read("own.html").contains("id=\"heat\""));
 
     let ended = lab.run(&[
