@@ -11,6 +11,7 @@ mod cycles;
 mod examples;
 mod features;
 mod fragments;
+mod layers;
 mod links;
 mod manifests;
 mod modules;
