@@ -53,12 +53,12 @@ finish() {
             reused+=("$name")
         else
             printf '%-19s %6s s  %s\n' "$name" "$seconds" "$result"
-            [ "$result" = passed ] || failed+=("$name")
+            [[ $result == passed || $result == skipped* ]] || failed+=("$name")
         fi
     done
 
     touch "$results/skipped"
-    absent=$(awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$results/skipped")
+    absent=$(join_lines "$results/skipped")
     [ -z "$first_tree" ] || [ "$(tree_hash)" = "$first_tree" ] || has_changed=true
     rm -rf "$scratch" || true
 
@@ -88,6 +88,11 @@ finish() {
 trap finish EXIT
 # Cargo and Rebound catch an interrupt and exit, after which Bash would go on to the next step.
 trap 'exit 130' INT
+
+# Prints the distinct lines of a file, with commas between them.
+join_lines() { # FILE
+    awk '!seen[$0]++ { printf "%s%s", separator, $0; separator = ", " }' "$1"
+}
 
 free_disk() {
     df -Ph . | awk 'NR == 2 { print $4 }'
@@ -177,7 +182,7 @@ run_and_record_step() { # NAME
     rm -f "$record"
     [ "$named" -eq 0 ] || rm -f "$parts_record"
     run_step "$1"
-    if grep -q ' passed$' "$results/$1" && [ ! -s "$results/$1.skipped" ] && [ "$(tree_hash)" = "$step_tree" ]; then
+    if grep -qx '[0-9]* passed' "$results/$1" && [ "$(tree_hash)" = "$step_tree" ]; then
         echo "$sample" > "$record"
     fi
 }
@@ -226,6 +231,8 @@ run_step() { # NAME
         result="FAILED with exit code $code"
     elif [[ -n ${CI:-} && -s $skipped_file ]]; then
         result="FAILED by skipping a check with CI set"
+    elif [ -s "$skipped_file" ]; then
+        result="skipped: $(join_lines "$skipped_file")"
     fi
     echo "== $1 $result after $((SECONDS - started)) s"
     echo "$((SECONDS - started)) $result" > "$results/$1"

@@ -53,7 +53,7 @@ fn a_step_stops_at_its_first_failure_and_later_steps_run() {
     let (code, text) = run(&[]);
     assert_eq!(code, Some(1), "{text}");
     assert!(!text.contains("went on"), "{text}");
-    let end = "breaks FAILED with exit code 1 exits FAILED with exit code 5 skips passed \
+    let end = "breaks FAILED with exit code 1 exits FAILED with exit code 5 skips skipped: browser \
                ci: FAILED after in: breaks exits; NOT CHECKED: a tool, browser";
     assert!(text.ends_with(end), "{text}");
 }
@@ -62,7 +62,9 @@ fn a_step_stops_at_its_first_failure_and_later_steps_run() {
 fn a_pass_names_the_checks_that_were_skipped() {
     let (code, text) = run(&["skips", "extra"]);
     assert_eq!(code, Some(0), "{text}");
-    let end = "extra passed ci: PASSED in BUT NOT CHECKED, because they are absent: browser; \
+    assert!(text.contains("== skips skipped: browser after"), "{text}");
+    let end = "skips skipped: browser extra passed \
+               ci: PASSED in BUT NOT CHECKED, because they are absent: browser; \
                ONLY: skips extra";
     assert!(text.ends_with(end), "{text}");
     assert_eq!(run(&["unknown"]).0, Some(2));
