@@ -10,7 +10,7 @@ use rebound_import::options::FailoverKind;
 use rebound_import::variation::{AssumedRange, Variation};
 use rebound_trial::measure::{Trial, why_real_servers};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::harm::DrillHarm;
 use crate::preparation::PreparedDrill;
@@ -22,7 +22,7 @@ pub const MAX_NODES: usize = 12;
 const SEEDS: u64 = 2;
 
 /// An assumption that was varied.
-#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Default, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct VariedAssumption {
     /// A phrase such as "the boot time".
@@ -38,7 +38,7 @@ pub struct VariedAssumption {
 }
 
 /// The answer of a drill at one extreme of an assumption.
-#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ChangedAnswer {
     /// The drill's name.

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The root cause of a finding: `rebound cause --format json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "CauseReport", deny_unknown_fields)]
 #[non_exhaustive]
 pub struct RootCauseAnalysis {
@@ -21,7 +21,7 @@ pub struct RootCauseAnalysis {
 }
 
 /// The effect of removing lost packets from a run.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct PacketLossAblation {
@@ -39,7 +39,7 @@ pub struct PacketLossAblation {
 }
 
 /// The size of the harm that has one check and one cause.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct FindingExtent {
@@ -50,7 +50,7 @@ pub struct FindingExtent {
 }
 
 /// A lost packet that decides the extent of a finding.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct DecisiveLoss {
