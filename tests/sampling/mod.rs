@@ -1,17 +1,43 @@
-//! Samples of the cases of costly tests. `REBOUND_ALL_CASES=1`, which `.ci/full` sets, runs all.
+//! Samples of the cases of costly tests, in three sizes.
 //!
-//! The integration tests of each package include this file with `#[path]`.
+//! | Command | Variable | Cases |
+//! |---|---|---|
+//! | `cargo test --workspace` | None | Few |
+//! | `.ci/run` | `REBOUND_MORE_CASES=1` | More |
+//! | `.ci/full` | `REBOUND_ALL_CASES=1` | All |
+//!
+//! The tests of each package include this file with `#[path]`.
 
-/// Returns `few` by default, and `all` if all cases are wanted.
+#![allow(dead_code, reason = "no package uses every function")]
+
+fn is_set(variable: &str) -> bool {
+    std::env::var_os(variable).is_some()
+}
+
+/// Returns `more` in `.ci/run` and `.ci/full`, and otherwise `few`.
+pub fn few_or_more<T>(few: T, more: T) -> T {
+    if is_set("REBOUND_MORE_CASES") {
+        more
+    } else {
+        few_or_all(few, more)
+    }
+}
+
+/// Returns `all` in `.ci/full`, and otherwise `few`.
 pub fn few_or_all<T>(few: T, all: T) -> T {
-    if std::env::var_os("REBOUND_ALL_CASES").is_some() {
+    if is_set("REBOUND_ALL_CASES") {
         all
     } else {
         few
     }
 }
 
-/// Returns the first case and every `step`th after it, or all if all cases are wanted.
+/// Returns every case in `.ci/run` and `.ci/full`, and otherwise the first and every `step`th after it.
+pub fn each_in_ci<T>(step: usize, cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
+    cases.into_iter().step_by(few_or_more(step, 1))
+}
+
+/// Returns every case in `.ci/full`, and otherwise the first and every `step`th after it.
 pub fn one_in<T>(step: usize, cases: impl IntoIterator<Item = T>) -> impl Iterator<Item = T> {
     cases.into_iter().step_by(few_or_all(step, 1))
 }
