@@ -61,10 +61,13 @@ test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
 init --clients 2 --drill primary-crash --out drill.json
+init --clients 2 --drill primary-crash --out drill.yaml
+drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json > drilled.json
 report sweep.json --out pages/sweep.html";
 
 /// The commands whose outputs are pinned in addition to those that the template pins.
-const MORE_OUTPUTS: [&str; 4] = [
+const MORE_OUTPUTS: [&str; 5] = [
+    "drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json",
     "merge shard-test-1.json shard-test-2.json --format json",
     "merge shard-1.json shard-2.json --format json",
     "merge audit-hazard-state.json --format json",
