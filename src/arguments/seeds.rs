@@ -3,8 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use rand::rngs::{StdRng, SysRng};
-use rand::{RngExt, SeedableRng};
 use rebound_batch::{Seeds, Shard};
 
 use crate::exit::Failure;
@@ -32,9 +30,9 @@ pub fn parse_seed_range(text: &str) -> Result<SeedRange, String> {
     };
     match count.parse::<u64>() {
         Ok(count @ 1..RANDOM_START_LIMIT) => {
-            let mut random = StdRng::try_from_rng(&mut SysRng)
+            let random = getrandom::u64()
                 .map_err(|error| format!("cannot get random numbers from the system: {error}"))?;
-            let start = random.random_range(0..RANDOM_START_LIMIT);
+            let start = random % RANDOM_START_LIMIT;
             Ok(SeedRange {
                 seeds: Seeds(start..start + count),
                 is_random: true,

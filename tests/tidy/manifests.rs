@@ -28,11 +28,12 @@ fn dependencies_have_reasons() {
 #[test]
 fn no_debug_assertion_is_turned_off() {
     let (packages, sources) = (packages(), sources("rs"));
-    let overrides = &packages[0].manifest["profile"]["dev"]["package"];
+    let profile = &packages[0].manifest["profile"]["dev"];
     let is_off = |package: &&Package| {
-        let setting = overrides
-            .get(&package.name)
-            .and_then(|it| it.get("debug-assertions"));
+        let own = profile["package"].get(&package.name);
+        let setting = own
+            .and_then(|it| it.get("debug-assertions"))
+            .or(profile.get("debug-assertions"));
         setting.and_then(toml::Value::as_bool) == Some(false)
     };
     let mut complaints = Vec::new();
