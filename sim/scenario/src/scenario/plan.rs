@@ -572,22 +572,26 @@ impl Plan {
 
     /// Returns the nodes that have an end of the cluster bus: all of them or none.
     pub fn buses(&self) -> impl Iterator<Item = NodeId> {
-        let nodes = match self.cluster {
+        (0..self.bus_count()).map(NodeId)
+    }
+
+    fn bus_count(&self) -> u16 {
+        match self.cluster {
             Some(_) => self.nodes.len() as u16,
             None => 0,
-        };
-        (0..nodes).map(NodeId)
+        }
     }
 
     /// Returns the number of hosts that accept connections. Host IDs run through the nodes, their
     /// ends of the cluster bus, the Sentinels, and then the clients.
     pub fn servers(&self) -> u32 {
-        self.endpoint_count() + self.sentinels().count() as u32
+        let sentinels = self.sentinel.as_ref().map_or(0, |plan| plan.count);
+        self.endpoint_count() + u32::from(sentinels)
     }
 
     /// Returns the number of nodes plus their ends of the cluster bus.
     fn endpoint_count(&self) -> u32 {
-        (self.nodes.len() + self.buses().count()) as u32
+        self.nodes.len() as u32 + u32::from(self.bus_count())
     }
 
     /// Returns the host that stands for a node's end of the cluster bus.
