@@ -18,6 +18,7 @@ parser.add_argument("--login", help="the words after AUTH")
 parser.add_argument("--sentinel-login", help="the same for a Sentinel")
 parser.add_argument("--timeout", type=float, default=1)
 parser.add_argument("--calls", type=int)
+parser.add_argument("--pause", type=float, default=0.25, help="the seconds between calls")
 options = parser.parse_args()
 
 context = ssl.create_default_context(cafile=options.ca) if not options.plain else None
@@ -91,4 +92,4 @@ while time.monotonic() < end and calls != options.calls:
         if str(error).startswith("-REDIRECT"):
             host, _, port = str(error).split()[1].partition(":")
             redirect = host, int(port)
-    time.sleep(0.25)
+    time.sleep(options.pause)

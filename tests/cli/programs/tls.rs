@@ -6,8 +6,12 @@ use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::{each_in_ci, few_or_more};
 
 pub const CLIENT: &str = "python3 -S client.py";
+
+/// The client for runs that last a minute of virtual time, in which each call can be a handshake.
+const SLOW_CLIENT: &str = "python3 -S client.py --pause 1.5";
 
 /// Returns a folder with the client, and with a scenario, `s.json`, that has these steps.
 pub fn lab_with(timeline: Value) -> Lab {
@@ -42,18 +46,23 @@ pub fn assert_handshakes_stall_at_a_frozen_node(options: &str) {
 }
 
 pub fn assert_same_results_as_without_tls(options: &str) {
+    assert_client_has_same_results_as_without_tls(options, CLIENT);
+}
+
+fn assert_client_has_same_results_as_without_tls(options: &str, client: &str) {
     let lab = lab_with(json!([]));
     let results = |client_options: &str| {
         let test = "test --mode sentinel --failover frozen-primary --max-time 0 --duration 5s";
         let test = report(
             &lab,
-            &format!("{test} {options} -- {CLIENT} {client_options}"),
+            &format!("{test} {options} -- {client} {client_options}"),
         );
         test["programs"][0]["failovers"][0]["result"].clone()
     };
 
-    assert_eq!(results("--timeout 1"), results("--timeout 1 --plain"));
-    assert_ne!(results("--timeout 1"), "failed");
+    let with_tls = results("--timeout 1");
+    assert_eq!(with_tls, results("--timeout 1 --plain"));
+    assert_ne!(with_tls, "failed");
     assert_eq!(results("--timeout 1000"), "failed");
 }
 
@@ -91,8 +100,8 @@ fn a_handshake_stalls_at_a_frozen_node() {
 fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
     let lab = lab_with(json!([]));
     let test = |options: &str| {
-        let test = "test --version 9.1 --max-time 0 --duration 5s";
-        let client = format!("{CLIENT} --timeout 1000 --reconnect");
+        let test = "test --version 9.1 --max-time 0 --duration 5s --tls all";
+        let client = format!("{SLOW_CLIENT} --timeout 1000 --reconnect");
         output(&lab, &format!("{test} {options} -- {client}"), 1)
     };
 
@@ -111,7 +120,9 @@ fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
 
 #[test]
 fn a_test_has_the_same_results_as_without_tls() {
-    assert_same_results_as_without_tls("--version 9.1");
+    // Without `--tls`, the control run starts over at its first handshake.
+    let options = few_or_more("--version 9.1 --tls all", "--version 9.1");
+    assert_client_has_same_results_as_without_tls(options, SLOW_CLIENT);
 }
 
 #[test]
@@ -186,7 +197,7 @@ fn names_only_expose_a_client_that_checks_the_address_of_a_redirect() {
     let lab = lab_with(json!([]));
     let test = |options: &str, client_options: &str, code| {
         let test = "test --version 9.1 --mode standalone --failover planned --max-time 0";
-        let client = format!("{CLIENT} --host old {client_options}");
+        let client = format!("{SLOW_CLIENT} --host old {client_options}");
         output(
             &lab,
             &format!("{test} --duration 5s {options} -- {client}"),
@@ -195,14 +206,20 @@ fn names_only_expose_a_client_that_checks_the_address_of_a_redirect() {
     };
 
     test("", "", 0);
-    assert_in_order(
-        &test("--tls names", "", 1),
-        &["rejected the TLS certificate of new", "verify a host name"],
-    );
-    assert_in_order(
-        &test("--tls names", "--verify-afterwards", 1),
-        &["stuck-client", "probably rejected", "verify a host name"],
-    );
+
+    let clients: [(&str, &[&str]); 2] = [
+        (
+            "",
+            &["rejected the TLS certificate of new", "verify a host name"],
+        ),
+        (
+            "--verify-afterwards",
+            &["stuck-client", "probably rejected", "verify a host name"],
+        ),
+    ];
+    for (client_options, parts) in each_in_ci(2, clients) {
+        assert_in_order(&test("--tls names", client_options, 1), parts);
+    }
 }
 
 #[test]
