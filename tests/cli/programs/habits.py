@@ -4,6 +4,7 @@ Each client prints its own counts, with which the tests compare Rebound's result
 """
 
 import contextlib
+import io
 import itertools
 import os
 import socket
@@ -28,6 +29,7 @@ class Link:
         self.address = address
         self.timeout = timeout
         self.stream: Any = None
+        self.replies: Any = None
 
     def call(self, request: str) -> Any:
         """Returns the reply, or "-NETWORK"."""
@@ -36,6 +38,8 @@ class Link:
                 host, port = self.address.rsplit(":", 1)
                 with socket.create_connection((host, int(port)), self.timeout) as connection:
                     self.stream = connection.makefile("rwb", buffering=0)
+                # An unbuffered `readline` takes one system call for each byte.
+                self.replies = io.BufferedReader(self.stream)
             self.stream.write(f"{request}\r\n".encode())
             return self.read()
         except OSError:
@@ -43,7 +47,7 @@ class Link:
             return "-NETWORK"
 
     def read(self) -> Any:
-        line = self.stream.readline().decode().strip()
+        line = self.replies.readline().decode().strip()
         if not line:
             raise ConnectionResetError
         if line in ("*-1", "$-1"):
@@ -51,7 +55,7 @@ class Link:
         if line[0] == "*":
             return [self.read() for _ in range(int(line[1:]))]
         if line[0] == "$":
-            return self.stream.readline().decode().strip()
+            return self.replies.readline().decode().strip()
         return int(line[1:]) if line[0] == ":" else line
 
     def close(self) -> None:

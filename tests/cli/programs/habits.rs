@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const PROGRAM: &str = "-- python3 -S habits.py";
 
@@ -35,7 +36,7 @@ fn assert_result(row: &Value, expected: &str) {
 
 #[test]
 fn a_redirect_that_is_never_followed_is_harm() {
-    let options = "--mode cluster --failover planned";
+    let options = "--mode cluster --failover planned --duration 5s";
 
     let dropped = row(options, "moved drops");
     assert_result(&dropped, "harm");
@@ -59,7 +60,7 @@ fn a_redirect_that_is_never_followed_is_harm_on_request() {
 
 #[test]
 fn a_bounce_is_harm_and_a_redirect_to_a_dead_node_is_not() {
-    let options = "--mode cluster --failover crash";
+    let options = "--mode cluster --failover crash --duration 5s";
 
     let bounced = row(options, "asks_neighbour asks_again");
     assert_result(&bounced, "harm");
@@ -72,6 +73,7 @@ fn a_bounce_is_harm_and_a_redirect_to_a_dead_node_is_not() {
 }
 
 #[test]
+#[ignore = "large: a storm needs thousands of connection attempts"]
 fn a_storm_below_the_limit_of_the_check_is_harm() {
     let storm = row("--failover crash", "redials 0.001");
     assert_result(&storm, "harm");
@@ -82,6 +84,7 @@ fn a_storm_below_the_limit_of_the_check_is_harm() {
 }
 
 #[test]
+#[ignore = "large: follows two workers through a partition of 30 s and its prolongation, twice"]
 fn other_work_does_not_end_the_outage_of_a_connection_that_is_still_used() {
     let stuck = row("--failover client-partition", "two_workers 0");
     assert_result(&stuck, "failed");
@@ -96,7 +99,7 @@ fn other_work_does_not_end_the_outage_of_a_connection_that_is_still_used() {
 
 #[test]
 fn a_pause_is_an_outage_only_if_the_fault_has_caused_it() {
-    for pool in ["pool", "alone"] {
+    for pool in each_in_ci(2, ["pool", "alone"]) {
         let delayed = row("--failover crash", &format!("sleeps error {pool}"));
         assert_result(&delayed, "failed");
         let seconds = delayed["worst"]["outage_ns"].as_u64().unwrap() / SECOND;
@@ -154,10 +157,11 @@ fn a_test_that_ends_at_its_first_error_gets_that_errors_diagnosis() {
 
 #[test]
 fn a_deployment_without_sentinel_gets_no_word_about_one() {
-    for (mode, remedy) in [
+    let remedies = [
         ("standalone", "CLIENT CAPA redirect"),
         ("dns", "Close the connection after a READONLY error"),
-    ] {
+    ];
+    for (mode, remedy) in each_in_ci(2, remedies) {
         let row = row(&format!("--mode {mode} --failover planned"), "probes");
         let failure = &row["failures"][0];
 
@@ -187,7 +191,8 @@ pub fn assert_only_lost_job_is_flagged(servers: &str, pop: &str, design: &str, m
 
 #[test]
 fn a_lost_wake_up_is_no_lost_job() {
-    for (design, missing) in [("drains", 0), ("counts", 1), ("identical", 1)] {
+    let designs = [("drains", 0), ("counts", 1), ("identical", 1)];
+    for (design, missing) in each_in_ci(2, designs) {
         assert_only_lost_job_is_flagged("", "BLPOP", design, missing);
     }
 }

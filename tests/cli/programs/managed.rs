@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::{assert_in_order, output, report};
 use crate::commands::validator;
 use crate::program::Lab;
+use crate::sampling::{each_in_ci, few_or_more};
 
 const TEST: &str = "test --version 9.1 --max-time 0";
 const TALLY: &str = "-- python3 -S tally.py";
@@ -95,12 +96,15 @@ fn outages_are_those_of_the_profile_and_of_the_programs_own_clock() {
 #[test]
 fn a_client_that_ignores_readonly_fails_only_where_connections_can_stay_open() {
     let lab = lab();
+    let schema = validator(&lab, "test");
+    let elasticache = few_or_more("elasticache --failover planned-readonly", "elasticache");
+
     for (platform, expected) in [
         ("azure --failover planned", vec![]),
-        ("elasticache", vec!["planned-readonly"]),
+        (elasticache, vec!["planned-readonly"]),
     ] {
         let test = report(&lab, &format!("{TEST} --platform {platform} {TALLY} stays"));
-        assert!(validator(&lab, "test").is_valid(&test));
+        assert!(schema.is_valid(&test));
 
         let rows = test["programs"][0]["failovers"].as_array().unwrap().iter();
         let failed: Vec<_> = rows
@@ -125,6 +129,7 @@ fn a_client_without_a_timeout_needs_a_service_that_closes_silent_connections() {
 }
 
 #[test]
+#[ignore = "large: takes a failure through seven commands, from the test to its acceptance"]
 fn exhausted_retries_can_be_replayed_kept_and_accepted() {
     let lab = lab();
     assert_eq!(first_row(&lab, "--failover crash", "quits")["result"], "ok");
@@ -150,6 +155,7 @@ fn exhausted_retries_can_be_replayed_kept_and_accepted() {
 }
 
 #[test]
+#[ignore = "large: takes the results of a test through seven commands, from the reports to a merge"]
 fn every_format_names_the_imitation_and_results_of_platforms_do_not_mix() {
     let lab = lab();
     let test = |options: &str, code| {
@@ -188,10 +194,11 @@ fn every_format_names_the_imitation_and_results_of_platforms_do_not_mix() {
 #[test]
 fn a_cluster_has_the_services_detection_time_unless_the_user_sets_one() {
     let lab = lab();
-    for (setting, seconds) in [
+    let settings = [
         ("", 15.0..24.0),
         ("--set cluster-node-timeout=3s", 3.0..7.0),
-    ] {
+    ];
+    for (setting, seconds) in each_in_ci(2, settings) {
         let options = format!("--platform elasticache --mode cluster --failover crash {setting}");
         let test = report(&lab, &format!("{TEST} {options} -- python3 -S follower.py"));
 
@@ -214,7 +221,7 @@ fn a_drill_keeps_its_platform_and_contradictions_are_refused() {
         "init --platform azure --drill primary-crash --no-variations -o d.json",
         0,
     );
-    for failover in ["crash", "drill"] {
+    for failover in each_in_ci(2, ["drill", "crash"]) {
         let row = first_row(&lab, &format!("d.json --failover {failover}"), "follows");
         assert!((14.4..16.5).contains(&outage(&row["worst"])), "{row}");
         assert_eq!(row["verdict"], "clean", "{row}");
