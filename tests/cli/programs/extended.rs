@@ -2,11 +2,14 @@
 
 use super::advice::lab;
 use super::{assert_in_order, output, report};
+use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const ADDED: &str = "long-outage, client-partition, closed-connection, failback";
 const PATIENT: &str = "-- python3 -S patient.py read=1 connect=1";
 
 #[test]
+#[ignore = "large: runs the default failovers, and then all of them"]
 fn only_the_long_faults_exhaust_a_programs_retries() {
     let test = "test --version 9.1 --max-time 0";
 
@@ -31,15 +34,19 @@ fn only_the_long_faults_exhaust_a_programs_retries() {
     assert_eq!(failed, ["long-outage", "client-partition"]);
 }
 
-pub fn check_orderly_close(servers: &str) {
-    let lab = lab();
+fn assert_only_orderly_close_repeats_write(lab: &Lab, servers: &str) {
     let test = |failover| format!("test -v {servers} --failover {failover} {PATIENT} resend=eof");
 
-    let reset = output(&lab, &test("lost-reply"), 0);
+    let reset = output(lab, &test("lost-reply"), 0);
     assert!(!reset.contains("the counter is"), "{reset}");
 
-    let closed = output(&lab, &test("closed-connection"), 1);
+    let closed = output(lab, &test("closed-connection"), 1);
     assert_in_order(&closed, &["FAILED: duplicate-write", "the counter is :2"]);
+}
+
+pub fn check_orderly_close(servers: &str) {
+    let lab = lab();
+    assert_only_orderly_close_repeats_write(&lab, servers);
 
     let shrink =
         format!("rebound shrink rebound-test/closed-* {servers} -o s.json {PATIENT} resend=eof");
@@ -49,6 +56,12 @@ pub fn check_orderly_close(servers: &str) {
 
 #[test]
 fn only_an_orderly_close_makes_the_program_repeat_its_write() {
+    assert_only_orderly_close_repeats_write(&lab(), "--version 9.1 --max-time 0 --duration 5s");
+}
+
+#[test]
+#[ignore = "large: tries every placement of two failovers, and shrinks the run of a program"]
+fn a_shrunk_run_keeps_its_orderly_close() {
     check_orderly_close("--version 9.1");
 }
 
@@ -73,7 +86,7 @@ pub fn check_correct_client(servers: &str, mode: &str) {
 
 #[test]
 fn a_correct_client_survives_the_added_failovers_in_each_mode() {
-    for mode in ["standalone", "dns", "sentinel", "cluster"] {
+    for mode in each_in_ci(4, ["standalone", "dns", "sentinel", "cluster"]) {
         check_correct_client("--version 9.1", mode);
     }
 }

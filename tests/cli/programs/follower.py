@@ -3,7 +3,7 @@
     follower.py [FAILOVER STAGE AT END]     asks for that failover at second AT, and runs until END
     follower.py locks                       writes only while it holds a lock that lasts 30 s
     follower.py waits|skips                 resends its claim of a lock, and waits for it or not
-    follower.py relapses                    uses the second node only from 40 to 45 s
+    follower.py relapses                    writes slowly, at the second node only from 40 to 45 s
 """
 
 import itertools
@@ -90,6 +90,7 @@ def main(arguments):
             nodes = PEERS.split(",")
             client.dial(nodes[40 < elapsed < 45])
             call(client.link, f"SET {{b}}:{number} paid")
+            time.sleep(0.8)
         elif arguments in (["waits"], ["skips"]):
             claim = f"SET lock {number} NX EX 5"
             reply = client.send(claim) or client.send(claim)

@@ -1,5 +1,7 @@
 //! The way from a failure of `rebound test` to exit code 0, and the seeds that keep it there.
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -9,13 +11,14 @@ use crate::program::Lab;
 const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
 const APP: &str = "-- python3 -S main.py";
 
-/// Writes to `localhost`, with the faults that `style.py` lists.
+/// Writes to `localhost`, with the faults that `style.py` lists. It imports `_socket`, because
+/// `socket` is slow to load.
 const WRITER: &str = "\
-import os, socket, time, wire
+import _socket, os, time, wire
 from style import STYLE
 wire.TIMEOUT = None if 'hangs' in STYLE else 1
 end, db, failed_at = time.monotonic() + float(os.environ['REBOUND_SECONDS']), None, 0
-old = socket.gethostbyname('db') if 'caches' in STYLE else None
+old = _socket.gethostbyname('db') if 'caches' in STYLE else None
 if 'prepares' in STYLE: wire.Connection(('db', 6379)).call('SET', 'key', 0)
 while time.monotonic() < end:
     try:
@@ -33,6 +36,11 @@ while time.monotonic() < end:
     time.sleep(0.5)
 print('finished')
 ";
+
+/// The JSON results of a crash that ends the program.
+static FRAGILE_CRASH: LazyLock<String> = LazyLock::new(|| {
+    report(&lab("fragile"), &format!("{TEST} --failover crash {APP}")).to_string()
+});
 
 fn lab(style: &str) -> Lab {
     let lab = Lab::empty();
@@ -102,10 +110,7 @@ fn a_client_is_followed_until_its_cache_expires() {
 #[test]
 fn only_a_new_failure_fails_a_test_with_a_baseline() {
     let lab = lab("fragile");
-    lab.write(
-        "old.json",
-        &report(&lab, &format!("{TEST} --failover crash {APP}")).to_string(),
-    );
+    lab.write("old.json", &FRAGILE_CRASH);
     let known = "--since old.json --exit-zero-on-findings=known --failover";
     assert_test(
         &lab,
@@ -136,9 +141,8 @@ fn a_known_exit_hides_neither_another_error_nor_its_outage() {
         3,
         &["the limit may be exceeded"],
     );
-    let old = report(&lab, &format!("{TEST} --failover crash {APP}")).to_string();
-    assert_in_order(&old, &["Catch the error"]);
-    lab.write("old.json", &old);
+    assert_in_order(&FRAGILE_CRASH, &["Catch the error"]);
+    lab.write("old.json", &FRAGILE_CRASH);
     lab.write("handler.py", "raise SystemExit('money is missing')");
     assert_test(
         &lab,
@@ -159,6 +163,7 @@ fn a_pass_names_its_unjudged_pops_and_shows_its_output() {
 }
 
 #[test]
+#[ignore = "large: keeps a failure, and checks it with three changed programs"]
 fn a_kept_failure_follows_the_program_and_its_limits() {
     let lab = lab("fragile");
     let result = report(

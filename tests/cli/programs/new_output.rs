@@ -5,6 +5,7 @@ use serde_json::Value;
 use super::{output, report};
 use crate::program::Lab;
 use crate::rows::{FORMATS, all_formats};
+use crate::sampling::each_in_ci;
 
 const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
 const PROGRAM: &str = "python3 -S logs.py";
@@ -57,6 +58,7 @@ fn one_error_is_harm_only_in_a_failover_that_needed_none() {
 }
 
 #[test]
+#[ignore = "large: takes the errors through five tests, from the reports to their acceptance"]
 fn every_format_quotes_the_errors_and_only_a_limit_fails_them() {
     let lab = lab();
     let test = format!("{TEST} --mode standalone --failover planned");
@@ -88,9 +90,11 @@ fn every_format_quotes_the_errors_and_only_a_limit_fails_them() {
 #[test]
 fn a_correct_program_that_logs_freely_shows_no_harm() {
     let lab = lab();
-    for style in [
-        "plain", "json", "colours", "names", "trace", "stats", "rare",
-    ] {
+    // The sample has the two styles whose lines must not be quoted as they are.
+    let styles = [
+        "colours", "plain", "json", "names", "trace", "stats", "rare",
+    ];
+    for style in each_in_ci(6, styles) {
         let options = "--mode sentinel --failover planned,crash --max-errors 0";
         let rows = rows(&lab, options, style);
 
@@ -109,10 +113,12 @@ fn a_correct_program_that_logs_freely_shows_no_harm() {
 }
 
 #[test]
+#[ignore = "large: fills the report with the findings of four failovers"]
 fn the_report_has_one_screen_and_the_evidence_is_verbose() {
     let lab = Lab::empty();
     lab.write("patient.py", include_str!("patient.py"));
-    let test = format!("rebound {TEST} --failover crash,silent-host,frozen-primary,lost-reply");
+    let failovers = "crash,silent-host,frozen-primary,lost-reply";
+    let test = format!("rebound {TEST} --failover {failovers} --resume state.json");
     let program = "-- python3 -S patient.py library=redis-py block=1";
 
     let brief = lab.shell(&format!("{test} {program}")).stdout;
@@ -128,6 +134,7 @@ fn the_report_has_one_screen_and_the_evidence_is_verbose() {
         assert!(brief.contains(part), "{part}: {brief}");
     }
 
+    // The checkpoint supplies the same runs.
     let verbose = lab.shell(&format!("{test} --verbose {program}")).stdout;
     assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
 }

@@ -116,6 +116,7 @@ pub fn check_every_failover(servers: &str, step: usize) {
 }
 
 #[test]
+#[ignore = "large: runs every failover with both commands"]
 fn every_failover_has_the_same_harm_on_request() {
     check_every_failover("--version 9.1", 1);
 }

@@ -7,6 +7,7 @@ first      the number of the Sentinel that it asks first
 replica    it reads from a replica, and after an error `leaves` it for the primary or `stays`
 moved      `reuses` keeps a connection whose node redirects to its own address
 resend     `yes` repeats a write that timed out
+pause      the seconds between its rounds; the default is 0.2
 request    it asks for this failover after 1 s, and runs for 12 s
 """
 
@@ -142,7 +143,7 @@ def main() -> None:
             router.read(f"GET {{c}}:{number}")
         except OSError:
             failed += 1
-        time.sleep(0.2)
+        time.sleep(float(OPTIONS.get("pause", "0.2")))
 
     print(f"truth: {failed} rounds were cut short, and {twice} counted twice")
 

@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const MODEL: &str = "--version 9.1";
 const ROUTER: &str = "-- python3 -S router.py";
@@ -55,6 +56,7 @@ pub fn check_moved_name(servers: &str) {
 }
 
 #[test]
+#[ignore = "large: tests a cluster twice, keeps the failure and checks it twice"]
 fn a_moved_name_traps_a_client_that_keeps_its_connection() {
     check_moved_name(MODEL);
 }
@@ -65,7 +67,7 @@ fn a_name_moves_only_in_a_cluster_that_can_have_host_names() {
     let test = |deployment| format!("{MODEL} {deployment} --failover moved-name");
 
     let elasticache = test("--mode cluster --platform elasticache");
-    assert_test(&lab, &elasticache, "moved=reuses", 1, &["FAILED"]);
+    assert_test(&lab, &elasticache, "moved=reuses pause=0.9", 1, &["FAILED"]);
     for deployment in ["--mode dns", "--mode cluster --platform azure"] {
         assert_test(&lab, &test(deployment), "", 2, &["cannot have moved-name"]);
     }
@@ -95,12 +97,13 @@ pub fn check_replica_loss(servers: &str, mode: &str) {
 
 #[test]
 fn a_lost_replica_stops_a_reader_that_does_not_leave_it() {
-    for mode in ["sentinel", "cluster"] {
+    for mode in each_in_ci(2, ["sentinel", "cluster"]) {
         check_replica_loss(MODEL, mode);
     }
 }
 
 #[test]
+#[ignore = "large: shrinks the run of a program, keeps it and checks it twice"]
 fn a_lost_replica_can_be_kept_and_shrunk() {
     let lab = lab();
     let faulty = "replica=leaves read=none";
@@ -120,7 +123,7 @@ fn a_lost_replica_can_be_kept_and_shrunk() {
 }
 
 #[test]
-fn a_program_without_replica_reads_skips_their_loss_unless_it_is_named() {
+fn a_named_replica_loss_is_not_tested_without_replica_reads() {
     let lab = lab();
     let named = format!("{MODEL} --failover replica-loss");
     assert_test(
@@ -130,7 +133,12 @@ fn a_program_without_replica_reads_skips_their_loss_unless_it_is_named() {
         3,
         &["not tested", "reading from a replica"],
     );
+}
 
+#[test]
+#[ignore = "large: runs every failover with two programs"]
+fn a_program_without_replica_reads_skips_their_loss_unless_it_is_named() {
+    let lab = lab();
     let reader = "--program 'reader=python3 -S router.py replica=leaves read=1'";
     let writer = "--program 'writer=python3 -S router.py'";
     let command =
@@ -158,6 +166,7 @@ pub fn check_frozen_sentinel(servers: &str) {
 }
 
 #[test]
+#[ignore = "large: tests three clients, keeps a failure and checks it twice"]
 fn a_frozen_sentinel_stops_a_client_that_asks_no_other() {
     check_frozen_sentinel(MODEL);
 }
@@ -189,7 +198,7 @@ pub fn check_slow_server(servers: &str, mode: &str) {
 
 #[test]
 fn a_stall_harms_only_a_client_with_a_tight_timeout() {
-    for mode in ["dns", "sentinel", "cluster"] {
+    for mode in each_in_ci(3, ["dns", "sentinel", "cluster"]) {
         check_slow_server(MODEL, mode);
     }
 }
@@ -272,7 +281,7 @@ fn a_pair_that_needs_its_only_replica_is_told_so() {
     assert_test(
         &lab,
         &format!("{options} crash"),
-        "",
+        "pause=0.9",
         0,
         &["no replica to spare"],
     );

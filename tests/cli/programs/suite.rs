@@ -17,6 +17,7 @@ fn lab() -> Lab {
 }
 
 #[test]
+#[ignore = "large: runs every default failover"]
 fn a_correct_client_survives_every_failover_in_every_mode() {
     for (mode, failovers) in one_in(
         4,
@@ -63,6 +64,7 @@ fn an_error_that_the_program_overcame_gets_no_remedy() {
 }
 
 #[test]
+#[ignore = "large: tests two programs, and then resumes, replays and keeps the failure"]
 fn a_failure_names_its_request_and_its_commands_replay_and_keep_it() {
     let lab = lab();
     let programs = format!("--program 'good={CLIENT}' --program '<bad>={CLIENT} resends-writes'");
@@ -160,7 +162,12 @@ fn an_outage_without_an_end_cannot_meet_a_limit() {
 fn a_short_suite_may_end_after_a_fault_but_a_service_may_not() {
     let lab = lab();
     for (requests, code, result) in [(3, 0, ": ok"), (50, 1, "FAILED: stopped-early")] {
-        lab.write("app.sh", &format!("{ONE_READ}; for n in {{1..{requests}}}; do echo SET k$n v >&3; read <&3 || exit 0; sleep 0.1; done"));
+        // A read that times out is a pause that starts no process.
+        let round = "echo SET k$n v >&3; read <&3 || exit 0; read -t 0.1 <&3 || true";
+        lab.write(
+            "app.sh",
+            &format!("{ONE_READ}; for n in {{1..{requests}}}; do {round}; done"),
+        );
         assert_in_order(
             &output(
                 &lab,
