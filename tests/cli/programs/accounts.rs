@@ -7,6 +7,7 @@ use serde_json::json;
 use super::tls::{CLIENT, lab_with, printed};
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const TEST: &str = "test --mode sentinel --failover frozen-primary --max-time 0 --duration 5s";
 const USER: &str = "--set 'user=app on >open-sesame ~* &* +@all'";
@@ -44,8 +45,13 @@ pub fn assert_passwords_work_and_stay_secret(options: &str) {
 }
 
 pub fn assert_rejections_name_their_setting(options: &str) {
+    assert_sampled_rejections(options, 1);
+}
+
+/// Checks each kind of rejected login in CI, and otherwise every `step`th.
+fn assert_sampled_rejections(options: &str, step: usize) {
     let lab = lab_with(json!([]));
-    for (settings, logins, parts) in [
+    let cases = [
         (
             "",
             "--login 'app open-sesame'",
@@ -71,7 +77,8 @@ pub fn assert_rejections_name_their_setting(options: &str) {
             "",
             ["sentinel/0 answered NOAUTH", "sentinel:requirepass="],
         ),
-    ] {
+    ];
+    for (settings, logins, parts) in each_in_ci(step, cases) {
         let client = format!("{CLIENT} --plain --calls 1 {logins}");
         let text = output(&lab, &format!("{TEST} {options} {settings} -- {client}"), 4);
         assert_in_order(&text, &parts);
@@ -80,13 +87,14 @@ pub fn assert_rejections_name_their_setting(options: &str) {
 }
 
 #[test]
+#[ignore = "large: a Python client with TLS goes through a test, its replay and a further run"]
 fn passwords_work_and_stay_secret() {
     assert_passwords_work_and_stay_secret("--version 9.1");
 }
 
 #[test]
 fn a_rejected_login_names_its_setting() {
-    assert_rejections_name_their_setting("--version 9.1");
+    assert_sampled_rejections("--version 9.1", 4);
 }
 
 #[test]

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// Returns a folder whose scenario has a primary `a`, its replica `b`, and these `fields`.
 fn lab(fields: &Value) -> Lab {
@@ -90,7 +91,7 @@ fn a_phase_has_the_stale_knowledge_its_remedy_and_its_own_count() {
         "cluster": {}, "config": {"cluster-node-timeout": "1s"}, "timeline": [crash()],
         "nodes": [{"name": "a"}, {"name": "c"}, {"name": "d"}, {"name": "b", "replica_of": "a"}],
     });
-    for (fields, actor, query, remedy) in [
+    let cases = [
         (
             sentinel_failover(),
             "asks_once",
@@ -104,7 +105,8 @@ fn a_phase_has_the_stale_knowledge_its_remedy_and_its_own_count() {
             "asked for the slot map",
             "refresh-slot-map",
         ),
-    ] {
+    ];
+    for (fields, actor, query, remedy) in each_in_ci(3, cases) {
         let run = report(&lab(&fields), &run(actor));
         let phase = longest_phase(&run);
         let why = phase["why"].as_str().unwrap();
@@ -297,7 +299,7 @@ fn other_writes_do_not_end_the_outage_of_a_missing_script() {
 #[test]
 fn readonly_through_localhost_has_a_remedy() {
     let test = "test --version 9.1 --duration 5s --max-time 0 --failover planned";
-    for mode in ["", "exits"] {
+    for mode in each_in_ci(2, ["", "exits"]) {
         let command = format!("{test} -- python3 -S app.py keeps_connection {mode}");
         let text = output(&lab(&json!({})), &command, 1);
         assert_in_order(&text, &["Close the connection after a READONLY error"]);

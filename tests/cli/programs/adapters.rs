@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::on_request::{assert_prints, command, lab};
 use super::{assert_in_order, report};
+use crate::sampling::each_in_ci;
 
 const CRASH: &str = "'FAILOVER crash' WAIT-RECOVERED";
 
@@ -30,12 +31,13 @@ fn a_run_and_its_replay_inherit_the_environment_without_storing_it() {
 
 #[test]
 fn only_a_data_request_of_the_test_itself_meets_the_requirement() {
-    for steps in [
+    let cases = [
         CRASH.to_owned(),
         format!("'data FLUSHDB' {CRASH} 'data PING'"),
         format!("{CRASH} TEARDOWN 'data DEL a'"),
         format!("'data INCR a' RESET {CRASH}"),
-    ] {
+    ];
+    for steps in each_in_ci(4, cases) {
         let steps = format!("inline {steps}");
         let parts = ["not tested", "the test sent no data request"];
         assert_prints("--require-data", &steps, 3, &parts);

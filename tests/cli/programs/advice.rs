@@ -58,6 +58,7 @@ fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
 }
 
 #[test]
+#[ignore = "large: runs three tests, of which two wait out a timeout of 405 s"]
 fn a_long_blocking_call_is_told_to_block_for_less() {
     let command =
         format!("{TEST} -- python3 -S patient.py library=redis-py block=400 read=405 connect=5");

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::{ONE_READ, assert_in_order, lab_with, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const JOB: &str = "-- bash job.sh";
 
@@ -44,7 +45,9 @@ fn lab_with_foreign_seed(exit_code: i32) -> Lab {
 #[test]
 fn a_foreign_seed_is_judged_only_by_the_findings_that_it_has() {
     // The program's exit code when it was kept and now, and those of `check` and `check --retest`.
-    for (kept, now, checked, retested) in [(0, 0, 3, 3), (0, 1, 1, 1), (1, 0, 3, 3), (1, 1, 0, 1)] {
+    for (kept, now, checked, retested) in
+        each_in_ci(3, [(0, 0, 3, 3), (0, 1, 1, 1), (1, 0, 3, 3), (1, 1, 0, 1)])
+    {
         let lab = lab_with_foreign_seed(kept);
         write_job(&lab, now);
 

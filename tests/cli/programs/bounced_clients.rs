@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::lab_with;
+use super::{BUILTIN_SLEEP, lab_with};
 use crate::bounced_clients::assert_agrees_with_replay;
 
 /// Writes ten times, and follows every redirect.
@@ -24,7 +24,7 @@ fn a_program_agrees_with_its_events() {
         {"at": "300ms", "do": {"command": {"node": "a", "run": ["REPLICAOF b 6379"]}}},
         {"at": "700ms", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}},
     ]));
-    lab.write("app.sh", FOLLOWER);
+    lab.write("app.sh", &format!("{BUILTIN_SLEEP}{FOLLOWER}"));
     assert_eq!(assert_agrees_with_replay(&lab, "s.json -- bash app.sh"), 1);
 }
 
@@ -35,7 +35,8 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
         {"at": "100ms", "do": {"command": {"node": "a", "run": ["FAILOVER TIMEOUT 5000"]}}},
         {"when": {"node": "a", "failover_state": "failover-in-progress"}, "do": stall},
     ]));
-    lab.write("app.sh", &FOLLOWER.replace("SET k $n", "GET k"));
+    let reader = FOLLOWER.replace("SET k $n", "GET k");
+    lab.write("app.sh", &format!("{BUILTIN_SLEEP}{reader}"));
     let options = "s.json --version 8.0.0-rc1";
 
     let run = lab

@@ -20,6 +20,7 @@ fn entries(lab: &Lab) -> Vec<Value> {
 }
 
 #[test]
+#[ignore = "large: a workflow of eleven commands, most of which run a Python client on several seeds"]
 fn a_kept_seed_follows_a_bug_through_its_fix_and_its_return() {
     const BUG: &str = "os.urandom(1)[0] < 128";
     let lab = lab_with(json!([]));

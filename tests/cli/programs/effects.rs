@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// The program sends a request every 0.2 s, which blurs each end of a gap.
 const TOLERANCE_SECONDS: f64 = 0.45;
@@ -75,7 +76,7 @@ fn test_command(options: &str, habits: &str) -> String {
 
 #[test]
 fn an_outage_ends_when_another_connection_is_served() {
-    for habits in ["writer", "writer keeps", "writer keeps closes-late"] {
+    for habits in each_in_ci(2, ["writer", "writer keeps", "writer keeps closes-late"]) {
         let run = run(&[host_down("a")], habits);
         assert_outage_is_gap(&run, habits);
         assert!(!blames_client(&run), "{habits}: {}", run["findings"]);
@@ -122,14 +123,15 @@ fn a_recovered_writer_does_not_end_the_outage_of_a_consumer() {
 
 #[test]
 fn a_subscriber_has_the_silence_and_the_losses_that_it_counted() {
-    for (fault, habits, recovers) in [
+    let cases = [
         (host_down("a"), "subscriber", false),
         (host_down("a"), "subscriber pings", true),
         (host_down("a"), "subscriber pings keeps", true),
         (freeze(), "subscriber", true),
         (crash("a"), "subscriber", true),
         (crash("a"), "subscriber dies", false),
-    ] {
+    ];
+    for (fault, habits, recovers) in each_in_ci(4, cases) {
         let label = format!("{habits} after {fault}");
         let run = run(&[fault], habits);
         assert_outage_is_gap(&run, &label);
@@ -144,12 +146,13 @@ fn a_subscriber_has_the_silence_and_the_losses_that_it_counted() {
 
 #[test]
 fn a_subscriber_that_awaits_no_message_has_no_outage() {
-    for (faults, habits) in [
+    let cases = [
         (vec![], "subscriber"),
         (vec![crash("b")], "subscriber"),
         (vec![host_down("a")], "subscriber idle"),
         (vec![host_down("a")], "subscriber unsubscribes"),
-    ] {
+    ];
+    for (faults, habits) in each_in_ci(3, cases) {
         let run = run(&faults, habits);
         assert_eq!(
             run["groups"][0]["reads"]["longest_outage_ns"], 0,
@@ -188,7 +191,7 @@ fn the_dead_sentinel_that_a_consumer_keeps_dialling_is_named() {
 fn each_stuck_process_has_its_own_cause() {
     let lab = lab(&[host_down("a"), host_down("sentinel/0")]);
     let test = test_command("--failover silent-host-and-sentinel", "two_processes");
-    for command in ["run s.json -- python3 -S app.py two_processes", &test] {
+    for command in each_in_ci(2, ["run s.json -- python3 -S app.py two_processes", &test]) {
         let text = output(&lab, command, 1);
         assert_in_order(&text, &["waited for the unresponsive"]);
         assert_in_order(&text, &["had no answer from sentinel/0"]);

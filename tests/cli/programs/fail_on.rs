@@ -2,7 +2,7 @@
 
 use super::on_request::{assert_prints, command, lab};
 use super::{assert_in_order, output, report};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
 
 const STRICT: &str = "--version 9.1 --fail-on client";
 
@@ -13,10 +13,8 @@ const FAULT_LENGTH: u64 = 12;
 fn a_client_fails_if_and_only_if_it_waits_out_the_fault() {
     let lab = lab();
     let modes = ["dns", "sentinel", "cluster"];
-    for (mode, failover) in one_in(
-        2,
-        itertools::iproduct!(modes, ["frozen-primary", "partition"]),
-    ) {
+    let cases = itertools::iproduct!(modes, ["frozen-primary", "partition"]);
+    for (mode, failover) in each_in_ci(3, one_in(2, cases)) {
         for (timeout, has_waited) in [(0, true), (3, false), (8, false)] {
             let options = format!("{STRICT} --mode {mode}");
             let result = report(
@@ -35,22 +33,24 @@ fn a_client_fails_if_and_only_if_it_waits_out_the_fault() {
 
 #[test]
 fn a_wait_that_no_client_could_avoid_passes() {
-    for (options, arguments) in [
+    let cases = [
         ("--mode standalone", "reads frozen-primary 0"),
         ("--mode sentinel", "reads client-partition 3"),
         ("--platform azure", "inline 'FAILOVER crash' WAIT-RECOVERED"),
-    ] {
+    ];
+    for (options, arguments) in each_in_ci(3, cases) {
         assert_prints(&format!("--fail-on client {options}"), arguments, 0, &[]);
     }
 }
 
 #[test]
 fn a_stuck_client_is_a_warning_by_default() {
-    for (arguments, code, why) in [
+    let cases = [
         ("hangs", 1, "stuck-client"),
         ("deaf_subscriber", 1, "missed 2 of 2 messages"),
         ("dials_old_primary", 3, "dialled only the old primary"),
-    ] {
+    ];
+    for (arguments, code, why) in each_in_ci(3, cases) {
         assert_prints("--fail-on client", arguments, code, &[why]);
 
         let warning = [
@@ -62,6 +62,7 @@ fn a_stuck_client_is_a_warning_by_default() {
 }
 
 #[test]
+#[ignore = "large: a workflow of six commands, each of which runs a Python client through a failover"]
 fn the_replay_the_scenario_and_a_kept_seed_have_the_setting() {
     let lab = lab();
     let program = "-- sh job.sh";

@@ -2,21 +2,24 @@
 
 use serde_json::json;
 
-use super::{assert_in_order, lab_with, output, report};
-use crate::sampling::one_in;
+use super::{BUILTIN_SLEEP, assert_in_order, lab_with, output, report};
+use crate::sampling::{few_or_more, one_in};
 
 #[test]
 fn a_run_shows_failed_children_and_the_end_of_the_output() {
     let lab = lab_with(json!([]));
+    let rounds = few_or_more(2, 25);
     lab.write(
         "start.sh",
-        "for n in $(seq 25); do grep -q $n /dev/null || grep -s $n missing; done
+        &format!(
+            "for n in $(seq {rounds}); do grep -q $n /dev/null || grep -s $n missing; done
          cat missing 2> worker.log &
          for n in 1 2; do sh -c 'sleep 0.5; echo no tasks >&2; exit 3'; done
          sh -c 'kill -KILL $$'
          sleep 9 & kill $!
          yes | head -1
-         seq 100 130",
+         seq 100 130"
+        ),
     );
     let run = "run s.json --program 'operator=exec sh start.sh'";
     assert_in_order(
@@ -25,12 +28,12 @@ fn a_run_shows_failed_children_and_the_end_of_the_output() {
             "exit 3'`, exited with code 3 at 0.",
             "and 1 time later. Its last message was: no tasks",
             "was killed by signal 9",
-            "26 more of its child processes failed",
+            &format!("{} more of its child processes failed", rounds + 1),
             "lines: | 126 | 127 | 128 | 129 | 130",
         ],
     );
     let execution = &report(&lab, run)["programs"][0]["executions"][0];
-    assert_eq!(execution["failed_children_total"], 29);
+    assert_eq!(execution["failed_children_total"], rounds + 4);
     assert_eq!(execution["output_tail"][0], "111");
 }
 
@@ -64,12 +67,10 @@ fn a_program_that_hits_a_limit_keeps_the_end_of_its_output() {
 fn shrinking_does_not_slip_to_another_failure_of_the_program() {
     let lab = lab_with(json!([{"at": "1s", "do": {"crash": {"node": "a"}}}]));
     // The simplest time for the crash is zero, at which the first connection fails.
-    lab.write(
-        "twice.sh",
-        "connect() { : 2> /dev/null <> /dev/tcp/$REBOUND_HOST/$REBOUND_PORT; }
+    let script = "connect() { : 2> /dev/null <> /dev/tcp/$REBOUND_HOST/$REBOUND_PORT; }
          sleep 0.6; connect || { echo no server at the start; exit 1; }
-         sleep 0.6; connect || { echo the server went away; exit 1; }",
-    );
+         sleep 0.6; connect || { echo the server went away; exit 1; }";
+    lab.write("twice.sh", &format!("{BUILTIN_SLEEP}{script}"));
     for check in one_in(2, ["", "--check program-failed"]) {
         output(
             &lab,

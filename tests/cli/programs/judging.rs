@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::report;
+use super::{BUILTIN_SLEEP, report};
 use crate::program::Lab;
 
 /// Runs a Bash script as the group `app`, beside the modelled group `web`. `say REQUEST` opens a
@@ -58,11 +58,12 @@ fn a_served_publish_does_not_end_an_outage_of_writes() {
 #[test]
 fn a_publisher_that_abandons_one_write_has_recovered() {
     let pause = json!({"command": {"node": "a", "run": ["CLIENT PAUSE 500 WRITE"]}});
+    let script = "say 'PUBLISH c 0'; exec 4<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; sleep 1.1
+        echo 'SET k 1' >&4; read -r -t 0.2 <&4; exec 4>&-; sleep 0.3
+        for n in {1..30}; do echo \"PUBLISH c $n\" >&3; read -r <&3; sleep 0.1; done";
     let run = run_script(
         json!([{"at": "1s", "do": pause}]),
-        "say 'PUBLISH c 0'; exec 4<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; sleep 1.1
-        echo 'SET k 1' >&4; read -r -t 0.2 <&4; exec 4>&-; sleep 0.3
-        for n in {1..30}; do echo \"PUBLISH c $n\" >&3; read -r <&3; sleep 0.1; done",
+        &format!("{BUILTIN_SLEEP}{script}"),
     );
     let (causes, outage) = stalls(&run);
     assert!(
@@ -101,13 +102,14 @@ fn an_exit_is_no_timeout() {
 
 #[test]
 fn refused_connections_are_an_outage() {
-    let script = r#"for n in {1..16}; do (say "SET k $n"); sleep 0.25; done"#;
+    let writes = r#"for n in {1..16}; do say "SET k $n"; exec 3>&-; sleep 0.25; done"#;
+    let script = format!("{BUILTIN_SLEEP}{writes}");
     // A restarted node needs time to listen, so four attempts are refused.
     for (crash, expected) in [
         (json!({"node": "a", "restart_after": "750ms"}), (vec![], 10)),
         (json!({"node": "a"}), (vec!["no-connection"], 27)),
     ] {
-        let run = run_script(json!([{"at": "1s", "do": {"crash": crash}}]), script);
+        let run = run_script(json!([{"at": "1s", "do": {"crash": crash}}]), &script);
         assert_eq!(stalls(&run), expected);
         assert_eq!(run["clients"]["total"], 3);
     }

@@ -38,11 +38,17 @@ mod trials;
 use serde_json::{Value, json};
 
 use crate::program::{Ended, Lab};
+use crate::sampling::each_in_ci;
 
 const COUNTER: &str = "python3 -S counter.py";
 
 /// Bash commands that send one request, so that a run has something to judge.
 const ONE_READ: &str = "exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3";
+
+/// Bash commands that define `sleep` as a timed read from a silent coprocess, which ends with the
+/// script. The real `sleep` starts a process for each call, which is most of a short script's cost.
+pub const BUILTIN_SLEEP: &str =
+    "coproc { read -r || :; }; sleep() { read -r -t $1 -u ${COPROC[0]} || :; }; ";
 
 /// Returns a folder with the Python program and a scenario, `s.json`, that has these steps.
 fn lab_with(timeline: Value) -> Lab {
@@ -149,7 +155,9 @@ fn programs_and_modelled_clients_lose_their_own_writes() {
     let lab = lossy_failover();
     let run = report(
         &lab,
-        &format!("run s.json --program 'app={COUNTER} one two' --program operator=true"),
+        &format!(
+            "run s.json --no-advice --program 'app={COUNTER} one two' --program operator=true"
+        ),
     );
     let groups = run["groups"].as_array().unwrap().iter();
     let sizes: Value = groups
@@ -272,6 +280,7 @@ fn ci_formats_explain_the_findings_of_a_programs_clients() {
 }
 
 #[test]
+#[ignore = "large: a workflow of eight sweeps, comparisons and merges of a program"]
 fn checkpoints_belong_to_one_program() {
     let lab = lab_with(json!([]));
     let shard = |command: &str, number: u8, file: &str, code| {
@@ -304,6 +313,7 @@ fn checkpoints_belong_to_one_program() {
 }
 
 #[test]
+#[ignore = "large: four searches each run the program in many variants of a scenario"]
 fn searches_run_the_program_in_every_variant() {
     let lab = lab_with(json!([
         {"at": "300ms", "do": {"pause": {"node": "b", "lasts": "10ms"}}},
@@ -362,7 +372,7 @@ fn an_operator_command_that_the_model_lacks_makes_the_run_inconclusive() {
 #[test]
 fn mistakes_name_their_fix() {
     let lab = lab_with(json!([]));
-    for (arguments, message) in [
+    let cases = [
         ("-- no-such-program", "no-such-program"),
         ("--program ap=true", "\"app\""),
         ("--program true", "expected GROUP=COMMAND"),
@@ -378,7 +388,8 @@ fn mistakes_name_their_fix() {
         ),
         ("--env A=1", "add -- PROGRAM"),
         ("--env NOT_SET_ANYWHERE -- true", "export it"),
-    ] {
+    ];
+    for (arguments, message) in each_in_ci(3, cases) {
         assert_in_order(
             &output(&lab, &format!("run s.json {arguments}"), 2),
             &[message],

@@ -5,11 +5,11 @@ use std::process::Command;
 
 use serde_json::json;
 
-use super::{ONE_READ, assert_in_order, lab_with, output, report};
-use crate::sampling::few_or_all;
+use super::{BUILTIN_SLEEP, ONE_READ, assert_in_order, lab_with, output, report};
+use crate::sampling::{each_in_ci, few_or_all};
 
 /// A Bash function that sends a request on a new connection, and waits for the reply's first line.
-const SAY: &str = r#"say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r -t 0.2 <&3 )"#;
+const SAY: &str = r#"say() { { echo "$1" >&3 && read -r -t 0.2 <&3; } 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT"; }"#;
 
 /// Runs a script of `tests/ground_truth`, which must succeed, and returns its output.
 pub fn ground_truth(script: &str, cases: &str, server: Option<&Path>) -> String {
@@ -37,6 +37,7 @@ pub fn assert_reports_match_logs(server: Option<&Path>) {
 }
 
 #[test]
+#[ignore = "large: runs a Python client in 16 generated scenarios"]
 fn a_client_is_blamed_for_its_bugs_and_for_nothing_else() {
     // In cases 162 and 360, a whole shard dies just after a `PUBLISH`, which any node could serve.
     let text = ground_truth("owners.py", "0..14,162,360", None);
@@ -60,11 +61,12 @@ fn reports_match_the_log_of_a_client() {
 fn a_client_program_without_commands_exits_with_4() {
     let lab = lab_with(json!([]));
     lab.write("ping.sh", &ONE_READ.replace("GET k", "PING"));
-    for command in [
+    let cases = [
         "run s.json -- bash ping.sh",
         "run s.json --program app=true",
         "sweep s.json --seeds 0..2 -- true",
-    ] {
+    ];
+    for command in each_in_ci(2, cases) {
         assert_in_order(
             &output(&lab, command, 4),
             &["did not read, write or subscribe"],
@@ -77,8 +79,8 @@ fn a_client_program_without_commands_exits_with_4() {
 #[test]
 fn refused_connections_are_counted_and_never_called_free_of_errors() {
     let lab = lab_with(json!([{"at": "500ms", "do": {"refuse": {"node": "a", "lasts": "500ms"}}}]));
-    let work = r#"for n in {1..15}; do say "SET k $n" 2>&- || ((++failed)); sleep 0.1; done; echo "$failed failed""#;
-    lab.write("app.sh", &format!("{SAY}\n{work}"));
+    let work = r#"for n in {1..15}; do say "SET k $n" 2>/dev/null || ((++failed)); sleep 0.1; done; echo "$failed failed""#;
+    lab.write("app.sh", &format!("{BUILTIN_SLEEP}{SAY}\n{work}"));
     let run = output(&lab, "run s.json -- bash app.sh", 0);
     assert_in_order(&run, &["5 refused connections", "| 5 failed"]);
     let sweep = output(&lab, "sweep s.json --seeds 0..1 -- bash app.sh", 0);
@@ -92,7 +94,7 @@ fn a_duplicate_is_certain_only_if_the_request_is_unique() {
     let lose_reply = "sleep 0.4; echo INCR n >&3; sleep 0.1; exec 3>&-; sleep 0.1";
     lab.write(
         "app.sh",
-        &format!("{SAY}\n{ONE_READ}; say \"$1\"; {lose_reply}; say 'INCR n'"),
+        &format!("{BUILTIN_SLEEP}{SAY}\n{ONE_READ}; say \"$1\"; {lose_reply}; say 'INCR n'"),
     );
     let unique = output(&lab, "run s.json -v -- bash app.sh 'INCR other'", 1);
     assert_in_order(

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
 
 const MODEL: &str = "--version 9.1";
 
@@ -165,13 +165,14 @@ fn a_failover_that_never_fires_fails_even_if_the_error_is_ignored() {
 #[test]
 fn servers_that_do_not_recover_are_an_error_and_no_pass() {
     let lines = "inline 'FAILOVER crash' WAIT-RECOVERED";
-    for (options, why) in [
+    let cases = [
         (
             "--mode sentinel --set replica-priority=0",
             "no replica was promoted",
         ),
         ("--set min-replicas-to-write=1", "no client can write"),
-    ] {
+    ];
+    for (options, why) in each_in_ci(2, cases) {
         assert_prints(
             options,
             lines,
@@ -203,7 +204,7 @@ fn an_outage_that_needs_the_end_of_the_fault_meets_no_limit() {
 
 #[test]
 fn a_failover_that_misses_the_test_is_not_tested() {
-    for (lines, why) in [
+    let cases = [
         (
             "'data GET a' 'FAILOVER planned' 'data GET b' 'data DBSIZE'",
             "only other shards",
@@ -232,7 +233,8 @@ fn a_failover_that_misses_the_test_is_not_tested() {
             "'data INCR a' 'FAILOVER slot-migration' WAIT-RECOVERED 'data GET a'",
             "old owner",
         ),
-    ] {
+    ];
+    for (lines, why) in each_in_ci(4, cases) {
         assert_prints(
             "--mode cluster",
             &format!("inline {lines}"),
@@ -251,7 +253,7 @@ fn an_invalid_request_does_not_meet_the_failover() {
 
 #[test]
 fn only_the_body_of_a_test_meets_the_failover() {
-    for (lines, code, text) in [
+    let cases = [
         ("'FAILOVER crash' WAIT-RECOVERED TEARDOWN", 0, "ok"),
         ("'FAILOVER crash' TEARDOWN WAIT-RECOVERED", 3, "not tested"),
         (
@@ -259,7 +261,8 @@ fn only_the_body_of_a_test_meets_the_failover() {
             1,
             "no request has matched",
         ),
-    ] {
+    ];
+    for (lines, code, text) in each_in_ci(2, cases) {
         assert_prints("", &format!("inline {lines} 'data INCR a'"), code, &[text]);
     }
 }
@@ -288,12 +291,13 @@ fn a_client_that_stays_with_the_dead_primary_meets_no_limit() {
 
 #[test]
 fn a_client_that_never_follows_the_failover_does_not_pass() {
-    for (program, code, text) in [
+    let cases = [
         ("writes_to_old_primary", 1, "the limit is 5s"),
         ("dials_old_primary", 3, "dialled only the old primary"),
         ("writes_to_replica", 3, "before the failover affected"),
         ("subscribes_at_replica", 3, "before the failover affected"),
-    ] {
+    ];
+    for (program, code, text) in each_in_ci(2, cases) {
         assert_prints("--max-outage 5s", program, code, &[text]);
     }
 }

@@ -2,19 +2,24 @@
 
 use serde_json::{Value, json};
 
-use super::{assert_in_order, lab_with, output, report};
-use crate::program::Lab;
+use super::{BUILTIN_SLEEP, assert_in_order, lab_with, output, report};
+use crate::program::{Lab, SLOW};
+use crate::sampling::each_in_ci;
 
 /// Writes 20 times on new connections, reports each call, and prints its own count of failures.
 const CALLER: &str = r#"
-say() ( exec 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT" && echo "$1" >&3 && read -r <&3 )
+say() { { echo "$1" >&3 && read -r <&3; } 3<>"/dev/tcp/$REBOUND_HOST/$REBOUND_PORT"; }
 for n in {1..20}; do
     echo "{\"call\": $n, \"kind\": \"write\", \"key\": \"k\"}" >> "$REBOUND_CALLS"
-    if say "SET k $n" 2>&-; then end='"ok": true'; else end='"error": "refused"'; ((++failed)); echo "write $n was refused"; fi
+    if say "SET k $n" 2>/dev/null; then end='"ok": true'; else end='"error": "refused"'; ((++failed)); echo "write $n was refused"; fi
     echo "{\"call\": $n, $end}" >> "$REBOUND_CALLS"
     sleep 0.09
 done
 echo "$failed""#;
+
+fn write_app(lab: &Lab, script: &str) {
+    lab.write("app.sh", &format!("{BUILTIN_SLEEP}{script}"));
+}
 
 fn owners(run: &Value, check: &str) -> Vec<String> {
     let findings = run["findings"].as_array().unwrap().iter();
@@ -32,15 +37,15 @@ fn only_the_selected_owners_decide_the_exit_code() {
     let lab =
         lab_with(json!([{"at": "1s", "do": {"crash": {"node": "a", "restart_after": "300ms"}}}]));
     assert_eq!(
-        owners(&report(&lab, "run s.json"), "lost-write"),
+        owners(&report(&lab, "run s.json --no-advice"), "lost-write"),
         ["scenario"]
     );
     let mut expecting: Value = serde_json::from_str(&lab.read("s.json")).unwrap();
     expecting["expect"] = json!([{"verdict": "clean"}]);
     lab.write("scenarios/s.json", &expecting.to_string());
     for command in [
-        "run s.json",
-        "sweep s.json --seeds 0..2",
+        "run s.json --no-advice",
+        "sweep s.json --seeds 0..2 --no-advice",
         "check --seeds-per-scenario 2",
     ] {
         output(&lab, command, 1);
@@ -48,23 +53,22 @@ fn only_the_selected_owners_decide_the_exit_code() {
         output(&lab, &format!("{command} --fail-on client,servers"), 0);
     }
     assert_in_order(
-        &output(&lab, "run s.json --fail-on client", 0),
+        &output(&lab, "run s.json --no-advice --fail-on client", 0),
         &["lost-write"],
     );
     assert_in_order(
         &output(&lab, "run s.json --fail-on clients", 2),
         &["possible values", "client"],
     );
-    assert_eq!(
-        owners(&report(&lab, "run handover-slow"), "bounce"),
-        ["servers"]
-    );
+
+    let bouncing = report(&Lab::new(), &format!("run {SLOW} --no-advice"));
+    assert_eq!(owners(&bouncing, "bounce"), ["servers"]);
 }
 
 #[test]
 fn failed_calls_are_the_programs_own_count_or_unknown() {
     let lab = lab_with(json!([{"at": "500ms", "do": {"refuse": {"node": "a", "lasts": "500ms"}}}]));
-    lab.write("app.sh", CALLER);
+    write_app(&lab, CALLER);
     let run = report(&lab, "run s.json -- bash app.sh");
     let printed = run["programs"][0]["executions"][0]["output_tail"]
         .as_array()
@@ -76,7 +80,7 @@ fn failed_calls_are_the_programs_own_count_or_unknown() {
     );
     assert_eq!(owners(&run, "error-surfaced"), ["scenario"]);
 
-    lab.write("app.sh", &CALLER.replace("$REBOUND_CALLS", "/dev/null"));
+    write_app(&lab, &CALLER.replace("$REBOUND_CALLS", "/dev/null"));
     assert_eq!(
         report(&lab, "run s.json -- bash app.sh")["calls"],
         Value::Null
@@ -89,12 +93,13 @@ fn failed_calls_are_the_programs_own_count_or_unknown() {
 #[test]
 fn a_bad_line_of_calls_is_quoted_with_its_number() {
     let lab = lab_with(json!([]));
-    for (line, problem) in [
+    let cases = [
         ("done", "expected value"),
         (r#"{"call": 2, "ok": true}"#, "no call with this ID"),
         (r#"{"call": 1, "kind": "read"}"#, "still open"),
         (r#"{"call": 1, "ok": false}"#, "exactly one of"),
-    ] {
+    ];
+    for (line, problem) in each_in_ci(2, cases) {
         lab.write(
             "calls",
             &format!("{{\"call\": 1, \"kind\": \"read\"}}\n{line}\n"),
@@ -138,7 +143,7 @@ fn a_cut_that_meets_nothing_has_no_effect_and_a_partition_cuts_both_ways() {
 fn a_program_that_avoids_the_affected_shard_has_tested_nothing() {
     let lab = Lab::empty();
     // The key `b` belongs to the first shard.
-    lab.write("app.sh", &CALLER.replace("SET k", "SET b"));
+    write_app(&lab, &CALLER.replace("SET k", "SET b"));
     for (node, is_untouched) in [("c", true), ("a", false)] {
         let scenario = json!({
             "name": "s", "cluster": {}, "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
@@ -160,7 +165,7 @@ fn reported_calls_tell_a_resend_from_the_next_identical_command() {
     let lost_reply = json!({"when": {"request": "INCR", "stage": "before-reply"}, "not_before": "1s", "do": {"reset": {"from": "app", "to": "a"}}});
     let lab = lab_with(json!([lost_reply]));
     for (call, duplicates) in [("say 'INCR k'", 0), ("say 'INCR k' || say 'INCR k'", 1)] {
-        lab.write("app.sh", &CALLER.replace("say \"SET k $n\"", call));
+        write_app(&lab, &CALLER.replace("say \"SET k $n\"", call));
         let run = report(&lab, "run s.json -- bash app.sh");
         assert_eq!(
             owners(&run, "duplicate-write"),

@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use super::assert_in_order;
+use super::{BUILTIN_SLEEP, assert_in_order};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const SAME: &str = "This is the same run as the saved one";
 const DIFFERS: &str = "rebound: warning: This run differs from the saved one";
@@ -12,13 +13,14 @@ const DIFFERS: &str = "rebound: warning: This run differs from the saved one";
 /// error.
 const PROGRAM: &str = r#"
 read name < settings
+files=$(ls)
 if [ "$REBOUND_CONTROL" ]; then
     exec 4<>/dev/tcp/${REBOUND_CONTROL/://}; echo FAILOVER crash AFTER SET >&4; read <&4
 fi
 exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT
 for _ in 1 2 3 4 5 6 7 8; do
     echo SET $name $1 GET >&3; read <&3 || exit 1
-    echo ${#CI} ${#TOKEN} $(ls); sleep 0.5
+    echo ${#CI} ${#TOKEN} $files; sleep 0.5
 done
 "#;
 
@@ -30,7 +32,7 @@ const TESTS: [&str; 2] = [
 /// Runs a test, and returns the part of its result that has the commands.
 fn save(options: &str) -> (Lab, Value) {
     let lab = Lab::empty();
-    lab.write("job.sh", PROGRAM);
+    lab.write("job.sh", &format!("{BUILTIN_SLEEP}{PROGRAM}"));
     lab.write("settings", "cart\n");
 
     let ended = lab.shell(&format!(
@@ -44,7 +46,7 @@ fn save(options: &str) -> (Lab, Value) {
 
 #[test]
 fn a_replay_names_the_input_that_differs() {
-    for test in TESTS {
+    for test in each_in_ci(2, TESTS) {
         let (lab, saved) = save(&format!("{test} --env '*'"));
         let replay = saved["replay"].as_str().unwrap();
         assert_eq!(lab.shell("grep -r Zq7madeup .").code, 1);

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// Requests in the notation of `resends.py`, with their causes and the kinds that are not judged.
 type ResendCase<'a> = (&'a str, &'a str);
@@ -150,8 +151,9 @@ pub fn assert_judged(deployment: &Value, options: &str, cases: &[ResendCase<'_>]
 
 #[test]
 fn a_resend_is_judged_by_its_effect_on_the_model() {
-    assert_judged(&standalone(), "", COMMON_CASES);
-    assert_judged(&cluster(), "", COMMON_CASES);
+    for scenario in each_in_ci(2, [standalone(), cluster()]) {
+        assert_judged(&scenario, "", COMMON_CASES);
+    }
 }
 
 #[test]

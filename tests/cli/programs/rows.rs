@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use super::{output, report};
 use crate::program::Lab;
 use crate::rows::{FORMATS, all_formats, replay_commands, replayed};
+use crate::sampling::each_in_ci;
 
 const TEST: &str = "test --version 9.1 --duration 5s";
 const PROGRAM: &str = "python3 -S patterns.py";
@@ -16,6 +17,7 @@ fn lab() -> Lab {
 }
 
 #[test]
+#[ignore = "large: explains two failovers in four formats, and replays and reruns each"]
 fn rows_with_one_cause_share_an_explanation_and_keep_their_commands() {
     let lab = lab();
     let ended = lab.shell(&format!(
@@ -58,7 +60,7 @@ fn a_row_without_findings_can_be_replayed_after_a_merge() {
 #[test]
 fn only_the_blind_spots_of_a_programs_own_requests_are_named() {
     let lab = lab();
-    for (pattern, expected) in [
+    let cases = [
         ("plain", json!([])),
         ("scripts", json!([])),
         ("pops", json!(["popped-element"])),
@@ -69,7 +71,8 @@ fn only_the_blind_spots_of_a_programs_own_requests_are_named() {
         ("counts", json!(["identical-requests"])),
         ("configures", json!(["changed-setting"])),
         ("listens", json!(["keyspace-notification"])),
-    ] {
+    ];
+    for (pattern, expected) in each_in_ci(4, cases) {
         let result = report(
             &lab,
             &format!("test --on-request --version 9.1 -- {PROGRAM} {pattern} 1"),

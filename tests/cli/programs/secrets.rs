@@ -8,7 +8,7 @@ use flate2::read::ZlibDecoder;
 use serde_json::json;
 
 use super::{assert_in_order, lab_with, lossy_failover, output, report};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, few_or_more, one_in};
 
 /// Returns `text` with the diagrams and the timelines that pages embed.
 fn with_embedded_data(text: &str) -> String {
@@ -32,7 +32,12 @@ fn with_embedded_data(text: &str) -> String {
 
 /// Runs a program that leaks a secret through each kind of output. `options` select the servers.
 pub fn assert_every_output_is_masked(options: &str) {
-    for command in one_in(
+    assert_sampled_outputs_are_masked(options, 1);
+}
+
+/// Checks each of the sampled outputs in CI, and otherwise every `step`th.
+fn assert_sampled_outputs_are_masked(options: &str, step: usize) {
+    let commands = one_in(
         3,
         [
             "run s.json -v --keep-files out --history out/history",
@@ -44,7 +49,8 @@ pub fn assert_every_output_is_masked(options: &str) {
             "report s.json --seed 1 --out out/page.html",
             "sweep s.json --seeds 1 --annotations --junit out/j --sarif out/s --summary out/m --html out/h --resume out/r",
         ],
-    ) {
+    );
+    for command in each_in_ci(step, commands) {
         let lab = lossy_failover();
         lab.write("leaky.py", include_str!("leaky.py"));
         let ended = lab.shell(&format!(
@@ -66,7 +72,7 @@ pub fn assert_every_output_is_masked(options: &str) {
 
 #[test]
 fn no_output_shows_a_secret() {
-    assert_every_output_is_masked("");
+    assert_sampled_outputs_are_masked("", 3);
 }
 
 #[test]
@@ -100,12 +106,14 @@ fn a_secret_that_is_too_short_to_mask_gets_one_warning() {
 #[test]
 fn errors_show_no_secret() {
     let lab = lab_with(json!([]));
-    for (arguments, error) in [
+    let cases = [
         ("--plain-env T=1 -- true", "also a secret"),
         ("--plain-env URL=a:Zq7madeup -- true", "contains a secret"),
         ("--program 'cli -a Zq7madeup'", "expected GROUP=COMMAND"),
         ("-- yes Zq7madeup", "Its output ends: ${T}"),
-    ] {
+    ];
+    // The last program prints 100,000 lines before it is stopped.
+    for (arguments, error) in cases.into_iter().take(few_or_more(3, cases.len())) {
         let text = output(
             &lab,
             &format!("run s.json --env T=Zq7madeup {arguments}"),

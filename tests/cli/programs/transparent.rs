@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::program::{Ended, Lab};
 use crate::rows::{replay_commands, replayed};
+use crate::sampling::each_in_ci;
 
 const TEST: &str = "rebound test --on-request --version 9.1";
 
@@ -55,7 +56,7 @@ fn a_failover_is_judged_and_reported_on_standard_error() {
 
 #[test]
 fn a_failover_that_never_happened_does_not_pass() {
-    for (script, options, code) in [
+    let cases = [
         ("ask FAILOVER crsh", "", 3),
         ("ask FAILOVER crash AFTER INCR", "", 1),
         ("ask TEST one; ask FAILED wrong", "", 1),
@@ -63,7 +64,8 @@ fn a_failover_that_never_happened_does_not_pass() {
         // These never meant to ask for one.
         ("ask TEST one", "", 0),
         ("true", "--require-data", 0),
-    ] {
+    ];
+    for (script, options, code) in each_in_ci(4, cases) {
         let ended = run(&lab_with(script), options);
         assert_eq!(ended.code, code, "{script}: {}", ended.stderr);
         assert_eq!(ended.stderr.is_empty(), code == 0, "{script}");

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 use super::{assert_in_order, output, report};
 use crate::equivalence::EquivalentRewrite;
 use crate::program::Lab;
+use crate::sampling::{each_in_ci, few_or_more};
 use crate::snapshots::assert_snapshot;
 
 const TEST: &str = "test --version 9.1 --duration 5s --max-time 0";
@@ -72,7 +73,7 @@ fn a_client_that_waits_for_the_end_of_a_freeze_fails() {
 
 #[test]
 fn a_loss_excuses_only_a_failure_that_it_can_have_caused() {
-    for (limit, style, code, result) in [
+    let cases = [
         ("", "asserts", 0, "the program fails: the list shrank"),
         (
             "--max-lost-writes 0",
@@ -81,7 +82,8 @@ fn a_loss_excuses_only_a_failure_that_it_can_have_caused() {
             "FAILED: --max-lost-writes",
         ),
         ("", "fragile", 1, "FAILED: program-failed"),
-    ] {
+    ];
+    for (limit, style, code, result) in each_in_ci(3, cases) {
         let command = format!(
             "{TEST} --mode sentinel --failover lagging-replica {limit} -- python3 -S app.py {style}"
         );
@@ -111,7 +113,7 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
     let lab = lab();
     output(
         &lab,
-        "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations -o d.json",
+        "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations --no-advice -o d.json",
         0,
     );
     let command = format!(
@@ -130,12 +132,13 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
 
 #[test]
 fn work_must_resume_and_go_on_until_the_load_ends() {
-    for (style, code, result) in [
+    let cases = [
         ("", 0, ": ok"),
         ("pool", 1, "sends no SET part:1 after"),
         ("pool exits", 1, "sends no SET part:1 after"),
         ("idles", 1, "sends no RPUSH {b}n after"),
-    ] {
+    ];
+    for (style, code, result) in each_in_ci(3, cases) {
         let command = format!(
             "test --version 9.1 --duration 30s --max-time 0 --mode sentinel --failover crash -- python3 -S app.py {style}"
         );
@@ -189,14 +192,15 @@ fn snapshot() {
 #[test]
 fn the_tables_agree_with_the_referee() {
     let (root, rebound) = (env!("CARGO_MANIFEST_DIR"), crate::program::binary());
+    let cases = few_or_more("0..1", "0..4");
     let ended = Lab::empty().shell(&format!(
-        "python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases 0..4"
+        "python3 -B '{root}/tests/ground_truth/referee.py' '{rebound}' --cases {cases}"
     ));
     assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2))]
+    #![proptest_config(ProptestConfig::with_cases(few_or_more(1, 2)))]
 
     #[test]
     fn rewrites_keep_the_result_of_a_trial(

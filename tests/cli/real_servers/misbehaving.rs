@@ -94,6 +94,7 @@ fn a_server_that_spins_is_stopped() {
 }
 
 #[test]
+#[ignore = "large: waits out the time limit of two servers that hang"]
 fn a_server_that_waits_forever_at_start_up_is_reported() {
     let message = refusal_of("deadlock", "-rdynamic");
     assert!(
