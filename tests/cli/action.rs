@@ -8,7 +8,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::program::{CANARY, CLEAN, Lab};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
 
 /// The `uses` value by which the example workflow calls the action.
 const CALL: &str = "./.rebound";
@@ -212,7 +212,9 @@ fn the_action_runs_the_binary_of_an_archive_whose_checksum_matches() {
 #[test]
 fn the_action_checks_and_sweeps() {
     let lab = Lab::new();
-    let (code, printed) = act(&lab, &[("seeds-per-scenario", "2")]);
+    lab.write("checked/clean-failover.json", &lab.read(CLEAN));
+    let check = [("scenarios", "checked"), ("seeds-per-scenario", "2")];
+    let (code, printed) = act(&lab, &check);
     assert_eq!(code, 0, "{printed}");
     crate::validators::junit(&lab.read("rebound-junit.xml"));
     crate::validators::sarif(&lab.read("rebound.sarif"));
@@ -251,6 +253,7 @@ fn the_action_checks_and_sweeps() {
 
 /// Runs the workflow's calls with fewer seeds.
 #[test]
+#[ignore = "large: checks three scenarios under every version that they name, and sweeps one"]
 fn the_calls_of_the_example_workflow_work() {
     let lab = Lab::new();
     let workflow = yaml("docs/examples/rebound.yml");
@@ -352,7 +355,7 @@ fn the_action_warns_of_inputs_without_effect() {
 #[test]
 fn the_action_passes_values_literally() {
     let lab = Lab::new();
-    for value in one_in(
+    let values = one_in(
         3,
         [
             "$(touch pwned)",
@@ -361,7 +364,8 @@ fn the_action_passes_values_literally() {
             "--keep",
             "a b",
         ],
-    ) {
+    );
+    for value in each_in_ci(2, values) {
         for inputs in [
             &[("scenarios", value)][..],
             &[("command", value)],
@@ -406,7 +410,7 @@ fn the_action_runs_programs_with_their_options() {
         ("seeds", "0..1"),
     ];
     let options = ("options", "--env=WORDS=two words\n\n--quiet\n");
-    for command in [&check[..], &sweep] {
+    for command in each_in_ci(2, [&check[..], &sweep]) {
         for programs in [
             ("program", "sh fail.sh"),
             ("programs", "app=true\n\n web=sh fail.sh\n"),
@@ -438,6 +442,7 @@ fn the_action_fails_only_for_the_given_owners() {
                 ("scenario", CANARY),
                 ("seeds", "0..1"),
                 ("fail-on", owner),
+                ("options", "--no-advice"),
             ],
         );
         assert_eq!(code, expected, "{printed}");
@@ -449,7 +454,7 @@ fn the_action_fails_only_for_the_given_owners() {
 fn the_action_tests_a_program_with_and_without_a_scenario() {
     let program =
         "bash -c 'exec 3<>/dev/tcp/$REBOUND_HOST/$REBOUND_PORT; echo GET k >&3; read <&3'";
-    for deployment in [("mode", "standalone"), ("scenario", CLEAN)] {
+    for deployment in each_in_ci(2, [("mode", "standalone"), ("scenario", CLEAN)]) {
         let lab = Lab::new();
         let (code, printed) = act(
             &lab,

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// A failover on a lossy network, in which only some seeds bounce.
 const LOSSY: &str = "
@@ -26,6 +27,9 @@ phases: {faults_until: 1500ms, load_until: 1600ms}
 
 /// A seed of [`LOSSY`] with more bounced clients than a report keeps findings.
 const SEED: &str = "5";
+
+/// Runs [`SEED`] without the search for a fix.
+const RUN: [&str; 5] = ["run", "s.yaml", "--seed", SEED, "--no-advice"];
 
 /// The options with which `replay` prints every redirect.
 pub const EVERY_REDIRECT: &str = "--all --kind command --format json";
@@ -90,16 +94,18 @@ pub fn assert_agrees_with_events(run: &Value, events: &str) -> usize {
 
 /// Runs and replays `arguments`, compares the two, and returns the number of bounced clients.
 pub fn assert_agrees_with_replay(lab: &Lab, arguments: &str) -> usize {
-    let run = lab.shell(&format!("rebound run --format json {arguments}"));
+    let run = lab.shell(&format!(
+        "rebound run --no-advice --format json {arguments}"
+    ));
     let run = serde_json::from_str(&run.stdout).expect(&run.stderr);
     let events = lab.shell(&format!("rebound replay {EVERY_REDIRECT} {arguments}"));
     assert_agrees_with_events(&run, &events.stdout)
 }
 
 #[test]
-fn twenty_seeds_agree_with_their_events() {
+fn seeds_with_and_without_bounces_agree_with_their_events() {
     let lab = lossy_lab();
-    let counts: Vec<usize> = (0..20)
+    let counts: Vec<usize> = each_in_ci(7, 0..20)
         .map(|seed| assert_agrees_with_replay(&lab, &format!("s.yaml --seed {seed}")))
         .collect();
 
@@ -109,7 +115,8 @@ fn twenty_seeds_agree_with_their_events() {
 
 #[test]
 fn a_cluster_agrees_with_its_events() {
-    assert!(assert_agrees_with_replay(&Lab::empty(), "cluster-stale-third-node") > 0);
+    let arguments = "cluster-stale-third-node --set app:count=1 --set arrivals:count=6";
+    assert!(assert_agrees_with_replay(&Lab::empty(), arguments) > 0);
 }
 
 #[test]
@@ -120,7 +127,7 @@ fn commands_that_never_end_are_counted() {
         .replace("1600ms", "1600ms, settle_within: 500ms");
     lab.write("s.yaml", &endless);
 
-    let (_, run) = lab.json(&["run", "s.yaml"]);
+    let (_, run) = lab.json(&["run", "s.yaml", "--no-advice"]);
     assert!(run["commands"]["unfinished"].as_u64() > Some(0));
     assert_eq!(assert_agrees_with_replay(&lab, "s.yaml"), 16);
 }
@@ -128,14 +135,12 @@ fn commands_that_never_end_are_counted() {
 #[test]
 fn the_tables_and_the_headline_cover_every_client() {
     let lab = lossy_lab();
-    let (_, run) = lab.json(&["run", "s.yaml", "--seed", SEED, "--html", "p.html"]);
+    let (_, run) = lab.json(&[&RUN[..], &["--html", "p.html"]].concat());
     assert_valid(&lab, "run", &run);
     let clients = listed(&run);
     assert!(clients.len() > 10);
 
-    let text = lab
-        .run(&["run", "s.yaml", "--seed", SEED, "--verbose"])
-        .stdout;
+    let text = lab.run(&[&RUN[..], &["--verbose"]].concat()).stdout;
     let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let page = lab.read("p.html");
     for entry in clients {
@@ -159,10 +164,10 @@ fn the_tables_and_the_headline_cover_every_client() {
 #[test]
 fn the_suggested_replay_follows_the_explained_client() {
     let lab = lossy_lab();
-    let text = lab.run(&["run", "s.yaml", "--seed", SEED]).stdout;
+    let text = lab.run(&RUN).stdout;
     let heading = text.lines().find(|line| line.starts_with("bounce from"));
     let explained = heading.expect(&text).split(", ").nth(1).unwrap();
-    let (_, run) = lab.json(&["run", "s.yaml", "--seed", SEED]);
+    let (_, run) = lab.json(&RUN);
     assert_ne!(
         run["findings"][0]["client"], explained,
         "the seed is too easy"
@@ -179,7 +184,7 @@ fn the_suggested_replay_follows_the_explained_client() {
 #[test]
 fn the_diagram_of_a_page_opens_at_the_first_redirect() {
     let lab = lossy_lab();
-    lab.run(&["run", "s.yaml", "--seed", SEED, "--html", "p.html"]);
+    lab.run(&[&RUN[..], &["--html", "p.html"]].concat());
     let page = lab.read("p.html");
     let images: Vec<String> = page
         .split("src=\"data:image/svg+xml;base64,")
@@ -225,7 +230,7 @@ fn the_list_is_unknown_if_the_check_is_off_or_the_run_stopped_before_a_bounce() 
 #[test]
 fn a_stored_run_without_the_list_says_so_unless_it_can_be_repeated() {
     let lab = lossy_lab();
-    let (_, mut run) = lab.json(&["run", "s.yaml", "--seed", SEED]);
+    let (_, mut run) = lab.json(&RUN);
     lab.write("new.json", &run.to_string());
     run.as_object_mut().unwrap().remove("bounced_clients");
     lab.write("old.json", &run.to_string());

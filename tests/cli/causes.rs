@@ -5,6 +5,7 @@ use serde_json::Value;
 use crate::commands::assert_valid;
 use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
+use crate::sampling::each_in_ci;
 
 /// A run that has the bounce by chance, as one in a few hundred seeds does.
 const RARE: [&str; 4] = ["--seed", "25", "--version", "8.0.0-rc1"];
@@ -27,7 +28,7 @@ fn every_command_takes_a_shrunk_run() {
     assert_eq!(lab.shell(last).code, 1);
     let value = serde_json::from_str(&lab.read("small/one.json")).expect("JSON");
     assert_valid(&lab, "scenario", &value);
-    for (arguments, code) in [
+    let cases = [
         (&["run", "small/one.json", "--seed", "7"][..], 1),
         (&["sweep", "small/one.json", "--seeds", "0..3"], 1),
         (&["report", "small/one.json", "--out", "page.html"], 0),
@@ -38,7 +39,8 @@ fn every_command_takes_a_shrunk_run() {
         (&["conform", "--list", "small/one.json"], 0),
         (&["cause", "small/one.json", "--seed", "1"], 0),
         (&["shrink", "small/one.json", "--seed", "1"], 0),
-    ] {
+    ];
+    for (arguments, code) in each_in_ci(5, cases) {
         let ended = lab.run(arguments);
         assert_eq!(ended.code, code, "{arguments:?}: {}", ended.stderr);
     }
@@ -86,7 +88,7 @@ fn a_cause_is_reported_and_marked() {
 #[test]
 fn a_run_without_a_finding_cannot_be_explained() {
     let lab = Lab::new();
-    lab.run(&["run", SLOW, "--record", "slow.json"]);
+    lab.run(&["run", SLOW, "--no-advice", "--record", "slow.json"]);
     lab.write(
         "other.json",
         r#"{"name": "other", "nodes": [{"name": "alone"}]}"#,
@@ -121,11 +123,11 @@ fn a_run_without_a_finding_cannot_be_explained() {
 #[test]
 fn a_schedule_of_another_version_reports_its_mismatches() {
     let lab = Lab::new();
-    lab.run(&["run", SLOW, "--record", "slow.json"]);
+    lab.run(&["run", SLOW, "--no-advice", "--record", "slow.json"]);
     let mut recorded: Value = serde_json::from_str(&lab.read("slow.json")).expect("JSON");
     recorded["choices"]["gone/0 think 1"] = "1ms".into();
     lab.write("slow.json", &recorded.to_string());
-    let ended = lab.run(&["run", SLOW, "--schedule", "slow.json"]);
+    let ended = lab.run(&["run", SLOW, "--no-advice", "--schedule", "slow.json"]);
     assert_eq!(ended.code, 1);
     assert!(
         ended.stdout.contains("never used: gone/0 think 1"),
@@ -134,6 +136,6 @@ fn a_schedule_of_another_version_reports_its_mismatches() {
     );
     recorded["choices"]["think"] = 1.into();
     lab.write("slow.json", &recorded.to_string());
-    let ended = lab.run(&["run", SLOW, "--schedule", "slow.json"]);
+    let ended = lab.run(&["run", SLOW, "--no-advice", "--schedule", "slow.json"]);
     assert_refused(&ended, &["slow.json is not a schedule", "names no choice"]);
 }

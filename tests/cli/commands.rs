@@ -5,6 +5,7 @@ use rebound_sim::valkey::{BEHAVIOURS, Remedy};
 use serde_json::Value;
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sampling::{each_in_ci, few_or_more};
 
 /// Returns a validator for `rebound schema SUBJECT`.
 pub fn validator(lab: &Lab, subject: &str) -> jsonschema::Validator {
@@ -23,12 +24,19 @@ pub fn assert_valid(lab: &Lab, subject: &str, value: &Value) {
     assert!(errors.is_empty(), "{subject}: {errors:?}");
 }
 
+/// Returns `arguments` for a test that covers the fix only as a part of the whole report. The
+/// search for it costs several times as much as the run, so it is left to CI.
+pub fn with_advice_in_ci<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
+    let options: &[&str] = few_or_more(&["--no-advice"], &[]);
+    [arguments, options].concat()
+}
+
 #[test]
 fn help_names_every_command_and_exit_code() {
     let lab = Lab::new();
     let help = lab.run(&["--help"]);
     assert_eq!((help.code, help.stderr.as_str()), (0, ""));
-    for part in [
+    let commands = [
         "run",
         "sweep",
         "report",
@@ -46,9 +54,12 @@ fn help_names_every_command_and_exit_code() {
         "scenarios",
         "schema",
         "completions",
-    ] {
-        assert!(help.stdout.contains(part), "{part}");
-        let short = lab.run(&[part, "-h"]).stdout;
+    ];
+    for command in commands {
+        assert!(help.stdout.contains(command), "{command}");
+    }
+    for command in each_in_ci(6, commands) {
+        let short = lab.run(&[command, "-h"]).stdout;
         assert!((5..=30).contains(&short.lines().count()), "{short}");
     }
     assert!(help.stdout.contains("Exit codes: 0 clean"));
@@ -63,6 +74,7 @@ fn help_names_every_command_and_exit_code() {
 }
 
 #[test]
+#[ignore = "large: the examples run, explain and keep a built-in scenario at its full size"]
 fn the_first_examples_of_the_help_find_explain_and_keep_a_bounce() {
     let lab = Lab::empty();
     let help = lab.run(&["--help"]).stdout;
@@ -79,12 +91,13 @@ fn the_first_examples_of_the_help_find_explain_and_keep_a_bounce() {
 #[test]
 fn a_clean_run_is_clean() {
     let lab = Lab::new();
-    for arguments in [
+    let cases = [
         &["run", CLEAN][..],
         &["run", CLEAN, "--version", "8.0.0-rc1"],
         &["run", SLOW, "--version", "8.0.1"],
         &["run", SLOW, "--version", "merged"],
-    ] {
+    ];
+    for arguments in each_in_ci(3, cases) {
         let (code, report) = lab.json(arguments);
         assert_valid(&lab, "run", &report);
         assert_eq!((code, &report["verdict"]), (0, &Value::from("clean")));
@@ -107,7 +120,7 @@ fn a_clean_run_is_clean() {
 #[test]
 fn a_flagged_run_shows_the_chain_and_the_replay_command() {
     let lab = Lab::new();
-    let (code, report) = lab.json(&["run", SLOW, "--seed", "3"]);
+    let (code, report) = lab.json(&with_advice_in_ci(&["run", SLOW, "--seed", "3"]));
     assert_valid(&lab, "run", &report);
     assert_eq!((code, &report["seed"]), (1, &Value::from("3")));
     assert!(report["hops"]["max_chain"].as_u64() >= Some(100));
@@ -120,7 +133,8 @@ fn a_flagged_run_shows_the_chain_and_the_replay_command() {
         (&false.into(), &true.into())
     );
 
-    let text = lab.run(&["run", SLOW, "--seed", "3", "--verbose"]);
+    let verbose = with_advice_in_ci(&["run", SLOW, "--seed", "3", "--verbose"]);
+    let text = lab.run(&verbose);
     assert_eq!((text.code, text.stderr.as_str()), (1, ""));
     let out = &text.stdout;
     let hash = report["trace_hash"].as_str().expect("a hash");
@@ -187,11 +201,12 @@ fn the_story_of_a_bounce_is_short_and_complete() {
 #[test]
 fn output_options_do_not_change_a_run() {
     let lab = Lab::new();
-    let (_, plain) = lab.json(&["run", CANARY]);
-    let (_, verified) = lab.json(&["run", CANARY, "--verify", "--quiet", "--color", "always"]);
+    let (_, plain) = lab.json(&with_advice_in_ci(&["run", CANARY]));
+    let with_options = ["run", CANARY, "--verify", "--quiet", "--color", "always"];
+    let (_, verified) = lab.json(&with_advice_in_ci(&with_options));
     assert_eq!(plain, verified);
     let hash = plain["trace_hash"].as_str().expect("a hash");
-    let text = lab.run(&["run", CANARY, "--color", "always"]);
+    let text = lab.run(&["run", CANARY, "--no-advice", "--color", "always"]);
     assert!(text.stdout.contains(hash));
     // A replay compares its traced run with an untraced one, and exits with 5 if they differ.
     for more in [
@@ -226,13 +241,14 @@ fn colours_appear_only_when_enabled() {
 #[test]
 fn a_recorded_schedule_gives_the_same_run() {
     let lab = Lab::new();
-    let (code, recorded) = lab.json(&["run", SLOW, "--seed", "5", "--record", "s.json"]);
+    let run = |option| with_advice_in_ci(&["run", SLOW, "--seed", "5", option, "s.json"]);
+    let (code, recorded) = lab.json(&run("--record"));
     let schedule: Value = serde_json::from_str(&lab.read("s.json")).expect("JSON");
     assert_valid(&lab, "schedule", &schedule);
-    let (again, followed) = lab.json(&["run", SLOW, "--seed", "5", "--schedule", "s.json"]);
+    let (again, followed) = lab.json(&run("--schedule"));
     assert_eq!((code, &recorded), (again, &followed));
     assert_eq!(code, 1);
-    let text = lab.run(&["run", SLOW, "--seed", "5", "--schedule", "s.json"]);
+    let text = lab.run(&run("--schedule"));
     let last = text.stdout.lines().last().expect("a last line");
     assert!(last.ends_with("--schedule s.json"), "{last}");
     assert_eq!(lab.shell(last).code, 1);
@@ -313,7 +329,8 @@ fn a_combination_has_one_name() {
     assert_eq!((code, &run["behaviour"]), (0, &Value::from(canonical)));
     let (code, run) = lab.json(&["run", SLOW, "--version", "none+epoch-redirect"]);
     assert_eq!((code, &run["hops"]["max_chain"]), (0, &Value::from(1)));
-    assert_eq!(lab.json(&["run", SLOW, "--version", "none"]).0, 1);
+    let (code, _) = lab.json(&["run", SLOW, "--version", "none", "--no-advice"]);
+    assert_eq!(code, 1);
     let (_, same) = lab.json(&["versions", "none+pause-first+state-check"]);
     assert_eq!(same["behaviours"][0]["name"], "combined");
     // Editors accept combinations too.
@@ -354,15 +371,9 @@ fn behaviours_are_those_of_the_model() {
         assert_eq!(listed["name"], behaviour.name);
         assert_eq!(listed["gates"], Value::from(gates.clone()));
         assert_eq!(listed["capa"], behaviour.capa);
-        let detail = lab.run(&["versions", behaviour.name]).stdout;
-        assert!(detail.starts_with(behaviour.name), "{detail}");
         for (order, gate) in gates.iter().enumerate() {
             let order = (order + 1).to_string();
             assert_eq!(row(gate)[index], order, "{gate} of {}", behaviour.name);
-            assert!(detail.contains(&format!("  {order}. {gate}\n")), "{detail}");
-        }
-        for alias in behaviour.aliases {
-            assert_eq!(lab.run(&["versions", alias]).stdout, detail);
         }
     }
     let remedies: Vec<_> = Remedy::ALL.into_iter().map(Remedy::name).collect();
@@ -420,6 +431,23 @@ fn behaviours_are_those_of_the_model() {
 }
 
 #[test]
+fn a_behaviour_lists_its_gates_under_its_name_and_its_aliases() {
+    let lab = Lab::empty();
+    for behaviour in each_in_ci(5, BEHAVIOURS.iter()) {
+        let detail = lab.run(&["versions", behaviour.name]).stdout;
+        assert!(detail.starts_with(behaviour.name), "{detail}");
+
+        for (index, gate) in behaviour.gates.iter().enumerate() {
+            let line = format!("  {}. {}\n", index + 1, gate.name());
+            assert!(detail.contains(&line), "{detail}");
+        }
+        for alias in behaviour.aliases {
+            assert_eq!(lab.run(&["versions", alias]).stdout, detail);
+        }
+    }
+}
+
+#[test]
 fn policies_cite_the_source_of_each_parameter() {
     let lab = Lab::new();
     let (code, list) = lab.json(&["libraries"]);
@@ -464,7 +492,7 @@ fn policies_cite_the_source_of_each_parameter() {
 #[test]
 fn every_schema_is_valid() {
     let lab = Lab::new();
-    for subject in [
+    let cases = [
         "scenario",
         "run",
         "sweep",
@@ -481,7 +509,8 @@ fn every_schema_is_valid() {
         "cause",
         "explore",
         "mutate",
-    ] {
+    ];
+    for subject in each_in_ci(4, cases) {
         let ended = lab.run(&["schema", subject]);
         assert_eq!(ended.code, 0, "{subject}");
         let schema = serde_json::from_str(&ended.stdout).expect("JSON");
@@ -492,7 +521,7 @@ fn every_schema_is_valid() {
 #[test]
 fn the_scenarios_match_their_schema() {
     let lab = Lab::new();
-    for scenario in [CLEAN, SLOW, CANARY] {
+    for scenario in each_in_ci(3, [CLEAN, SLOW, CANARY]) {
         let value = serde_json::from_str(&lab.read(scenario)).expect("JSON");
         assert_valid(&lab, "scenario", &value);
     }
@@ -501,7 +530,7 @@ fn the_scenarios_match_their_schema() {
 #[test]
 fn completions_are_printed_for_each_shell() {
     let lab = Lab::new();
-    for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
+    for shell in each_in_ci(3, ["bash", "zsh", "fish", "elvish", "powershell"]) {
         let ended = lab.run(&["completions", shell]);
         assert_eq!(ended.code, 0);
         assert!(ended.stdout.contains("sweep"), "{shell}");

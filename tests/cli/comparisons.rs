@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab, SLOW, wait_until};
+use crate::sampling::few_or_more;
 
 const PAIR: [&str; 2] = ["--versions", "8.0.0-rc1,merged"];
 
@@ -34,7 +35,7 @@ fn a_comparison_matches_its_schema_and_is_the_same_for_any_number_of_threads() {
     let found = &first["findings"]["bounce"];
     assert_eq!(found["runs"], 3);
     let counts = (0..3).map(|seed| {
-        let (_, run) = lab.json(&["run", SLOW, "--seed", &format!("{seed}")]);
+        let (_, run) = lab.json(&["run", SLOW, "--no-advice", "--seed", &format!("{seed}")]);
         run["findings_total"]["bounce"].as_u64().expect("a number")
     });
     let counts: Vec<u64> = counts.collect();
@@ -74,7 +75,7 @@ fn figures_are_those_of_the_runs() {
         .expect("columns")
     {
         let name = column["behaviour"].as_str().expect("a name");
-        let (_, run) = lab.json(&["run", SLOW, "--seed", "4", "--version", name]);
+        let (_, run) = lab.json(&["run", SLOW, "--no-advice", "--seed", "4", "--version", name]);
         let figure = |name: &str| column["figures"][name]["max"].clone();
         assert_eq!(figure("redirects"), Value::Null, "no such figure");
         assert_eq!(figure("hops"), run["hops"]["total"], "{name}");
@@ -174,11 +175,12 @@ fn comparison(lab: &Lab, seeds: &str, more: &[&str]) -> Value {
 #[test]
 fn a_resumed_comparison_equals_an_uninterrupted_one() {
     let lab = Lab::new();
-    let whole = comparison(&lab, "3..9", &[]);
+    let seeds = few_or_more("3..6", "3..9");
+    let whole = comparison(&lab, seeds, &[]);
     comparison(&lab, "3..5", &RESUME);
-    assert_eq!(comparison(&lab, "3..9", &RESUME), whole);
+    assert_eq!(comparison(&lab, seeds, &RESUME), whole);
     // The checkpoint is complete, so nothing runs and the report is the same.
-    assert_eq!(comparison(&lab, "3..9", &RESUME), whole);
+    assert_eq!(comparison(&lab, seeds, &RESUME), whole);
 }
 
 #[test]
@@ -222,6 +224,7 @@ fn a_checkpoint_of_another_comparison_is_refused() {
 /// A comparison resumes to the same report, however it was stopped.
 #[cfg(unix)]
 #[test]
+#[ignore = "large: compares seeds until the first periodic checkpoint, and then all of them again"]
 fn an_interrupted_comparison_can_resume() {
     let lab = Lab::new();
     let mut command = std::process::Command::new(crate::program::binary());
@@ -268,7 +271,15 @@ fn stale_reads_are_counted_whether_or_not_the_check_is_on() {
     let own = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/stale-reads.json");
     let text = std::fs::read_to_string(own).expect("a scenario");
     lab.write("shown.json", &text);
-    let (code, run) = lab.json(&["run", "shown.json", "--seed", "2", "--version", "combined"]);
+    let (code, run) = lab.json(&[
+        "run",
+        "shown.json",
+        "--no-advice",
+        "--seed",
+        "2",
+        "--version",
+        "combined",
+    ]);
     assert_eq!(code, 1);
     let found = run["findings_total"]["stale-read"].clone();
     assert!(found.as_u64() > Some(0), "{run}");

@@ -8,6 +8,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
 use crate::program::{CLEAN, Lab, wait_until};
+use crate::sampling::each_in_ci;
 
 /// The `--version` output of a real server.
 const VERSION: &str = "Valkey server v=8.0.1 sha=00000000:0 malloc=libc bits=64";
@@ -229,7 +230,7 @@ fn configuration_is_applied_or_refused() {
         let changed = text.replacen("\"clients\"", &format!("{field}, \"clients\""), 1);
         lab.write("changed.json", &changed);
     };
-    for (field, name) in refused {
+    for (field, name) in each_in_ci(3, refused) {
         write(field);
         let ended = lab.run(&[
             "conform",
@@ -243,7 +244,7 @@ fn configuration_is_applied_or_refused() {
         let list = lab.run(&["conform", "--list", "changed.json"]);
         assert!(list.stdout.contains(name), "{field}: {}", list.stdout);
     }
-    for field in driven {
+    for field in each_in_ci(3, driven) {
         write(field);
         let list = lab.run(&["conform", "--list", "changed.json"]);
         assert!(list.stdout.starts_with("can  "), "{field}: {}", list.stdout);
@@ -265,7 +266,7 @@ fn configuration_is_applied_or_refused() {
 #[test]
 fn conflicting_options_are_refused() {
     let lab = Lab::new();
-    for arguments in [
+    let cases = [
         &["conform"][..],
         &["conform", CLEAN],
         &["conform", "--list", "--server", "x"],
@@ -276,7 +277,8 @@ fn conflicting_options_are_refused() {
         &["conform", "--server", "x", "--out", "y"],
         &["conform", "--server", "x", "--real-time", "--defects"],
         &["conform", "--server", "x", "--all", CLEAN],
-    ] {
+    ];
+    for arguments in each_in_ci(3, cases) {
         let ended = lab.run(arguments);
         assert_eq!(ended.code, 2, "{arguments:?}: {}", ended.stdout);
     }

@@ -63,13 +63,15 @@ pub fn assert_refused_at_maxclients(report: &Value) {
 fn the_servers_own_every_stalled_failover_and_a_timeout_ends_it() {
     let lab = Lab::empty();
     let far = input("far");
-    let (code, sweep) = lab.json(&[&["sweep", &far, "--seeds", "0..70"][..], &FAIL_ON].concat());
+    let arguments = ["sweep", &far, "--seeds", "0..70", "--no-advice"];
+    let (code, sweep) = lab.json(&[&arguments[..], &FAIL_ON].concat());
     assert_eq!(code, 1);
     let owners = sweep["owners"].as_array().unwrap();
     assert!(owners.iter().all(|found| found["owner"] == "servers"));
 
     let seed = sweep["flagged_seeds"]["first"][0].as_str().unwrap();
-    let (code, report) = lab.json(&[&["run", &far, "--seed", seed][..], &FAIL_ON].concat());
+    let (code, report) =
+        lab.json(&[&["run", &far, "--seed", seed, "--no-advice"][..], &FAIL_ON].concat());
     assert_eq!(code, 1);
     assert_stalled(&report);
 
@@ -104,7 +106,7 @@ fn a_redirect_inside_multi_is_the_cause_of_lost_transactions() {
     let lab = Lab::empty();
     let scenario = input("transactions");
     for behaviour in ["8.0.0-rc1", "merged"] {
-        let arguments = ["run", &scenario, "--version", behaviour];
+        let arguments = ["run", &scenario, "--version", behaviour, "--no-advice"];
         let (code, report) = lab.json(&[&arguments[..], &FAIL_ON].concat());
         assert_eq!(code, 1);
         assert_servers_own_all(&report, "the commands inside MULTI with REDIRECT");
@@ -120,9 +122,9 @@ fn a_redirect_inside_multi_is_the_cause_of_lost_transactions() {
 fn a_client_that_maxclients_keeps_out_is_not_blamed() {
     let lab = Lab::empty();
     let full = input("full");
-    assert_refused_at_maxclients(&lab.json(&["run", &full]).1);
+    assert_refused_at_maxclients(&lab.json(&["run", &full, "--no-advice"]).1);
 
-    let ended = lab.run(&["run", &full, "--fail-on", "client"]);
+    let ended = lab.run(&["run", &full, "--no-advice", "--fail-on", "client"]);
     assert_eq!(ended.code, 0);
     assert!(ended.stdout.contains("(maxclients)"), "{}", ended.stdout);
     assert_eq!(lab.run(&["run", &full, "--set", "maxclients=21"]).code, 0);
@@ -140,7 +142,7 @@ fn a_hand_over_that_maxclients_keeps_out_names_the_refusal() {
         "timeline": [{"at": "1s", "may_fail": true, "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}],
     });
     lab.write("s.json", &scenario.to_string());
-    let (_, report) = lab.json(&["run", "s.json"]);
+    let (_, report) = lab.json(&["run", "s.json", "--no-advice"]);
     let findings = report["findings"].as_array().unwrap();
     let finding = findings.iter().find(|it| it["check"] == "no-primary");
     let why = finding.unwrap()["why"].as_str().unwrap();
@@ -157,19 +159,20 @@ fn assert_client_owns_loop(report: &Value) {
 #[test]
 fn a_client_owns_a_loop_on_a_connection_that_the_name_has_left() {
     let scenario = crate::explanations::input("moved-to-own-hostname");
-    assert_client_owns_loop(&Lab::empty().json(&["run", &scenario]).1);
+    assert_client_owns_loop(&Lab::empty().json(&["run", &scenario, "--no-advice"]).1);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn so_does_a_program_that_resends_on_that_connection() {
-    let program = r#"app=bash -c 'exec 3<>/dev/tcp/shard/6379
+    let script = r#"exec 3<>/dev/tcp/shard/6379
         for call in {1..20}; do
             for attempt in {1..10}; do
                 echo "SET k $call" >&3; read reply <&3; [[ $reply = -MOVED* ]] || break
             done
             sleep 0.2
-        done'"#;
-    let (_, report) = Lab::empty().json(&["run", &input("same-name"), "--program", program]);
+        done"#;
+    let program = format!("app=bash -c '{}{script}'", crate::programs::BUILTIN_SLEEP);
+    let (_, report) = Lab::empty().json(&["run", &input("same-name"), "--program", &program]);
     assert_client_owns_loop(&report);
 }

@@ -310,7 +310,7 @@ fn a_client_with_a_stale_slot_map_never_recovers_from_a_lost_host() {
         "timeline": [{"at": "2s", "do": {"host_down": {"node": "shard-1-0"}}}],
         "phases": {"load_until": "60s"},
     }));
-    let text = lab.run(&["run", "s.json"]).stdout;
+    let text = lab.run(&["run", "s.json", "--no-advice"]).stdout;
     assert!(
         text.contains("never recovered") && text.contains("old slot map"),
         "{text}"
@@ -327,7 +327,7 @@ fn writes_that_the_default_save_points_would_keep_get_a_warning() {
         "timeline": [{"at": "65s", "do": {"crash": {"node": "a", "restart_after": "1s"}}}],
         "phases": {"faults_until": "67s", "load_until": "68s"},
     }));
-    let ended = lab.run(&["run", "s.json"]);
+    let ended = lab.run(&["run", "s.json", "--no-advice"]);
     assert!(
         ended.code == 1 && ended.stdout.contains("no periodic snapshots"),
         "{}",

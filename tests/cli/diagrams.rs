@@ -1,6 +1,7 @@
 //! Diagrams of runs as terminal text, Mermaid and SVG.
 
 use crate::program::{CLEAN, Lab, SLOW};
+use crate::sampling::each_in_ci;
 
 /// A run in which a client bounces, from shortly before the failover until it is over.
 const BOUNCING: [&str; 11] = [
@@ -29,6 +30,7 @@ fn assert_drawn(found: &str, expected: &str) {
 }
 
 #[test]
+#[ignore = "large: draws a run of 200,000 events twice"]
 fn a_diagram_matches_its_snapshot() {
     let lab = Lab::with_originals();
     let drawn = lab.run(&BOUNCING);
@@ -42,7 +44,7 @@ fn a_diagram_matches_its_snapshot() {
 #[test]
 fn no_line_exceeds_the_width() {
     let lab = Lab::new();
-    for width in [50, 64, 80, 133, 200] {
+    for width in each_in_ci(4, [50, 64, 80, 133, 200]) {
         let width = width.to_string();
         let drawn = lab.run(&[&BOUNCING[..], &["--width", &width]].concat());
         assert_eq!(drawn.code, 1, "{}", drawn.stderr);
@@ -110,6 +112,7 @@ fn rows_are_limited() {
 }
 
 #[test]
+#[ignore = "large: draws a run of 200,000 events"]
 fn an_svg_is_self_contained() {
     let lab = Lab::with_originals();
     let drawn = lab.run(&[&BOUNCING[..], &["--format", "svg"]].concat());
@@ -166,6 +169,7 @@ fn an_svg_is_self_contained() {
 }
 
 #[test]
+#[ignore = "large: needs a run of 200,000 events to reach GitHub's limit"]
 fn mermaid_is_short_enough_for_github() {
     let lab = Lab::with_originals();
     let drawn = lab.run(&[&BOUNCING[..], &["--format", "mermaid"]].concat());
@@ -265,10 +269,10 @@ fn a_sweep_ends_with_a_histogram_of_the_longest_chains() {
         "{histogram}"
     );
     let quiet = lab
-        .run(&["sweep", CLEAN, "--seeds", "0..10", "--quiet"])
+        .run(&["sweep", CLEAN, "--seeds", "0..2", "--quiet"])
         .stdout;
     assert!(!quiet.contains('█'), "{quiet}");
-    let (_, report) = lab.json(&["sweep", SLOW, "--seeds", "0..3"]);
+    let (_, report) = lab.json(&["sweep", SLOW, "--seeds", "0..3", "--no-advice"]);
     let seeds = report["longest_chains"].as_array().expect("lengths").iter();
     let seeds: u64 = seeds.filter_map(|lengths| lengths["seeds"].as_u64()).sum();
     assert_eq!(seeds, 3);

@@ -1,8 +1,22 @@
 //! The diagram in `rebound report` of a run, and the explanation when none can be drawn.
 
+use serde_json::Value;
+
 use crate::program::{CLEAN, Lab, SLOW};
 
 const PAGE: &str = "reports/out/handover-slow-8.0.0-rc1-seed-1.html";
+
+/// Returns a folder in which [`SLOW`] has one client in each group, since the cost of a page grows
+/// with its events.
+fn small_lab() -> Lab {
+    let lab = Lab::new();
+    let mut scenario: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
+    for group in scenario["clients"].as_array_mut().expect("client groups") {
+        group["count"] = 1.into();
+    }
+    lab.write(SLOW, &scenario.to_string());
+    lab
+}
 
 /// Returns whether a page contains a diagram of its run.
 fn is_drawn(html: &str) -> bool {
@@ -45,7 +59,7 @@ fn a_run_is_drawn_from_its_scenario_and_from_its_json_alike() {
 /// The page starts with the finding and its diagram.
 #[test]
 fn a_page_leads_with_the_answer() {
-    let lab = Lab::new();
+    let lab = small_lab();
     lab.run(&["report", SLOW]);
     let page = lab.read(PAGE);
     let places: Vec<usize> = [
@@ -53,9 +67,9 @@ fn a_page_leads_with_the_answer() {
         "<dt>longest outage</dt>",
         "Redirects per second",
         "The hand-over connection of a FAILOVER stalls",
-        "<strong>bounce</strong> (app/7, GET #11): The command got 501 redirects in a row",
-        "--client app/7</code>",
-        "What happened to app/7",
+        "<strong>bounce</strong> (readers/0, GET #10): The command got 463 redirects in a row",
+        "--client readers/0</code>",
+        "What happened to readers/0",
         "id=\"canvas\"",
         "id=\"findings\"",
         "Figures and hashes",
@@ -94,8 +108,8 @@ fn a_part_of_a_run_makes_a_smaller_page() {
 
 #[test]
 fn a_run_that_cannot_be_reproduced_is_not_drawn_and_the_page_says_why() {
-    let lab = Lab::new();
-    let (_, mut run) = lab.json(&["run", SLOW]);
+    let lab = small_lab();
+    let (_, mut run) = lab.json(&["run", SLOW, "--no-advice"]);
     run["trace_hash"] = "0123456789abcdef0123456789abcdef".into();
     lab.write("other-trace.json", &run.to_string());
     run["behaviour"] = "6.0".into();
@@ -132,8 +146,8 @@ fn a_run_that_cannot_be_reproduced_is_not_drawn_and_the_page_says_why() {
 
 #[test]
 fn conflicting_report_options_are_refused() {
-    let lab = Lab::new();
-    let (_, run) = lab.json(&["run", SLOW]);
+    let lab = small_lab();
+    let (_, run) = lab.json(&["run", SLOW, "--no-advice"]);
     lab.write("run.json", &run.to_string());
     let (_, sweep) = lab.json(&["sweep", CLEAN, "--seeds", "0..2"]);
     lab.write("sweep.json", &sweep.to_string());
@@ -174,8 +188,8 @@ fn conflicting_report_options_are_refused() {
 
 #[test]
 fn no_text_of_a_report_becomes_markup() {
-    let lab = Lab::new();
-    let (_, mut run) = lab.json(&["run", SLOW]);
+    let lab = small_lab();
+    let (_, mut run) = lab.json(&["run", SLOW, "--no-advice"]);
     run["findings"][0]["why"] = "</script><b>&".into();
     run["findings"][0]["client"] = "\"><i>'".into();
     lab.write("odd.json", &run.to_string());

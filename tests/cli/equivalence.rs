@@ -7,6 +7,7 @@ use proptest::sample::{Index, select};
 use serde_json::{Value, json};
 
 use crate::program::Lab;
+use crate::sampling::few_or_more;
 
 /// Commands that leave an unpaused node as it was.
 const IDLE_COMMANDS: &[&[&str]] = &[
@@ -237,7 +238,7 @@ pub fn assert_exit_code(scenario: &Value, arguments: &[&str], expected: i32) {
 #[test]
 fn a_lifted_pause_does_not_excuse_a_client() {
     let lifted = command("1s", "b", &["CLIENT PAUSE 60000 WRITE", "CLIENT UNPAUSE"]);
-    assert_exit_code(&stale_client(&[lifted]), &["client"], 1);
+    assert_exit_code(&stale_client(&[lifted]), &["client", "--no-advice"], 1);
 }
 
 #[test]
@@ -253,7 +254,7 @@ fn only_a_severe_delay_excuses_a_client() {
     ] {
         let mut scenario = stale_client(&[json!({"at": "1s", "do": fault})]);
         scenario["phases"]["faults_until"] = json!("15s");
-        assert_exit_code(&scenario, &["client"], code);
+        assert_exit_code(&scenario, &["client", "--no-advice"], code);
     }
 }
 
@@ -262,18 +263,21 @@ fn sentinels_get_the_time_that_their_quorum_needs() {
     let slow = json!({"down_after": "30s"});
     for (instances, code) in [(json!([{}, slow, slow]), 0), (json!([{}, {}, slow]), 1)] {
         let scenario = no_failover(json!({"down_after": "2s", "instances": instances}));
-        assert_exit_code(&scenario, &["servers"], code);
+        assert_exit_code(&scenario, &["servers", "--no-advice"], code);
     }
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(4))]
+    #![proptest_config(ProptestConfig::with_cases(few_or_more(1, 4)))]
 
     #[test]
-    fn rewrites_keep_the_verdict(rewrites in prop::collection::vec(EquivalentRewrite::any(), 0..5)) {
+    fn rewrites_keep_the_verdict(
+        // A single case must have some rewrites.
+        rewrites in prop::collection::vec(EquivalentRewrite::any(), few_or_more(3, 0)..5),
+    ) {
         for (scenario, owner, code) in known_verdicts() {
             let rewritten = rewrites.iter().fold(scenario, |it, rewrite| rewrite.apply(it));
-            assert_exit_code(&rewritten, &[owner], code);
+            assert_exit_code(&rewritten, &[owner, "--no-advice"], code);
         }
     }
 }

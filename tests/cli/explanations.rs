@@ -2,8 +2,9 @@
 
 use serde_json::Value;
 
-use crate::commands::assert_valid;
+use crate::commands::{assert_valid, with_advice_in_ci};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// Returns the path of a scenario in the folder of this module.
 pub fn input(name: &str) -> String {
@@ -27,7 +28,15 @@ pub fn assert_opens_with(output: &str, sentences: &[&str]) {
 }
 
 fn report(name: &str) -> Value {
-    Lab::empty().json(&["run", &input(name)]).1
+    Lab::empty().json(&["run", &input(name), "--no-advice"]).1
+}
+
+/// Returns the report of a run, and checks it against its schema.
+fn valid_report(name: &str) -> Value {
+    let lab = Lab::empty();
+    let (_, report) = lab.json(&with_advice_in_ci(&["run", &input(name)]));
+    assert_valid(&lab, "run", &report);
+    report
 }
 
 fn longest_phase(outage: &Value) -> &Value {
@@ -37,8 +46,7 @@ fn longest_phase(outage: &Value) -> &Value {
 
 #[test]
 fn a_stale_slot_map_causes_most_of_an_outage() {
-    let report = report("stale-slot-map");
-    assert_valid(&Lab::empty(), "run", &report);
+    let report = valid_report("stale-slot-map");
     let phase = longest_phase(&report["outages"][0]);
     assert_eq!(phase["cause"], "stale-client");
     assert!(phase["length_ns"].as_u64() > Some(80_000_000_000));
@@ -47,8 +55,7 @@ fn a_stale_slot_map_causes_most_of_an_outage() {
 #[test]
 fn a_redirect_loop_is_one_phase_that_counts_its_commands() {
     for name in ["moved-to-own-hostname", "ask-moved-loop-after-failover"] {
-        let report = report(name);
-        assert_valid(&Lab::empty(), "run", &report);
+        let report = valid_report(name);
         let phase = longest_phase(&report["outages"][0]);
         assert_eq!(phase["cause"], "redirect-loop");
         assert!(phase["length_ns"].as_u64() > Some(8_000_000_000), "{phase}");
@@ -81,7 +88,7 @@ fn a_replica_without_a_password_is_refused_at_each_attempt() {
         "missing-masterauth",
         &[&refusals, "`a` has no masterauth", "The operator made `a`"],
     );
-    assert_valid(&Lab::empty(), "run", &report("missing-masterauth"));
+    valid_report("missing-masterauth");
 }
 
 #[test]
@@ -172,11 +179,12 @@ fn suggestions(lab: &Lab, scenario: &str) -> Value {
 
 #[test]
 fn suggestions_follow_the_phases_of_the_outage() {
-    for (name, setting) in [
+    let cases = [
         ("worker-without-timeout", "worker:command_timeout"),
         ("loading-primary-redis-7", "master-reboot-down-after-period"),
         ("moved-to-own-hostname", "cluster.own_address=reconnect"),
-    ] {
+    ];
+    for (name, setting) in each_in_ci(3, cases) {
         let rows = suggestions(&Lab::empty(), &input(name));
         let outage = |row: usize| {
             rows[row]["figures"]["write-outage"]["mean"]
@@ -236,7 +244,9 @@ fn running_the_scripts_does_not_excuse_a_loopback_bind() {
             "redis-server --bind 127.0.0.1 --replica",
         ),
     );
-    let ended = lab.shell("rebound init pods.yaml --out drill.json > log; cat drill.json");
+    let ended = lab.shell(
+        "rebound init pods.yaml --no-advice --no-variations --out drill.json > log; cat drill.json",
+    );
     let drill: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let mut unknowns = drill["unknowns"].as_array().unwrap().iter();
     let bind = unknowns.find(|unknown| unknown["text"].to_string().contains("`bind`"));
@@ -246,7 +256,7 @@ fn running_the_scripts_does_not_excuse_a_loopback_bind() {
 #[test]
 fn a_split_vote_names_the_candidates_and_their_votes() {
     let text = Lab::empty()
-        .run(&["run", &input("split-vote"), "--seed", "24"])
+        .run(&["run", &input("split-vote"), "--seed", "24", "--no-advice"])
         .stdout;
     assert_opens_with(
         &text,
@@ -256,7 +266,7 @@ fn a_split_vote_names_the_candidates_and_their_votes() {
 
 #[test]
 fn a_client_does_not_own_the_time_in_which_it_had_nothing_to_write() {
-    let (_, run) = Lab::empty().json(&["run", &input("split-vote"), "--seed", "26"]);
+    let (_, run) = Lab::empty().json(&["run", &input("split-vote"), "--seed", "26", "--no-advice"]);
     let phases = run["outages"][0]["phases"].as_array().unwrap().iter();
     let owned: u64 = phases
         .filter(|it| it["owner"] == "client")

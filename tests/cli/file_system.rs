@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const IDLE: &str =
     r#"{"name": "idle", "nodes": [{"name": "a"}], "expect": [{"verdict": "flagged"}]}"#;
@@ -40,7 +41,7 @@ fn no_command_waits_for_a_pipe_that_it_finds() {
 
 #[test]
 fn no_file_name_forges_a_line_or_reaches_the_terminal() {
-    for name in ["a\n::stop::\x1b[2J\r::stop::", "::stop::"] {
+    for name in each_in_ci(2, ["a\n::stop::\x1b[2J\r::stop::", "::stop::"]) {
         let lab = Lab::empty();
         lab.write(&format!("{name}/{name}.json"), IDLE);
         lab.write(&format!("{name}/{name}.jsonl"), "not a recording");

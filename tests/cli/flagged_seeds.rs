@@ -22,8 +22,9 @@ phases: {faults_until: 35s, load_until: 40s}
 
 /// Runs each seed of `s.yaml` below `end` by itself, and returns the flagged runs.
 fn flagged_runs(lab: &Lab, end: u64) -> Vec<Value> {
+    let run = |seed: &str| lab.json(&["run", "s.yaml", "--no-advice", "--seed", seed]);
     (0..end)
-        .map(|seed| lab.json(&["run", "s.yaml", "--seed", &seed.to_string()]).1)
+        .map(|seed| run(&seed.to_string()).1)
         .filter(|run| run["verdict"] == "flagged")
         .collect()
 }
@@ -52,6 +53,7 @@ fn assert_recommends_highest(lab: &Lab, seeds: &str, runs: &[Value], pointer: &s
 }
 
 #[test]
+#[ignore = "large: runs 30 seeds one by one, and then in six sweeps"]
 fn every_flagged_seed_is_listed_however_the_sweep_is_divided() {
     let lab = lossy_lab();
     let runs = flagged_runs(&lab, 30);
@@ -95,7 +97,8 @@ fn the_seed_with_the_longest_outage_is_recommended() {
 
 /// Returns a tally in which each of `seeds` has the same flagged run.
 fn tally_of(lab: &Lab, seeds: impl Iterator<Item = u64>) -> SweepTally {
-    let mut run: RunReport = serde_json::from_value(lab.json(&["run", CANARY]).1).unwrap();
+    let mut run: RunReport =
+        serde_json::from_value(lab.json(&["run", CANARY, "--no-advice"]).1).unwrap();
     run.findings.truncate(1);
     run.findings[0].chain.truncate(2);
 

@@ -40,6 +40,7 @@ pub fn kept(lab: &Lab, verdict: &str) {
         let (_, run) = lab.json(&[
             "run",
             "kept/broken.json",
+            "--no-advice",
             "--version",
             "8.0.1",
             "--seed",

@@ -137,6 +137,7 @@ impl Tally {
 }
 
 #[test]
+#[ignore = "large: searches for the fixes of 12 scenarios, and tests each on 20 seeds"]
 fn the_fixes_of_a_few_generated_bounces_hold_on_other_seeds() {
     let tally = Tally::take(12);
     assert!(tally.count(Holdout::Ends) >= 10, "{:?}", tally.results);

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const UPGRADE: &str =
     "Upgrade to 8.0.1, which holds commands during the hand-over (Valkey PR 871).";
@@ -85,10 +86,11 @@ fn the_pages_have_the_fix_even_if_they_are_made_from_json() {
         json_of(&lab, "sweep lossy.yaml --seeds 0..10 --no-advice")["finding_first"]["bounce"]
             .take();
 
-    for command in [
+    let cases = [
         format!("run lossy.yaml --seed {seed}"),
         "sweep lossy.yaml --seeds 0..10".to_owned(),
-    ] {
+    ];
+    for command in each_in_ci(2, cases) {
         lab.shell(&format!(
             "rm -f r.json *.html; rebound {command} --html direct.html --format json > r.json; \
              rebound report r.json --out stored.html"
@@ -108,6 +110,7 @@ fn a_clean_run_has_no_fix() {
 }
 
 #[test]
+#[ignore = "large: the run must have too many events for the budget of a search"]
 fn a_run_beyond_the_budget_gets_its_remedy_as_not_run() {
     let lab = Lab::empty();
     let line = "run handover-slow --set readers:count=75";
