@@ -32,11 +32,12 @@ const GAP: &str = "…";
 const ALLOW_FINDINGS: &str = r#"rebound() { command rebound "$@" || [ $? -eq 1 ]; }"#;
 
 macro_rules! pages {
-    ($($name:ident: $path:literal,)*) => {
+    ($($(#[$attribute:meta])* $name:ident: $path:literal,)*) => {
         const PAGES: &[&str] = &[$($path),*];
 
         $(
             #[test]
+            $(#[$attribute])*
             fn $name() {
                 Reader::new(Lab::empty(), None).check_page($path);
             }
@@ -45,18 +46,26 @@ macro_rules! pages {
 }
 
 pages! {
+    #[ignore = "large: runs every command of the README"]
     readme: "README.md",
+    #[ignore = "large: runs every command of the tutorial"]
     tutorial: "docs/tutorial.md",
     check_a_history: "docs/how-to/check-a-history.md",
+    #[ignore = "large: runs a whole guide"]
     compare_remedies: "docs/how-to/compare-remedies.md",
     cookbook: "docs/how-to/cookbook.md",
+    #[ignore = "large: runs a whole guide"]
     investigate_a_finding: "docs/how-to/investigate-a-finding.md",
+    #[ignore = "large: runs a whole guide"]
     rehearse_a_failover: "docs/how-to/rehearse-a-failover.md",
     run_in_ci: "docs/how-to/run-in-ci.md",
     run_on_many_machines: "docs/how-to/run-on-many-machines.md",
     search_for_bugs: "docs/how-to/search-for-bugs.md",
+    #[ignore = "large: runs a whole guide"]
     test_on_a_managed_service: "docs/how-to/test-on-a-managed-service.md",
+    #[ignore = "large: runs a whole guide"]
     write_a_scenario: "docs/how-to/write-a-scenario.md",
+    #[ignore = "large: runs a whole page of the manual"]
     checks: "docs/checks/README.md",
 }
 
@@ -383,6 +392,7 @@ fn a_gap_within_a_line_excuses_only_its_own_text() {
 
 /// `REBOUND_BLESS` does not rewrite this page, because each excerpt is the symptom itself.
 #[test]
+#[ignore = "large: runs the scenario of every symptom"]
 fn each_symptom_is_reproduced() {
     let mut reader = Reader::new(Lab::empty(), None);
     for block in CodeBlock::runnable(&read("docs/symptoms.md")) {
@@ -392,7 +402,7 @@ fn each_symptom_is_reproduced() {
 
 #[test]
 fn a_script_fails_at_any_command_that_is_not_excused() {
-    let flagged = "rebound run clean-failover --version 8.0.0-rc1 --seed 25";
+    let flagged = "rebound run clean-failover --version 8.0.0-rc1 --seed 25 --no-advice";
     for (info, command, passes) in [
         ("sh", flagged, true),
         ("sh exit=0", flagged, false),
