@@ -1,9 +1,11 @@
 //! The benchmark of builds, on the model. `rebound run` on its kept scenarios is the independent truth.
 
+use itertools::Itertools;
 use serde_json::Value;
 
 use crate::action::act;
 use crate::program::Lab;
+use crate::sampling::{each_in_ci, few_or_more};
 
 /// The first has the redirect loop of Valkey issue 821.
 const PAIR: &str = "--versions 8.0.0-rc1,8.0.1";
@@ -57,19 +59,24 @@ pub fn check_cases(options: &str, second: &str) {
 }
 
 #[test]
+#[ignore = "large: runs every failover of the benchmark three times"]
 fn every_case_fails_over_and_has_the_figures_of_its_scenario() {
-    check_cases("--versions 7.2,9.1", "--version 9.1");
+    check_cases("--versions 7.2,9.1", "--version 9.1 --no-advice");
 }
 
 #[test]
 fn the_headline_has_the_direction_of_the_difference_in_every_format() {
     let lab = Lab::empty();
-    for (builds, word, result) in [
-        ("8.0.1,9.1", "sooner", "better"),
-        ("9.1,8.0.1", "later", "WORSE"),
-    ] {
+    let seeds = few_or_more(10, 20);
+    for (builds, word, result) in each_in_ci(
+        2,
+        [
+            ("8.0.1,9.1", "sooner", "better"),
+            ("9.1,8.0.1", "later", "WORSE"),
+        ],
+    ) {
         let options = format!(
-            "--versions {builds} --failover frozen-primary --seeds 20 --label 'a|b,<i>' --summary s.md --html p.html"
+            "--versions {builds} --failover frozen-primary --seeds {seeds} --label 'a|b,<i>' --summary s.md --html p.html"
         );
         let text = text(&lab, &options, 0);
         assert!(
@@ -84,7 +91,7 @@ fn the_headline_has_the_direction_of_the_difference_in_every_format() {
         }
         assert!(lab.read("s.md").contains("&lt;i&gt; against a&#124;b"));
         // Each of two widths has a dot for each run.
-        assert_eq!(lab.read("p.html").matches("<circle").count(), 2 * 2 * 20);
+        assert_eq!(lab.read("p.html").matches("<circle").count(), 2 * 2 * seeds);
         assert!(!lab.read("p.html").contains("<i>"));
         let bars = lab
             .read("p.html")
@@ -119,16 +126,17 @@ fn a_failover_that_never_happens_is_inconclusive() {
 
 #[test]
 fn a_dead_shard_is_no_recovery_and_a_late_recovery_is_one() {
+    let seeds = few_or_more(2, 4);
     for (options, stuck) in [
         (
             "several-primaries --set cluster-require-full-coverage=no --set replica-1:cluster-replica-no-failover=yes",
-            4,
+            seeds,
         ),
         ("restart --set min-replicas-to-write=1", 0),
     ] {
         let report = json(
             &Lab::empty(),
-            &format!("compare {PAIR} --seeds 4 --failover {options}"),
+            &format!("compare {PAIR} --seeds {seeds} --failover {options}"),
         );
         let case = &report["comparisons"][0]["cases"][0];
         assert_eq!(case["builds"][1]["never_recovered"], stuck, "{case}");
@@ -190,6 +198,7 @@ fn a_mistake_names_its_option_and_the_fix() {
 }
 
 #[test]
+#[ignore = "large: compares the tails of a large cluster over 20 and 40 seeds"]
 fn a_small_gain_with_failed_elections_is_not_better_and_the_headline_names_the_tail() {
     for seeds in [20, 40] {
         let text = text(
@@ -208,7 +217,7 @@ fn a_small_gain_with_failed_elections_is_not_better_and_the_headline_names_the_t
 #[test]
 fn new_bounces_fail_a_job_with_few_seeds_and_with_many() {
     let lab = Lab::empty();
-    for seeds in [2, 16] {
+    for seeds in each_in_ci(2, [2, 16]) {
         let options =
             format!("--versions 8.0.1,8.0.0-rc1 --failover slow-hand-over --seeds {seeds}");
         text(&lab, &options, 3);
@@ -217,6 +226,7 @@ fn new_bounces_fail_a_job_with_few_seeds_and_with_many() {
 }
 
 #[test]
+#[ignore = "large: bounds a regression over 40 seeds for each of three limits"]
 fn the_regression_of_9_0_has_its_phase_and_its_rule_and_fails_only_a_tight_limit() {
     for (limit, code) in [
         ("", 0),
@@ -240,7 +250,7 @@ fn the_regression_of_9_0_has_its_phase_and_its_rule_and_fails_only_a_tight_limit
 #[test]
 fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
     let lab = Lab::empty();
-    for (name, scenario, old, harm) in [
+    let patches = [
         (
             "failback",
             include_str!("benchmark/failback.yaml"),
@@ -259,22 +269,23 @@ fn a_case_and_a_scenario_file_both_show_the_lack_of_a_patch() {
             "8.1",
             "100ms later",
         ),
-    ] {
+    ];
+    let forms = ["--failover NAME", "--failover own.yaml", "own.yaml"];
+
+    // The sample has each patch and each form once.
+    let cases = patches.into_iter().cartesian_product(forms);
+    for ((name, scenario, old, harm), form) in each_in_ci(4, cases) {
         lab.write("own.yaml", scenario);
-        for case in [
-            &format!("--failover {name}"),
-            "--failover own.yaml",
-            "own.yaml",
-        ] {
-            let options = format!(
-                "{case} --versions 9.1,{old} --label base,patch --seeds 16 --max-regression 50ms"
-            );
-            let text = text(&lab, &options, 1);
-            assert!(
-                text.contains(harm) && text.contains("patch against base"),
-                "{text}"
-            );
-        }
+        let case = form.replace("NAME", name);
+        let options = format!(
+            "{case} --versions 9.1,{old} --label base,patch --seeds 16 --max-regression 50ms"
+        );
+
+        let text = text(&lab, &options, 1);
+        assert!(
+            text.contains(harm) && text.contains("patch against base"),
+            "{text}"
+        );
     }
 }
 
@@ -333,6 +344,7 @@ fn a_pause_is_measured_although_no_client_meets_it() {
 }
 
 #[test]
+#[ignore = "large: runs a scenario with many clients at full speed on two builds"]
 fn a_scenario_with_many_clients_has_its_phases_too() {
     let report = json(
         &Lab::empty(),
@@ -394,7 +406,7 @@ pub fn check_timeouts(builds: &str, second: &str) {
 
 #[test]
 fn a_timeout_is_blamed_only_for_its_own_length() {
-    check_timeouts("--versions 8.1,9.0", "--version 9.0");
+    check_timeouts("--versions 8.1,9.0", "--version 9.0 --no-advice");
 }
 
 /// Checks that the action benchmarks `server` against `baseline`.
