@@ -24,7 +24,7 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
     let lab = lab();
     let ended = lab.shell(&format!(
         "rebound init sentinel-fast.conf --set down-after-milliseconds=5000 --client redis-py \
-         --drill quick-restart --no-variations -v {LOAD} {FORMATS}"
+         --replicas 1 --drill quick-restart --no-variations -v {LOAD} {FORMATS}"
     ));
 
     for text in all_formats(&lab, &ended.stdout) {
@@ -99,6 +99,7 @@ fn a_change_that_worsens_another_drill_is_a_trade_off_with_its_cost() {
 }
 
 #[test]
+#[ignore = "large: checks the remedy in every drill and at the extremes of its assumptions"]
 fn a_partial_gain_is_offered() {
     let lab = lab();
     let sentinel =
@@ -152,6 +153,7 @@ fn a_library_without_a_recipe_gets_no_promise() {
 }
 
 #[test]
+#[ignore = "large: checks the remedy in every drill of a cluster"]
 fn a_drill_with_unknowns_gets_its_advice_with_that_condition() {
     let found = advice("no-config.txt --drill quick-restart");
     assert_eq!(found["remedy"]["has_unknowns"], true, "{found}");

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{LIGHT_LOAD, init, lab, table, warnings};
 use crate::program::Lab;
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
 
 fn answer(lab: &Lab, arguments: &str) -> (i32, Value) {
     table(lab, &format!("{LIGHT_LOAD} --seeds 1 {arguments}"))
@@ -39,27 +39,33 @@ fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
     }
 }
 
+/// A primary without persistence restarts before its Sentinels react.
+const LOSING_RESTART: &str = "boot-time.yaml --drill primary-crash --max-lost-writes 0";
+
 #[test]
 fn limits_set_the_exit_code_unless_something_is_unknown() {
     let lab = lab();
-    let restart = |more| {
-        answer(
-            &lab,
-            &format!("boot-time.yaml --drill primary-crash --max-lost-writes 0 {more}"),
-        )
-    };
-    let (code, report) = restart("");
+    let exit_code = |more| answer(&lab, &format!("{LOSING_RESTART} --no-advice {more}")).0;
+
+    assert_eq!(exit_code(""), 1);
+    assert_eq!(exit_code("--set appendonly=yes"), 0);
+    lab.write(
+        "script",
+        "sentinel notification-script shop /opt/repoint.sh",
+    );
+    assert_eq!(exit_code("--set appendonly=yes script"), 3);
+}
+
+#[test]
+#[ignore = "large: checks two remedies in every drill"]
+fn a_loss_over_the_limit_gets_a_remedy_that_meets_it() {
+    let (code, report) = answer(&lab(), LOSING_RESTART);
+
     let remedy = &report["advice"][0]["remedy"];
     assert_eq!(
         (code, &remedy["with"], &remedy["harm"]["lost_writes"]),
         (1, &json!("`appendonly yes`"), &json!(0))
     );
-    assert_eq!(restart("--set appendonly=yes --no-advice").0, 0);
-    lab.write(
-        "script",
-        "sentinel notification-script shop /opt/repoint.sh",
-    );
-    assert_eq!(restart("--set appendonly=yes script").0, 3);
 }
 
 #[test]
@@ -81,21 +87,24 @@ fn a_rollout_proceeds_by_readiness() {
             "- name: valkey\n        readinessProbe: {{exec: {{command: [sh, -c, 'valkey-cli {test}']}}}}"
         )
     };
-    for (old, new, loses) in [
-        ("- name: valkey", probe("ping"), true),
-        ("- name: valkey", probe("role | grep -v disconnected"), true),
-        ("- name: valkey", probe("ping || echo not connected"), true),
-        (
-            "- name: valkey",
-            probe("info | grep -e role:master -e master_link_status:up"),
-            false,
-        ),
-        (
-            "replicas: 2",
-            "replicas: 2\n  minReadySeconds: 30".to_owned(),
-            false,
-        ),
-    ] {
+    for (old, new, loses) in each_in_ci(
+        3,
+        [
+            ("- name: valkey", probe("ping"), true),
+            ("- name: valkey", probe("role | grep -v disconnected"), true),
+            ("- name: valkey", probe("ping || echo not connected"), true),
+            (
+                "- name: valkey",
+                probe("info | grep -e role:master -e master_link_status:up"),
+                false,
+            ),
+            (
+                "replicas: 2",
+                "replicas: 2\n  minReadySeconds: 30".to_owned(),
+                false,
+            ),
+        ],
+    ) {
         lab.write("pods", &manifest.replace(old, &new));
         init(
             &lab,
@@ -104,7 +113,7 @@ fn a_rollout_proceeds_by_readiness() {
             ),
         );
         assert_eq!(
-            lab.json(&["run", "s.json"]).1["writes"]["lost"] != 0,
+            lab.json(&["run", "s.json", "--no-advice"]).1["writes"]["lost"] != 0,
             loses,
             "{new}"
         );
@@ -140,7 +149,8 @@ fn a_proxy_follows_a_failover_after_its_checks_have_passed() {
                 "proxy --mode sentinel --set down-after-milliseconds=2000 --client ioredis --clients 1 --drill {drill} -o s.json --force"
             ),
         );
-        let outage = lab.json(&["run", "s.json"]).1["groups"][1]["writes"]["longest_outage_ns"]
+        let (_, run) = lab.json(&["run", "s.json", "--no-advice"]);
+        let outage = run["groups"][1]["writes"]["longest_outage_ns"]
             .as_u64()
             .unwrap();
         assert!(

@@ -2,6 +2,7 @@
 
 use super::{init, refusal};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// Returns a folder with a `valkey-cli` that logs its arguments and answers as a lone primary.
 fn lab() -> Lab {
@@ -57,7 +58,7 @@ fn a_reply_does_not_count_if_its_command_fails() {
 #[test]
 fn an_endless_output_is_refused() {
     let lab = lab();
-    for script in ["yes", "yes >&2", "cat /dev/zero"] {
+    for script in each_in_ci(3, ["yes", "yes >&2", "cat /dev/zero"]) {
         lab.write("endless", script);
         assert!(refusal(&lab, "--cli 'sh endless'").contains("more than 64 MiB"));
     }
@@ -72,38 +73,41 @@ fn run(lab: &Lab, arguments: &str) -> (i32, String) {
 #[test]
 fn no_mistake_repeats_a_password() {
     let lab = lab();
-    for (arguments, expected) in [
-        ("init redis+sentinel://:canary@down", "Could not connect"),
-        ("init VALKEY://app:canary@down", "Could not connect"),
-        ("init redis://:p@canary:w/rd@down", "%40"),
-        ("init redis://app:canary", "HOST:PORT"),
-        ("init 'redis://down/?password=a@canary'", "%40"),
-        ("init reddis://:canary@down", "begins with"),
-        ("init redis:/canary@down", "cannot read"),
-        ("init app:canary@down", "cannot read"),
-        ("init --cli valkey-cli-acanary", "cannot run"),
-        ("init down:6379:canary", "cannot read"),
-        ("sweep redis://:canary@down --annotations", "::error"),
-        ("init down:6379,password=canary", "cannot read"),
-        ("init 'valkey-cli -a canary'", "after --cli"),
-        ("init -- redis-cli canary", "after --cli"),
-        ("init --cli 'valkey-cli -u redis://p@canary@down'", "%40"),
-        ("init --cli 'valkey-cli -h down -acanary'", "-h down"),
-        ("init --cli 'valkey-cli -h down -pcanary'", "-h down"),
-        ("init --cli 'valkey-cli -h down --pas canary'", "--pas ***"),
-        (
-            "init --cli 'valkey-cli -h down -a p@ss'",
-            "option -p: -h down -a *** ",
-        ),
-        ("init --passcanary", "--pass***"),
-        ("init --cli '--pass canary'", "unexpected argument"),
-        (
-            "init --drill \"x -a 'a canary\" --color always",
-            "invalid value",
-        ),
-        ("redis://:canary@down", "redis://:***@down"),
-        ("run 'redis://:a\"\ncanary@down'", "***"),
-    ] {
+    for (arguments, expected) in each_in_ci(
+        3,
+        [
+            ("init redis+sentinel://:canary@down", "Could not connect"),
+            ("init VALKEY://app:canary@down", "Could not connect"),
+            ("init redis://:p@canary:w/rd@down", "%40"),
+            ("init redis://app:canary", "HOST:PORT"),
+            ("init 'redis://down/?password=a@canary'", "%40"),
+            ("init reddis://:canary@down", "begins with"),
+            ("init redis:/canary@down", "cannot read"),
+            ("init app:canary@down", "cannot read"),
+            ("init --cli valkey-cli-acanary", "cannot run"),
+            ("init down:6379:canary", "cannot read"),
+            ("sweep redis://:canary@down --annotations", "::error"),
+            ("init down:6379,password=canary", "cannot read"),
+            ("init 'valkey-cli -a canary'", "after --cli"),
+            ("init -- redis-cli canary", "after --cli"),
+            ("init --cli 'valkey-cli -u redis://p@canary@down'", "%40"),
+            ("init --cli 'valkey-cli -h down -acanary'", "-h down"),
+            ("init --cli 'valkey-cli -h down -pcanary'", "-h down"),
+            ("init --cli 'valkey-cli -h down --pas canary'", "--pas ***"),
+            (
+                "init --cli 'valkey-cli -h down -a p@ss'",
+                "option -p: -h down -a *** ",
+            ),
+            ("init --passcanary", "--pass***"),
+            ("init --cli '--pass canary'", "unexpected argument"),
+            (
+                "init --drill \"x -a 'a canary\" --color always",
+                "invalid value",
+            ),
+            ("redis://:canary@down", "redis://:***@down"),
+            ("run 'redis://:a\"\ncanary@down'", "***"),
+        ],
+    ) {
         let (code, text) = run(&lab, arguments);
         assert!(
             code == 2 && text.contains(expected) && !text.contains("canary"),

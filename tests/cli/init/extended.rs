@@ -10,6 +10,7 @@ fn names(report: &Value) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "large: runs every drill twice"]
 fn all_drills_keep_their_set_and_name_the_rest() {
     let lab = lab();
     let line = format!("sentinel-fast.conf {LIGHT_LOAD} --seeds 1 --no-advice --drill");

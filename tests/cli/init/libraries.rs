@@ -2,6 +2,7 @@
 
 use super::{init, lab, table};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const QUICK: &str = "--seeds 1 --no-advice --set pace.closed.think=1s";
 
@@ -18,26 +19,29 @@ fn lab_with(name: &str, version: &str) -> Lab {
 
 #[test]
 fn the_reported_version_decides_the_verdict() {
-    for (library, failing, passing, drill) in [
-        (
-            "redis-py",
-            "5.2.1",
-            "8.2.1",
-            "nodes --drill host-loss --max-outage 40s",
-        ),
-        (
-            "Lettuce",
-            "6.6.0.RELEASE/643bd47",
-            "7.7.0.RELEASE/1",
-            "nodes --drill primary-crash --max-outage 45s --set unsent_timeout=2s",
-        ),
-        (
-            "SE.Redis",
-            "2.8.0.1",
-            "3.1.31.0",
-            "monitor --drill planned-failover --max-outage 10s",
-        ),
-    ] {
+    for (library, failing, passing, drill) in each_in_ci(
+        3,
+        [
+            (
+                "redis-py",
+                "5.2.1",
+                "8.2.1",
+                "nodes --drill host-loss --max-outage 40s",
+            ),
+            (
+                "Lettuce",
+                "6.6.0.RELEASE/643bd47",
+                "7.7.0.RELEASE/1",
+                "nodes --drill primary-crash --max-outage 45s --set unsent_timeout=2s",
+            ),
+            (
+                "SE.Redis",
+                "2.8.0.1",
+                "3.1.31.0",
+                "monitor --drill planned-failover --max-outage 10s",
+            ),
+        ],
+    ) {
         for (version, expected) in [(failing, 1), (passing, 0)] {
             let lab = lab_with(library, version);
             let (code, report) = table(&lab, &format!("clients {drill} {QUICK}"));

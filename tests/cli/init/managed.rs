@@ -29,6 +29,7 @@ fn outage(report: &Value, drill: &str) -> u64 {
 }
 
 #[test]
+#[ignore = "large: runs every drill and searches for their remedies"]
 fn elasticache_is_recognised_and_gets_only_advice_that_a_customer_can_follow() {
     let lab = lab();
     lab.write("cli", CLI);

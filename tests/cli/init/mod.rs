@@ -259,7 +259,7 @@ fn info_on_standard_input_gives_the_version_the_replicas_and_the_load() {
 }
 
 #[test]
-fn a_cluster_keeps_its_slots_or_as_many_whole_shards_as_fit() {
+fn a_cluster_keeps_its_slots() {
     let lab = lab();
     let small = &init(&lab, "nodes --client go-redis")["scenario"];
     assert_eq!(small["clients"][0]["policy"], "go-redis-cluster");
@@ -269,6 +269,12 @@ fn a_cluster_keeps_its_slots_or_as_many_whole_shards_as_fit() {
     let production = &init(&lab, "production")["scenario"];
     assert_eq!(names(production).len(), 100);
     assert_eq!(production["nodes"][98]["slots"], json!(["16056-16383"]));
+}
+
+#[test]
+#[ignore = "large: imports a cluster with more nodes than a scenario can have"]
+fn a_cluster_keeps_as_many_whole_shards_as_fit() {
+    let lab = lab();
     let shards = rebound_sim::scenario::MAX_NODES as u32 / 2;
     lab.write(
         "large",
@@ -282,6 +288,11 @@ fn a_cluster_keeps_its_slots_or_as_many_whole_shards_as_fit() {
 
 /// Asserts that each drill runs to its end: an unfinished step makes a run inconclusive.
 fn run_every_drill(inputs: &str) {
+    run_every_drill_with(inputs, &[]);
+}
+
+/// Does the same as [`run_every_drill`], and passes `options` to `rebound run`.
+fn run_every_drill_with(inputs: &str, options: &[&str]) {
     let lab = lab();
     for drill in [
         "planned-failover",
@@ -297,7 +308,8 @@ fn run_every_drill(inputs: &str) {
             &lab,
             &format!("{inputs} {LIGHT_LOAD} --from 8.1 --drill {drill} --out {drill}.json"),
         );
-        let (code, run) = lab.json(&["run", &format!("{drill}.json")]);
+        let file = format!("{drill}.json");
+        let (code, run) = lab.json(&[&["run", &file], options].concat());
         assert!(code <= 1, "{drill}: {run}");
         let steps = run["steps"].as_array().expect("steps");
         for step in steps {
@@ -308,7 +320,7 @@ fn run_every_drill(inputs: &str) {
 
 #[test]
 fn every_drill_completes_on_standalone_servers() {
-    run_every_drill("password-both.conf");
+    run_every_drill_with("password-both.conf", &["--no-advice"]);
 }
 
 #[test]
@@ -318,8 +330,9 @@ fn every_drill_completes_with_sentinels() {
 }
 
 #[test]
+#[ignore = "large: runs every drill on six nodes"]
 fn every_drill_completes_in_a_cluster() {
-    run_every_drill("nodes");
+    run_every_drill_with("nodes", &["--no-advice"]);
 }
 
 #[test]

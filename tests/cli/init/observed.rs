@@ -4,6 +4,7 @@ use itertools::Itertools;
 use serde_json::json;
 
 use super::{init, lab, names, refusal, warnings};
+use crate::sampling::each_in_ci;
 
 const INFO: &str = "# Server\nvalkey_version:8.1.3\n\n# Replication\nrole:master\nconnected_slaves:0\ninstantaneous_ops_per_sec:100\n";
 const CONFIG: &str = "appendonly\nno\nmin-replicas-to-write\n1\nrepl-timeout\n7\nsave\n\n";
@@ -58,7 +59,10 @@ fn the_users_cli_finds_the_other_nodes_and_saves_no_secret() {
 #[test]
 fn replies_can_be_concatenated_in_any_order() {
     let lab = lab();
-    for replies in [INFO, CONFIG, CLIENTS, MASTERS].into_iter().permutations(4) {
+    let orders = [INFO, CONFIG, CLIENTS, MASTERS].into_iter().permutations(4);
+
+    // In the sample, each reply comes first once.
+    for replies in each_in_ci(7, orders) {
         lab.write("all", &replies.concat());
         let report = init(&lab, "all");
         let scenario = &report["scenario"];

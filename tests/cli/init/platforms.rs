@@ -13,7 +13,7 @@ fn rehearse(file: &str, drill: &str) -> (Value, Value) {
         &lab,
         &format!("{file} --drill {drill} {LIGHT_LOAD} --out s.json"),
     );
-    (report, lab.json(&["run", "s.json"]).1)
+    (report, lab.json(&["run", "s.json", "--no-advice"]).1)
 }
 
 #[test]

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use super::{init, lab, table, warnings};
+use crate::sampling::each_in_ci;
 
 fn scenario(old: &str, new: &str) -> Value {
     let lab = lab();
@@ -62,33 +63,36 @@ fn a_directive_applies_where_haproxy_applies_it() {
 
 #[test]
 fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
-    for (old, new, line) in [
-        (" check inter 2s", "", 1),
-        ("inter 2s", "inter 9s", 1),
-        ("inter 2s", "weight 0", 7),
-        ("mode tcp", "mode http", 3),
-        ("mode tcp", "maxconn 10", 1),
-        ("bind :6379", "bind :6379 name db accept-proxy", 2),
-        ("inter 2s", "init-addr none", 7),
-        ("mode tcp", "timeout server 30", 3),
-        ("mode tcp", "timeout client 5s", 1),
-        ("mode tcp", "timeout server 5s", 1),
-        ("mode tcp", "no option tcp-check", 3),
-        ("mode tcp", "tcp-check connect port 80", 3),
-        ("INFO replication", "PING", 6),
-        ("\\r\\n", "", 5),
-        ("string role:master", "! string role:slave", 6),
-        (
-            "listen shop",
-            "frontend in\ntcp-request connection reject\ndefault_backend shop\nbackend shop",
-            2,
-        ),
-        (
-            "listen shop",
-            "listen other\nserver c db:6379\nlisten shop",
-            1,
-        ),
-    ] {
+    for (old, new, line) in each_in_ci(
+        4,
+        [
+            (" check inter 2s", "", 1),
+            ("inter 2s", "inter 9s", 1),
+            ("inter 2s", "weight 0", 7),
+            ("mode tcp", "mode http", 3),
+            ("mode tcp", "maxconn 10", 1),
+            ("bind :6379", "bind :6379 name db accept-proxy", 2),
+            ("inter 2s", "init-addr none", 7),
+            ("mode tcp", "timeout server 30", 3),
+            ("mode tcp", "timeout client 5s", 1),
+            ("mode tcp", "timeout server 5s", 1),
+            ("mode tcp", "no option tcp-check", 3),
+            ("mode tcp", "tcp-check connect port 80", 3),
+            ("INFO replication", "PING", 6),
+            ("\\r\\n", "", 5),
+            ("string role:master", "! string role:slave", 6),
+            (
+                "listen shop",
+                "frontend in\ntcp-request connection reject\ndefault_backend shop\nbackend shop",
+                2,
+            ),
+            (
+                "listen shop",
+                "listen other\nserver c db:6379\nlisten shop",
+                1,
+            ),
+        ],
+    ) {
         let unknowns = scenario(old, new)["unknowns"].to_string();
         assert!(
             unknowns.contains(&format!("proxy:{line}:")),

@@ -6,6 +6,7 @@ use serde_json::Value;
 use crate::commands::assert_valid;
 use crate::program::Lab;
 use crate::rows::{FORMATS, all_formats, replay_commands, replayed};
+use crate::sampling::each_in_ci;
 
 const SECOND: u64 = 1_000_000_000;
 
@@ -82,22 +83,25 @@ fn every_format_opens_with_the_worst_harm_and_only_the_terminal_omits_the_eviden
 #[test]
 fn the_exit_code_follows_the_harm_or_else_the_limits() {
     let lab = lab();
-    for (arguments, expected) in [
-        ("prod --drill primary-crash,client-partition", 0),
-        ("prod --drill quick-restart", 1),
-        ("prod aof --drill quick-restart", 0),
-        ("prod --drill quick-restart --max-outage 20s", 0),
-        ("prod --drill primary-crash --max-outage 2s", 1),
-        ("prod --drill client-partition --max-outage 20s", 1),
-        ("prod --drill host-loss --client ioredis", 1),
-        ("prod --drill host-loss", 0),
-        // The assumed client meets this limit, but a common library does not.
-        ("prod --drill host-loss --max-outage 20s", 3),
-        (
-            "never-fails-over.yaml --drill partition --max-outage 20s",
-            3,
-        ),
-    ] {
+    for (arguments, expected) in each_in_ci(
+        4,
+        [
+            ("prod --drill primary-crash,client-partition", 0),
+            ("prod --drill quick-restart", 1),
+            ("prod aof --drill quick-restart", 0),
+            ("prod --drill quick-restart --max-outage 20s", 0),
+            ("prod --drill primary-crash --max-outage 2s", 1),
+            ("prod --drill client-partition --max-outage 20s", 1),
+            ("prod --drill host-loss --client ioredis", 1),
+            ("prod --drill host-loss", 0),
+            // The assumed client meets this limit, but a common library does not.
+            ("prod --drill host-loss --max-outage 20s", 3),
+            (
+                "never-fails-over.yaml --drill partition --max-outage 20s",
+                3,
+            ),
+        ],
+    ) {
         let (code, text) = drill(&lab, &format!("{arguments} --seeds 1 --no-advice"));
         assert_eq!(code, expected, "{arguments}: {text}");
     }
@@ -138,6 +142,7 @@ fn the_time_of_a_loss_is_its_count_divided_by_the_rate_of_writes() {
 }
 
 #[test]
+#[ignore = "large: checks the remedies of two deployments in every drill"]
 fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
     let lab = lab();
     let [a, b, c, d] = ["a", "b", "c", "d"].map(|digit| digit.repeat(40));
@@ -224,6 +229,7 @@ fn a_replica_of_any_age_is_offered_with_its_price() {
 }
 
 #[test]
+#[ignore = "large: measures the costs of a remedy in every drill"]
 fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
     let lab = lab();
     let (_, text) = drill(&lab, "prod aof --drill partition --seeds 1");
@@ -266,6 +272,7 @@ fn the_steps_are_printed_in_place_of_replacing_the_users_file() {
 }
 
 #[test]
+#[ignore = "large: checks two remedies in every drill"]
 fn a_later_change_promises_its_figure_on_top_of_the_earlier_ones() {
     let lab = lab();
     let line = "prod --client ioredis --drill host-loss,quick-restart --seeds 1";
@@ -306,6 +313,7 @@ fn a_procedure_behind_a_proxy_is_measured_with_the_sessions_closed() {
 }
 
 #[test]
+#[ignore = "large: checks the remedy in every drill behind a proxy"]
 fn a_slow_health_check_is_the_cause_of_its_outage() {
     let lab = lab();
     lab.write(
@@ -324,6 +332,7 @@ fn a_slow_health_check_is_the_cause_of_its_outage() {
 }
 
 #[test]
+#[ignore = "large: needs 12 seeds for a race, and checks its remedy in every drill"]
 fn repeated_failovers_are_a_risk_with_their_setting() {
     let (_, text) = drill(
         &lab(),

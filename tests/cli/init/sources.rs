@@ -155,6 +155,7 @@ fn check_promises(lab: &Lab, arguments: &str) {
 }
 
 #[test]
+#[ignore = "large: checks the remedies in every drill, then applies each diff and reruns"]
 fn the_diff_of_a_compose_file_gives_the_promised_figures() {
     check_promises(
         &lab(),

@@ -2,6 +2,7 @@
 
 use super::{init, lab, warnings};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const COMPOSE: &str = "services:\n  a:\n    image: valkey/valkey\n";
 
@@ -32,35 +33,38 @@ fn assert_only_unknown(lab: &Lab, text: &str, name: &str) {
 #[test]
 fn every_level_of_a_compose_file_is_accounted_for() {
     let lab = lab();
-    for (addition, name) in [
-        ("novel: 1", "novel"),
-        ("    stop_signal: SIGKILL", "stop_signal"),
-        ("    deploy: {replicas: 1, novel: {a: 1}}", "novel"),
-        ("    volumes: [{target: /data, novel: 1}]", "novel"),
-        (
-            "networks: {default: {driver_opts: {icc: false}}}",
-            "driver_opts",
-        ),
-        ("    command: --novel 1", "novel"),
-        ("    command: --loadmodule m.so", "loadmodule"),
-        (
-            "    healthcheck: {test: valkey-cli replicaof no one}",
-            "healthcheck",
-        ),
-        ("  b: {image: example/agent}\n  c: {image: postgres}", "b"),
-        (
-            "  b: {image: redis, command: redis-cli -h a config set hz 1}",
-            "b",
-        ),
-        (
-            "  b: {image: example/redis, command: --replicaof a 6379}",
-            "example/redis",
-        ),
-        (
-            "  b: {image: bitnami/redis, environment: [REDIS_PASSWORD=canary, REDIS_NOVEL=1]}",
-            "REDIS_NOVEL",
-        ),
-    ] {
+    for (addition, name) in each_in_ci(
+        4,
+        [
+            ("novel: 1", "novel"),
+            ("    stop_signal: SIGKILL", "stop_signal"),
+            ("    deploy: {replicas: 1, novel: {a: 1}}", "novel"),
+            ("    volumes: [{target: /data, novel: 1}]", "novel"),
+            (
+                "networks: {default: {driver_opts: {icc: false}}}",
+                "driver_opts",
+            ),
+            ("    command: --novel 1", "novel"),
+            ("    command: --loadmodule m.so", "loadmodule"),
+            (
+                "    healthcheck: {test: valkey-cli replicaof no one}",
+                "healthcheck",
+            ),
+            ("  b: {image: example/agent}\n  c: {image: postgres}", "b"),
+            (
+                "  b: {image: redis, command: redis-cli -h a config set hz 1}",
+                "b",
+            ),
+            (
+                "  b: {image: example/redis, command: --replicaof a 6379}",
+                "example/redis",
+            ),
+            (
+                "  b: {image: bitnami/redis, environment: [REDIS_PASSWORD=canary, REDIS_NOVEL=1]}",
+                "REDIS_NOVEL",
+            ),
+        ],
+    ) {
         assert_only_unknown(&lab, &format!("{COMPOSE}{addition}"), name);
     }
 }
@@ -69,40 +73,43 @@ fn every_level_of_a_compose_file_is_accounted_for() {
 fn every_level_of_a_kubernetes_manifest_is_accounted_for() {
     let lab = lab();
     let chart = lab.read("chart.yaml");
-    for (neighbour, addition, name) in [
-        ("  replicas: 4", "novel: 1", "novel"),
-        ("      initContainers:", "hostNetwork: true", "hostNetwork"),
-        (
-            "      initContainers:",
-            "affinity: {podAntiAffinity: {a: 1}, podAffinity: {a: 1}}",
-            "podAffinity",
-        ),
-        (
-            "          args:",
-            "lifecycle: {stopSignal: SIGKILL}",
-            "lifecycle",
-        ),
-        (
-            "          args:",
-            "livenessProbe: {exec: {command: [valkey-cli, role]}}",
-            "livenessProbe",
-        ),
-        (
-            "        - name: metrics",
-            "- {name: agent, image: example/agent}",
-            "agent",
-        ),
-        (
-            "# Source",
-            "kind: Novel\nmetadata: {name: a}\n---",
-            "Novel/a",
-        ),
-        (
-            "# Source",
-            "kind: NetworkPolicy\nmetadata: {name: deny}\n---",
-            "NetworkPolicy/deny",
-        ),
-    ] {
+    for (neighbour, addition, name) in each_in_ci(
+        4,
+        [
+            ("  replicas: 4", "novel: 1", "novel"),
+            ("      initContainers:", "hostNetwork: true", "hostNetwork"),
+            (
+                "      initContainers:",
+                "affinity: {podAntiAffinity: {a: 1}, podAffinity: {a: 1}}",
+                "podAffinity",
+            ),
+            (
+                "          args:",
+                "lifecycle: {stopSignal: SIGKILL}",
+                "lifecycle",
+            ),
+            (
+                "          args:",
+                "livenessProbe: {exec: {command: [valkey-cli, role]}}",
+                "livenessProbe",
+            ),
+            (
+                "        - name: metrics",
+                "- {name: agent, image: example/agent}",
+                "agent",
+            ),
+            (
+                "# Source",
+                "kind: Novel\nmetadata: {name: a}\n---",
+                "Novel/a",
+            ),
+            (
+                "# Source",
+                "kind: NetworkPolicy\nmetadata: {name: deny}\n---",
+                "NetworkPolicy/deny",
+            ),
+        ],
+    ) {
         let indent = &neighbour[..neighbour.len() - neighbour.trim_start().len()];
         assert_only_unknown(
             &lab,
