@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
+use crate::sweeps::advice_in_ci;
 
 /// Returns a folder with the small histories that are stored beside this file.
 fn lab() -> Lab {
@@ -114,7 +115,7 @@ cas-register.edn: linearizable
 fn a_malformed_history_is_refused_with_its_location() {
     let lab = Lab::new();
     let invoke = "{:process 0, :type :invoke, :f :read, :value nil}";
-    for (text, parts) in [
+    let cases = [
         (
             "{:name 1",
             &["line 1, column 9", "unexpected end of input"][..],
@@ -157,7 +158,8 @@ fn a_malformed_history_is_refused_with_its_location() {
             &["[".repeat(300_000), "]".repeat(300_000)].concat(),
             &["nested more than 100 levels deep"],
         ),
-    ] {
+    ];
+    for (text, parts) in each_in_ci(3, cases) {
         lab.write("broken.edn", text);
         let ended = lab.run(&["check-history", "broken.edn"]);
         let said = &ended.stderr;
@@ -222,11 +224,11 @@ fn a_history_that_exceeds_the_search_limit_is_undecided() {
 #[test]
 fn the_history_of_a_run_gets_the_verdict_of_the_run() {
     let lab = lab();
-    for name in ["two-histories", "one-history"] {
+    for name in each_in_ci(2, ["two-histories", "one-history"]) {
         let own = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{name}.json"));
         let scenario = own.to_string_lossy().into_owned();
         for seed in one_in(2, ["1", "2"]) {
-            let run = ["run", &scenario, "--seed", seed];
+            let run = [&["run", &scenario, "--seed", seed], advice_in_ci()].concat();
             let (_, report) = lab.json(&[&run[..], &["--history", "run.edn"]].concat());
             let (_, plain) = lab.json(&run);
             assert_eq!(report, plain, "writing a history changes nothing");

@@ -1,6 +1,7 @@
 //! `rebound report` of a folder of pages, and `--open`.
 
 use crate::program::{CLEAN, Lab, SLOW};
+use crate::sweeps::light_lab;
 
 /// Creates a page of each kind.
 fn pages(lab: &Lab) {
@@ -17,7 +18,7 @@ fn pages(lab: &Lab) {
 
 #[test]
 fn pages_are_indexed_by_their_content_in_any_folder() {
-    let lab = Lab::new();
+    let lab = light_lab();
     pages(&lab);
     lab.write("reports/out/notes.html", "<title>Somebody else's</title>");
     lab.write(
@@ -53,14 +54,10 @@ fn pages_are_indexed_by_their_content_in_any_folder() {
 
 #[test]
 fn a_folder_without_pages_is_reported() {
-    let lab = Lab::new();
-    pages(&lab);
+    let lab = light_lab();
     lab.write("own/index.html", "<title>Mine</title>");
-    std::fs::copy(
-        lab.path("reports/out/handover-slow-8.0.0-rc1-seed-3.html"),
-        lab.path("own/page.html"),
-    )
-    .expect("a copy");
+    let drawn = lab.run(&["report", CLEAN, "--out", "own/page.html"]);
+    assert_eq!(drawn.code, 0, "{}", drawn.stderr);
     let refused = |arguments: &[&str], part: &str| {
         let ended = lab.run(&[&["report"], arguments].concat());
         assert_eq!(ended.code, 2, "{arguments:?}: {}", ended.stdout);
@@ -99,7 +96,7 @@ fn a_page_is_opened() {
     use crate::program::wait_until;
     use std::os::unix::fs::PermissionsExt;
 
-    let lab = Lab::new();
+    let lab = light_lab();
     let seen = lab.path("seen");
     let browser = format!("#!/bin/sh\nprintf %s \"$1\" > '{}'\n", seen.display());
     lab.write("browser", &browser);

@@ -1,11 +1,13 @@
 //! Usage errors: each gives one message that begins with the program's name, and exit code 2.
 
 use crate::program::{CLEAN, Lab};
+use crate::sampling::each_in_ci;
+use crate::sweeps::light_lab;
 
 /// A library scenario needs neither its folder nor its extension, and `run` needs no seed.
 #[test]
 fn a_bare_name_selects_a_library_scenario() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let whole = lab.run(&["run", CLEAN, "--seed", "1"]);
     for name in ["clean-failover", "clean-failover.json"] {
         let ended = lab.run(&["run", name]);
@@ -58,7 +60,7 @@ fn mistakes_get_one_message_each() {
     let lab = Lab::new();
     lab.write("broken.json", "{");
     lab.write("list.json", "[1]");
-    for (arguments, part) in [
+    let cases = [
         (&["run"][..], "required arguments"),
         (&[], "Main commands:"),
         (&["rum"], "'run'"),
@@ -209,7 +211,8 @@ fn mistakes_get_one_message_each() {
         (&["versions", "5"], "no version \"5\""),
         (&["schema", "everything"], "everything"),
         (&["completions", "tcsh"], "tcsh"),
-    ] {
+    ];
+    for (arguments, part) in each_in_ci(3, cases) {
         let ended = lab.run(arguments);
         let text = &ended.stderr;
         assert_eq!(ended.code, 2, "{arguments:?}: {text}");

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::commands::assert_valid;
 use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
+use crate::sweeps::light_lab;
 
 /// One defect for each outcome.
 const FOUR: &[&str] = &[
@@ -16,7 +17,12 @@ const FOUR: &[&str] = &[
 
 #[test]
 fn the_defects_that_a_scenario_detects_are_listed() {
-    let lab = Lab::new();
+    let lab = light_lab();
+    // The latency bounds the redirect storm that a replica causes if it is never promoted.
+    let mut scenario: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
+    scenario["network"] = json!({"latency": "10ms"});
+    lab.write(CLEAN, &scenario.to_string());
+
     let (code, report) = lab.json(&[&["mutate", CLEAN], FOUR].concat());
     assert_eq!(code, 0);
     assert_valid(&lab, "mutate", &report);
@@ -36,13 +42,21 @@ fn the_defects_that_a_scenario_detects_are_listed() {
     // A detected defect can be reproduced.
     let seed = broken[0]["seed"].as_str().expect("a seed");
     let behaviour = "8.0.1 but never-promoted";
-    let (code, run) = lab.json(&["run", CLEAN, "--seed", seed, "--version", behaviour]);
+    let (code, run) = lab.json(&[
+        "run",
+        CLEAN,
+        "--seed",
+        seed,
+        "--version",
+        behaviour,
+        "--no-advice",
+    ]);
     assert_eq!((code, &run["behaviour"]), (1, &Value::from(behaviour)));
 }
 
 #[test]
 fn the_results_of_several_scenarios_are_combined() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let both = ["mutate", CLEAN, SLOW, "--version", "8.0.1"];
     let ended = lab.run(&[&both, FOUR].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (0, ""));
@@ -59,7 +73,7 @@ fn the_results_of_several_scenarios_are_combined() {
 /// A scenario detects no defect if it has no expectations, or if they allow any result.
 #[test]
 fn a_scenario_that_cannot_fail_says_so() {
-    let lab = Lab::new();
+    let lab = light_lab();
     lab.write("idle.json", r#"{"name": "idle", "nodes": [{"name": "a"}]}"#);
     let mut lenient: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     let anything = json!({"share": {"least_per_mille": 0, "most_per_mille": 1000}});
@@ -80,7 +94,7 @@ fn a_scenario_that_cannot_fail_says_so() {
 
 #[test]
 fn an_expectation_that_fails_without_any_defect_is_reported_first() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let mut wrong: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
     wrong["expect"] = json!([{"verdict": "clean"}]);
     lab.write("wrong.json", &wrong.to_string());

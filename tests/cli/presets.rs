@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::program::Lab;
+use crate::sweeps::light_lab;
 
 /// The load lasts for 70 s after the fault, so an outage this long has not ended.
 const STUCK: f64 = 69.0;
@@ -24,7 +25,8 @@ fn outage_with_seed(mut scenario: Value, policy: Value, seed: u64) -> f64 {
 
     let lab = Lab::empty();
     lab.write("outage.json", &scenario.to_string());
-    let (_, report) = lab.json(&["run", "outage.json", "--seed", &seed.to_string()]);
+    let seed = seed.to_string();
+    let (_, report) = lab.json(&["run", "outage.json", "--seed", &seed, "--no-advice"]);
 
     let seconds = |field: &str| report["outages"][0][field].as_f64().expect("an outage") / 1e9;
     seconds("until_ns") - seconds("since_ns")
@@ -65,6 +67,7 @@ fn a_command_timeout_does_not_free_lettuce_or_ioredis_but_the_recipe_does() {
 
 /// The figures are those of Lettuce 7.7.0 on plain servers.
 #[test]
+#[ignore = "large: the mean outage of ten seeds of 81 s, for each of two timeouts"]
 fn master_replica_leaves_a_silent_primary_when_its_refresh_ends() {
     for (timeout, measured) in [("60s", 16.6), ("2s", 12.6)] {
         let policy =
@@ -133,7 +136,7 @@ fn jedis_dials_a_cached_address_and_keeps_a_demoted_primary() {
 
 #[test]
 fn a_preset_that_was_never_compared_says_so() {
-    let lab = Lab::new();
+    let lab = light_lab();
     for (preset, is_marked) in [("valkey-swift", true), ("jedis", false), ("warm", false)] {
         let listed = lab.run(&["libraries", preset]).stdout;
         assert_eq!(listed.contains("Never compared"), is_marked, "{listed}");

@@ -1,13 +1,17 @@
 //! `rebound check`: expectations, regression seeds, and blessing them.
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
+use crate::sweeps::light_lab;
 
 #[test]
+#[ignore = "large: checks every expectation of three scenarios five times"]
 fn every_expectation_is_one_item() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let arguments = ["check", "--seeds-per-scenario", "2"];
     let (code, report) = lab.json(&arguments);
     assert_valid(&lab, "check", &report);
@@ -46,7 +50,12 @@ fn every_expectation_is_one_item() {
 /// Creates the folder `kept` with one regression seed that matches the current run, then applies
 /// `change` to it.
 fn with_regression(lab: &Lab, change: impl Fn(&mut Value)) {
-    let (_, run) = lab.json(&["run", CANARY, "--seed", "7"]);
+    static RUN: LazyLock<Value> = LazyLock::new(|| {
+        let arguments = ["run", CANARY, "--seed", "7", "--no-advice"];
+        Lab::new().json(&arguments).1
+    });
+
+    let run = &*RUN;
     let findings = run["findings_total"].as_object().expect("counts");
     let mut entry = json!({
         "scenario": format!("../{CANARY}"),
@@ -128,7 +137,7 @@ fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     lab.write("scenarios/rare.json", &scenario.to_string());
     let first_seed_with = |code| {
         let mut seeds = (0..20).map(|seed| seed.to_string());
-        let seed = seeds.find(|seed| lab.run(&["run", "rare", "--seed", seed]).code == code);
+        let seed = seeds.find(|seed| lab.run(&["run", "rare", "--seed", seed, "-q"]).code == code);
         seed.unwrap_or_else(|| panic!("{}", lab.run(&["run", "rare"]).stderr))
     };
     let mut file = json!({"schema": "rebound.regressions/1", "regressions": [{
@@ -242,7 +251,7 @@ fn the_printed_command_keeps_one_run_that_a_plain_check_finds() {
     let options = "--seeds 5..6 --version 9.1 --set count=1 --set latency=20ms --set loss=1%";
     for scenario in ["canary", "own.json", "./own.json"] {
         let text = lab
-            .shell(&format!("rebound sweep {scenario} {options}"))
+            .shell(&format!("rebound sweep {scenario} {options} --no-advice"))
             .stdout;
         let keep = text.lines().find(|line| line.contains("--keep"));
         let kept = lab.shell(keep.expect(&text));

@@ -3,7 +3,10 @@
 use serde_json::Value;
 
 use crate::commands::assert_valid;
+use crate::overwriting::SCENARIO;
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sampling::each_in_ci;
+use crate::sweeps::{advice_in_ci, light_lab};
 
 /// Writes a command's JSON to a file and returns it.
 fn written(lab: &Lab, name: &str, arguments: &[&str]) -> Value {
@@ -15,36 +18,36 @@ fn written(lab: &Lab, name: &str, arguments: &[&str]) -> Value {
 #[test]
 fn every_kind_of_report_has_a_page_at_its_default_path() {
     let lab = Lab::new();
-    written(&lab, "run.json", &["run", SLOW]);
-    written(&lab, "sweep.json", &["sweep", SLOW, "--seeds", "0..3"]);
-    let behaviours = [
-        "compare",
-        SLOW,
-        "--seeds",
-        "0..2",
-        "--versions",
-        "8.0.0-rc1,8.0.1",
-    ];
-    written(&lab, "compare.json", &behaviours);
-    written(&lab, "check.json", &["check", "--seeds-per-scenario", "1"]);
-    for (file, page, part) in [
-        (
-            "run.json",
-            "handover-slow-8.0.0-rc1-seed-1.html",
-            "<h2 id=\"findings\"><a class=\"anchor\" href=\"#findings\">Findings</a></h2>",
-        ),
+    let sweep = [&["sweep", SLOW, "--seeds", "0..3"], advice_in_ci()].concat();
+    let versions = "8.0.0-rc1,8.0.1";
+    let cases = [
         (
             "sweep.json",
+            &sweep[..],
             "handover-slow-8.0.0-rc1-seeds-0-3.html",
             "3 of 3 seeds done",
         ),
         (
+            "run.json",
+            &["run", SLOW],
+            "handover-slow-8.0.0-rc1-seed-1.html",
+            "<h2 id=\"findings\"><a class=\"anchor\" href=\"#findings\">Findings</a></h2>",
+        ),
+        (
             "compare.json",
+            &["compare", SLOW, "--seeds", "0..2", "--versions", versions],
             "handover-slow-comparison-seeds-0-2.html",
             "Difference from 8.0.0-rc1",
         ),
-        ("check.json", "check.html", "every run clean"),
-    ] {
+        (
+            "check.json",
+            &["check", "--seeds-per-scenario", "1"],
+            "check.html",
+            "every run clean",
+        ),
+    ];
+    for (file, command, page, part) in each_in_ci(2, cases) {
+        written(&lab, file, command);
         let ended = lab.run(&["report", file]);
         let index = format!("reports/out/{page}");
         assert_eq!(
@@ -65,13 +68,14 @@ fn every_kind_of_report_has_a_page_at_its_default_path() {
 
 #[test]
 fn its_own_runs_match_those_of_the_other_commands() {
-    let lab = Lab::new();
+    let lab = light_lab();
+    lab.write("s.yaml", SCENARIO);
     written(
         &lab,
         "sweep.json",
-        &["sweep", SLOW, "--seeds", "0..3", "--detail"],
+        &["sweep", "s.yaml", "--seeds", "0..3", "--detail"],
     );
-    let (code, said) = lab.json(&["report", SLOW, "--seeds", "0..3", "--out", "own.html"]);
+    let (code, said) = lab.json(&["report", "s.yaml", "--seeds", "0..3", "--out", "own.html"]);
     assert_eq!(code, 0);
     assert_eq!(
         said,
@@ -155,7 +159,7 @@ fn a_run_under_several_behaviours_shows_where_they_diverge() {
 fn standard_input_is_read() {
     let lab = Lab::new();
     let ended = lab.shell(&format!(
-        "rebound sweep {SLOW} --seeds 0..2 --format json | rebound report - --out page.html"
+        "rebound sweep {SLOW} --seeds 0..2 --no-advice --format json | rebound report - --out page.html"
     ));
     assert_eq!(
         (ended.code, &*ended.stdout),
@@ -170,7 +174,7 @@ fn standard_input_is_read() {
 #[test]
 fn earlier_reports_are_still_read() {
     let lab = Lab::new();
-    let (_, mut sweep) = lab.json(&["sweep", SLOW, "--seeds", "0..2"]);
+    let (_, mut sweep) = lab.json(&["sweep", SLOW, "--seeds", "0..2", "--no-advice"]);
     sweep
         .as_object_mut()
         .expect("an object")
@@ -210,7 +214,7 @@ fn earlier_reports_are_still_read() {
 #[test]
 fn names_in_a_report_cannot_become_markup_or_lead_elsewhere() {
     let lab = Lab::new();
-    let (_, mut sweep) = lab.json(&["sweep", SLOW, "--seeds", "0..2"]);
+    let (_, mut sweep) = lab.json(&[&["sweep", SLOW, "--seeds", "0..2"], advice_in_ci()].concat());
     sweep["scenario"] = "../<script>alert(1)</script>".into();
     sweep["scenario_path"] = "a\"><script>alert(2)</script>".into();
     lab.write("sweep.json", &sweep.to_string());
@@ -224,7 +228,7 @@ fn names_in_a_report_cannot_become_markup_or_lead_elsewhere() {
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn bad_input_is_named() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let (_, sweep) = lab.json(&["sweep", CLEAN, "--seeds", "0..2"]);
     let text = sweep.to_string();
     lab.write("sweep.json", &text);
@@ -257,7 +261,7 @@ fn bad_input_is_named() {
         .stdout,
     );
     lab.write("conform.json", "{\"schema\":\"rebound.conform/1\"}");
-    for (arguments, part) in [
+    let cases = [
         (&["none.json"][..], "none.json: there is no such file"),
         (&["empty.json"], "empty.json is empty"),
         (&["text.json"], "text.json is not JSON"),
@@ -314,7 +318,8 @@ fn bad_input_is_named() {
             &["sweep.json", "--out", "scenarios"],
             "cannot write scenarios: it is a folder",
         ),
-    ] {
+    ];
+    for (arguments, part) in each_in_ci(2, cases) {
         let ended = lab.run(&[&["report"], arguments].concat());
         assert_eq!(ended.code, 2, "{arguments:?}: {}", ended.stderr);
         assert_eq!(ended.stdout, "", "{arguments:?}");
@@ -333,6 +338,7 @@ fn bad_input_is_named() {
 }
 
 #[test]
+#[ignore = "large: sweeps 70 seeds three times"]
 fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_resumes() {
     let lab = Lab::new();
     let detail = |arguments: &[&str]| {
@@ -356,7 +362,7 @@ fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_resumes() {
 
 #[test]
 fn a_folder_of_scenarios_is_checked() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let ended = lab.run(&["report", "scenarios", "--seeds", "0..2", "--quiet"]);
     assert_eq!(
         (ended.code, &*ended.stdout),
@@ -395,7 +401,7 @@ fn a_folder_of_scenarios_is_checked() {
 
 #[test]
 fn a_regression_says_why_it_is_kept() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let regression = serde_json::json!({
         "scenario": "clean-failover.json", "behaviour": "8.0.1", "seed": "1", "verdict": "flagged",
         "findings": ["bounce"], "trace_hash": "", "note": "it bounced <once>"
@@ -435,7 +441,7 @@ fn flagged_and_clean_runs_are_contrasted() {
     let mut sweep = written(
         &lab,
         "sweep.json",
-        &[&["sweep", CLEAN, "--detail"][..], &seeds].concat(),
+        &[&["sweep", CLEAN, "--detail", "--no-advice"][..], &seeds].concat(),
     );
     assert_eq!(sweep["verdicts"]["flagged"], 1);
     let apart = sweep["detail"]["apart"].as_array_mut().expect("a list");

@@ -1,5 +1,7 @@
 //! `rebound check --version` and `--retest`: kept seeds on another version.
 
+use std::sync::LazyLock;
+
 use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
@@ -8,14 +10,23 @@ use crate::program::Lab;
 
 const FILE: &str = "scenarios/regressions.json";
 
+fn lossy_lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+    lab
+}
+
 /// Returns a folder in which the first flagged seed of the lossy failover is kept, by the command
 /// that `sweep` prints. Also returns the output of that command.
 fn lab_with_kept_seed() -> (Lab, String) {
-    let lab = Lab::empty();
-    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
-    let swept = lab.shell("rebound sweep lossy.yaml --seeds 0..20").stdout;
-    let keep = swept.lines().find(|line| line.contains("--keep"));
-    let kept = lab.shell(keep.expect(&swept));
+    static SWEPT: LazyLock<String> = LazyLock::new(|| {
+        let sweep = "rebound sweep lossy.yaml --seeds 0..20 --no-advice";
+        lossy_lab().shell(sweep).stdout
+    });
+
+    let lab = lossy_lab();
+    let keep = SWEPT.lines().find(|line| line.contains("--keep"));
+    let kept = lab.shell(keep.expect(&SWEPT));
     assert_eq!(kept.code, 0, "{}", kept.stderr);
     (lab, kept.stdout)
 }
@@ -37,6 +48,7 @@ fn last_line(text: &str) -> &str {
 }
 
 #[test]
+#[ignore = "large: follows the printed commands from a sweep through two retests to wider sweeps"]
 fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
     let (lab, blessed) = lab_with_kept_seed();
     let before = lab.read(FILE);
@@ -106,7 +118,7 @@ fn assert_remains(lab: &Lab, options: &str, found: &str) {
 }
 
 fn exit_code_of_run(lab: &Lab, seed: u64, options: &str) -> i32 {
-    let line = format!("rebound run lossy.yaml --seed {seed} {options}");
+    let line = format!("rebound run lossy.yaml --seed {seed} --no-advice {options}");
     lab.shell(&line).code
 }
 
@@ -124,9 +136,9 @@ fn a_finding_remains_if_only_the_schedule_has_it() {
 }
 
 #[test]
+#[ignore = "large: searches up to 40 seeds for one that fewer losses make clean, then retests it"]
 fn a_finding_remains_if_only_another_seed_has_it() {
-    let lab = Lab::empty();
-    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+    let lab = lossy_lab();
 
     // Fewer losses hide the bug from some seeds, and fix nothing.
     let is_lucky = |seed: &u64| {
@@ -144,6 +156,7 @@ fn a_finding_remains_if_only_another_seed_has_it() {
 }
 
 #[test]
+#[ignore = "large: three retests, each over 20 seeds under two versions"]
 fn a_harm_that_only_other_seeds_have_is_new_unless_the_kept_version_has_it_too() {
     let (lab, _) = lab_with_kept_seed();
     let timeout = "--set web:command_timeout=1s";
@@ -153,8 +166,7 @@ fn a_harm_that_only_other_seeds_have_is_new_unless_the_kept_version_has_it_too()
     assert_remains(&lab, &options, "the kept seed misses it, but seed ");
 
     // Seed 5 has no error under either version, so only its bounce is kept.
-    let lab = Lab::empty();
-    lab.write("lossy.yaml", &LOSSY.replace("count: 100", "count: 20"));
+    let lab = lossy_lab();
     lab.shell(&format!(
         "rebound check lossy.yaml --keep --seed 5 {timeout}"
     ));

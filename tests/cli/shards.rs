@@ -1,6 +1,8 @@
 //! `--shard` and `rebound merge`: one range of seeds split among processes.
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sampling::few_or_more;
+use crate::sweeps::light_lab;
 
 /// Runs all shards of a command and returns their files, sorted by name.
 fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
@@ -17,7 +19,7 @@ fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
 /// Asserts that the merged shards equal one run of all seeds byte for byte, in output and
 /// checkpoint.
 fn merges_to_the_whole(command: &[&str]) {
-    let lab = Lab::new();
+    let lab = light_lab();
     let whole = lab.run(&[command, &["--format", "json", "--resume", "whole"]].concat());
     let files = shards(&lab, command, 4);
     // The order of the files does not matter.
@@ -34,13 +36,18 @@ fn merges_to_the_whole(command: &[&str]) {
 
 #[test]
 fn merged_sweeps_equal_one_sweep() {
-    merges_to_the_whole(&["sweep", SLOW, "--seeds", "3..41", "--detail"]);
     merges_to_the_whole(&["sweep", CLEAN, "--seeds", "0..9"]);
 }
 
 #[test]
+#[ignore = "large: sweeps 38 flagged seeds twice, and searches for their fix three times"]
+fn merged_sweeps_with_findings_and_detail_equal_one_sweep() {
+    merges_to_the_whole(&["sweep", SLOW, "--seeds", "3..41", "--detail"]);
+}
+
+#[test]
 fn a_folder_of_shards_is_merged_without_the_earlier_output() {
-    let lab = Lab::new();
+    let lab = light_lab();
     lab.write("parts/log", "not a shard");
     let merge = ["merge", "parts", "--out", "parts/all.json"];
     let ended = lab.run(&merge);
@@ -62,7 +69,7 @@ fn merged_comparisons_equal_one_comparison() {
         SLOW,
         CANARY,
         "--seeds",
-        "2..15",
+        few_or_more("2..6", "2..15"),
         "--versions",
         "8.0.0-rc1,8.0.1",
     ]);
@@ -70,7 +77,7 @@ fn merged_comparisons_equal_one_comparison() {
 
 #[test]
 fn mismatched_shards_are_named() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let files = shards(&lab, &["sweep", CLEAN, "--seeds", "0..9"], 3);
     let [one, two, three] = &files[..] else {
         panic!("three shards")
@@ -79,14 +86,32 @@ fn mismatched_shards_are_named() {
         let ended = lab.run(&[arguments, &["--resume", file]].concat());
         assert!([0, 1].contains(&ended.code), "{}", ended.stderr);
     };
-    other(&["sweep", CANARY, "--seeds", "3..6"], "scenario");
+    other(&["sweep", CANARY, "--seeds", "3..6", "--quiet"], "scenario");
     other(
-        &["sweep", CLEAN, "--seeds", "3..6", "--version", "7.2.7"],
+        &[
+            "sweep",
+            CLEAN,
+            "--seeds",
+            "3..6",
+            "--version",
+            "7.2.7",
+            "--quiet",
+        ],
         "behaviour",
     );
     other(&["sweep", CLEAN, "--seeds", "3..6", "--detail"], "detail");
     other(&["sweep", CLEAN, "--seeds", "2..4"], "overlap");
-    other(&["compare", CLEAN, "--seeds", "3..6"], "comparison");
+    other(
+        &[
+            "compare",
+            CLEAN,
+            "--seeds",
+            "3..6",
+            "--versions",
+            "8.0.1,merged",
+        ],
+        "comparison",
+    );
     lab.write("cut", &lab.read(two)[..400]);
     lab.write(
         "changed",
@@ -137,21 +162,29 @@ fn mismatched_shards_are_named() {
 #[test]
 fn a_stopped_shard_must_be_resumed_before_it_is_merged() {
     let lab = Lab::new();
-    let whole = ["sweep", SLOW, "--seeds", "0..100"];
+    let whole = [
+        "sweep",
+        SLOW,
+        "--seeds",
+        "0..10",
+        "--jobs",
+        "1",
+        "--no-advice",
+    ];
     let shard = [&whole[..], &["--shard", "1/2", "--resume", "part"]].concat();
     let ended = lab.run(&[&shard[..], &["--max-time", "1ms"]].concat());
     assert!([1, 4].contains(&ended.code), "{}", ended.stderr);
     let ended = lab.run(&["merge", "part"]);
     assert_eq!(ended.code, 2);
-    assert!(ended.stderr.contains("of its 50 seeds"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("of its 5 seeds"), "{}", ended.stderr);
     assert_eq!(lab.run(&shard).code, 1);
     let ended = lab.run(&["merge", "part"]);
-    assert!(ended.stderr.contains("seeds 50..100"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("seeds 5..10"), "{}", ended.stderr);
 }
 
 #[test]
 fn job_array_variables_select_the_shard() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let sweep = |set: &[(&str, &str)], of: &str| {
         let arguments = [
             "sweep", CLEAN, "--seeds", "0..9", "--resume", "part", "--shard", of,
@@ -184,7 +217,7 @@ fn job_array_variables_select_the_shard() {
 fn fresh_seeds_are_named_and_can_be_run_again() {
     let lab = Lab::new();
     let seeds = |range: &str| {
-        let (code, report) = lab.json(&["sweep", SLOW, "--seeds", range]);
+        let (code, report) = lab.json(&["sweep", SLOW, "--seeds", range, "--no-advice"]);
         assert_eq!(code, 1);
         (report["seeds"].clone(), report["digest"].clone())
     };

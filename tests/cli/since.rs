@@ -1,19 +1,26 @@
 //! `--since`: new, ongoing, regressed and resolved findings in every output, and the search for the
 //! rule that fixes one.
 
+use std::sync::LazyLock;
+
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sweeps::light_lab;
 
 /// Returns a folder with the reports of three nightly runs: a bug, its fix, and the bug again.
 fn nights() -> Lab {
+    static REPORTS: LazyLock<[String; 2]> = LazyLock::new(|| {
+        let lab = Lab::new();
+        ["8.0.0-rc1", "8.0.1"].map(|behaviour| {
+            let sweep = ["sweep", SLOW, "--seeds", "0..2", "--version", behaviour];
+            let options = ["--format", "json", "--no-advice"];
+            lab.run(&[&sweep[..], &options].concat()).stdout
+        })
+    });
+
     let lab = Lab::new();
-    for (file, behaviour) in [
-        ("one", "8.0.0-rc1"),
-        ("two", "8.0.1"),
-        ("three", "8.0.0-rc1"),
-    ] {
-        let sweep = ["sweep", SLOW, "--seeds", "0..5", "--version", behaviour];
-        let ended = lab.run(&[&sweep[..], &["--format", "json"]].concat());
-        lab.write(file, &ended.stdout);
+    let [bug, fix] = &*REPORTS;
+    for (file, report) in [("one", bug), ("two", fix), ("three", bug)] {
+        lab.write(file, report);
     }
     lab
 }
@@ -24,8 +31,8 @@ const FINDING: &str = "bounce (hand-over), redirects A → B → A";
 fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     let lab = nights();
     let sweep = |behaviour: &str, more: &[&str]| {
-        let own = ["sweep", SLOW, "--seeds", "random:5", "--version", behaviour];
-        lab.run(&[&own[..], more].concat())
+        let own = ["sweep", SLOW, "--seeds", "random:2", "--version", behaviour];
+        lab.run(&[&own[..], &["--no-advice"], more].concat())
     };
     let known = "--exit-zero-on-findings=known";
     for (behaviour, since, code, course) in [
@@ -64,11 +71,12 @@ fn ci_formats_report_the_status_of_findings() {
             "sweep",
             SLOW,
             "--seeds",
-            "5..9",
+            "5..6",
             "--version",
             behaviour,
             "--since",
             since,
+            "--no-advice",
         ];
         let formats = [
             "--junit",
@@ -127,8 +135,9 @@ fn a_page_shows_new_findings() {
 }
 
 #[test]
+#[ignore = "large: runs three seeds under every version, remedy and changed rule"]
 fn the_rule_that_fixes_issue_821_is_named() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let (code, report) = lab.json(&["bisect", SLOW, "--seeds", "0..3"]);
     assert_eq!(code, 1);
     assert_eq!(report["same"]["cause"], "hand-over");
@@ -179,10 +188,10 @@ fn bisect_names_the_remedy_that_it_added() {
 /// `git bisect run` skips a revision on exit code 125, and treats other failures as bad.
 #[test]
 fn git_bisect_skips_inconclusive_revisions() {
-    let lab = Lab::new();
+    let lab = light_lab();
     for (arguments, plain, code) in [
         (&["run", CLEAN][..], 0, 0),
-        (&["run", SLOW], 1, 1),
+        (&["run", SLOW, "--no-advice"], 1, 1),
         (&["run", "nowhere.json"], 2, 125),
         (&["merge", "nowhere"], 2, 125),
         (&["run", "--newer-option"], 2, 125),

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use crate::formats::{kept, place, places, sweep};
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::sweeps::advice_in_ci;
 use crate::validators::sarif;
 
 /// Returns the 1-based number of the line of `file` that contains `words`.
@@ -17,7 +18,7 @@ pub fn line_of(lab: &Lab, file: &str, words: &str) -> u64 {
 #[test]
 fn a_result_has_the_steps_that_led_to_it() {
     let lab = Lab::new();
-    assert_eq!(sweep(&lab, SLOW, "0..2", &[]).code, 1);
+    assert_eq!(sweep(&lab, SLOW, "0..2", &["--no-advice"]).code, 1);
     let results = sarif(&lab.read("s.json"));
     let lines = |words| line_of(&lab, SLOW, words);
     let clog = lines("\"do\": {\"clog\"");
@@ -81,7 +82,11 @@ fn the_page_of_a_check_or_a_sweep_is_written() {
     kept(&lab, "flagged");
     for command in [
         &["check", "--scenarios", "kept", "--seeds-per-scenario", "2"][..],
-        &["sweep", CANARY, "--seeds", "0..2", "--detail"],
+        &[
+            &["sweep", CANARY, "--seeds", "0..2", "--detail"],
+            advice_in_ci(),
+        ]
+        .concat(),
     ] {
         let json = lab.run(&[command, &["--html", "one.html", "--format", "json"]].concat());
         assert_eq!(json.code, 1, "{}", json.stderr);

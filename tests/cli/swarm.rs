@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::{CLEAN, Lab};
+use crate::sampling::few_or_more;
 
 const SEARCH: [&str; 5] = ["sweep", CLEAN, "--swarm", "--seeds", "0..20"];
 
@@ -24,10 +25,12 @@ fn lab() -> Lab {
 #[test]
 fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
     let lab = lab();
-    let ended = lab.run(&[&SEARCH[..], &["--keep", "new/finds", "--verbose"]].concat());
+    let seeds = few_or_more("0..3", "0..20");
+    let search = ["sweep", CLEAN, "--swarm", "--seeds", seeds];
+    let ended = lab.run(&[&search[..], &["--keep", "new/finds", "--verbose"]].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));
     for part in [
-        "searched with seeds 0..20: flagged",
+        &format!("searched with seeds {seeds}: flagged")[..],
         "  coverage ",
         "  trigger: ",
     ] {
@@ -41,7 +44,7 @@ fn a_finding_is_saved_as_a_scenario_that_reproduces_it() {
         .collect();
     assert!(!again.is_empty(), "{}", ended.stdout);
     for line in &again {
-        assert_eq!(lab.shell(line).code, 1, "{line}");
+        assert_eq!(lab.shell(&format!("{line} --no-advice")).code, 1, "{line}");
     }
     let files = std::fs::read_dir(lab.path("new/finds")).expect("a folder");
     assert_eq!(files.count(), again.len());
@@ -68,11 +71,13 @@ fn the_hazards_of_9_1_are_reported_without_a_hint() {
 #[test]
 fn its_json_is_valid_and_the_same_for_any_number_of_threads() {
     let lab = lab();
-    let of = |jobs| lab.json(&[&SEARCH[..], &["--jobs", jobs]].concat());
+    let count = few_or_more(3, 20);
+    let seeds = format!("0..{count}");
+    let of = |jobs| lab.json(&["sweep", CLEAN, "--swarm", "--seeds", &seeds, "--jobs", jobs]);
     let (code, report) = of("1");
     assert_eq!(code, 1);
     assert_valid(&lab, "swarm", &report);
-    assert_eq!(report["sweep"]["seeds"]["done"], 20);
+    assert_eq!(report["sweep"]["seeds"]["done"], count);
     let visited = |report: &Value| report["coverage"]["visited"].as_u64();
     assert!(visited(&report) > Some(50));
     assert!(visited(&report) < report["coverage"]["known"].as_u64());

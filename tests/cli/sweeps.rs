@@ -11,17 +11,34 @@ use serde_json::Value;
 
 use crate::commands::assert_valid;
 use crate::program::{CANARY, CLEAN, Lab, SLOW, wait_until};
+use crate::sampling::few_or_more;
+
+/// Returns the folder of [`Lab::new`], in which [`CLEAN`] has two slow clients.
+pub fn light_lab() -> Lab {
+    let lab = Lab::new();
+    let original = lab.read(CLEAN);
+    let slow = r#""count": 2, "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}},"#;
+
+    let text = original.replace(r#""count": 20,"#, slow);
+    assert_ne!(text, original, "the layout of {CLEAN} has changed");
+    lab.write(CLEAN, &text);
+    lab
+}
+
+/// Returns the options that leave the search for a fix to CI, for tests that check a whole report.
+pub fn advice_in_ci() -> &'static [&'static str] {
+    few_or_more(&["--no-advice"], &[])
+}
 
 fn sweep(lab: &Lab, scenario: &str, seeds: &str, more: &[&str]) -> (i32, Value) {
-    let arguments = [&["sweep", scenario, "--seeds", seeds], more].concat();
+    let arguments = [&["sweep", scenario, "--seeds", seeds], advice_in_ci(), more].concat();
     lab.json(&arguments)
 }
 
 #[test]
 fn a_sweep_is_valid_and_its_seeds_are_in_order() {
     let lab = Lab::new();
-    let seeds = ["--seeds", "3..15"];
-    let (code, report) = lab.json(&[&["sweep", CANARY][..], &seeds].concat());
+    let (code, report) = sweep(&lab, CANARY, "3..15", &[]);
     assert_eq!(code, 1);
     assert_valid(&lab, "sweep", &report);
     assert_eq!(
@@ -44,7 +61,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
     assert_eq!(report["finding_first"]["bounce"], "3");
     assert_eq!(report["finding_seeds"]["bounce"], 12);
 
-    let text = lab.run(&[&["sweep", CANARY, "--verbose"][..], &seeds].concat());
+    let text = lab.run(&["sweep", CANARY, "--verbose", "--seeds", "3..15"]);
     assert_eq!((text.code, text.stderr.as_str()), (1, ""));
     let out = &text.stdout;
     for part in [
@@ -70,7 +87,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
 
 #[test]
 fn a_clean_sweep_is_clean() {
-    let lab = Lab::new();
+    let lab = light_lab();
     let (code, report) = lab.json(&["sweep", CLEAN, "--seeds", "0..12"]);
     assert_eq!((code, &report["verdicts"]["clean"]), (0, &12.into()));
     assert_valid(&lab, "sweep", &report);
@@ -91,7 +108,7 @@ fn a_sweep_agrees_with_its_runs() {
     let mut events = 0;
     let mut hops = 0;
     for seed in ["20", "21", "22"] {
-        let (_, run) = lab.json(&["run", SLOW, "--seed", seed]);
+        let (_, run) = lab.json(&["run", SLOW, "--seed", seed, "--no-advice"]);
         events += run["events"].as_u64().expect("a number");
         hops += run["hops"]["total"].as_u64().expect("a number");
     }
@@ -102,7 +119,7 @@ fn a_sweep_agrees_with_its_runs() {
 /// A reused world gives the same trace as a fresh one, in any order of seeds.
 #[test]
 fn seeds_give_the_same_traces_in_any_order() {
-    let lab = Lab::new();
+    let lab = light_lab();
     for (file, behaviour, seeds) in [
         (CLEAN, "8.0.1", 0..6),
         (CANARY, "8.0.0-rc1", 0..4),
@@ -135,22 +152,29 @@ fn seeds_give_the_same_traces_in_any_order() {
 #[test]
 fn threads_verification_and_printing_change_nothing() {
     let lab = Lab::new();
-    let one = sweep(&lab, CANARY, "0..9", &["--jobs", "1"]);
+    let (seeds, fewer) = few_or_more(("0..3", "0..2"), ("0..9", "0..8"));
+    let one = sweep(&lab, CANARY, seeds, &["--jobs", "1"]);
     for more in [
         &["--jobs", "2"][..],
         &["--jobs", "8"],
         &["--verify", "--quiet"],
     ] {
-        assert_eq!(sweep(&lab, CANARY, "0..9", more), one, "{more:?}");
+        assert_eq!(sweep(&lab, CANARY, seeds, more), one, "{more:?}");
     }
-    assert_ne!(
-        sweep(&lab, CANARY, "0..8", &[]).1["digest"],
-        one.1["digest"]
-    );
-    let slow = sweep(&lab, SLOW, "0..4", &["--jobs", "1"]);
-    assert_eq!(sweep(&lab, SLOW, "0..4", &["--jobs", "8"]), slow);
+    assert_ne!(sweep(&lab, CANARY, fewer, &[]).1["digest"], one.1["digest"]);
+    let slow_seeds = few_or_more("0..2", "0..4");
+    let slow = sweep(&lab, SLOW, slow_seeds, &["--jobs", "1"]);
+    assert_eq!(sweep(&lab, SLOW, slow_seeds, &["--jobs", "8"]), slow);
     let digest = one.1["digest"].as_str().expect("a digest");
-    let text = lab.run(&["sweep", CANARY, "--seeds", "0..9", "--color", "always"]);
+    let text = lab.run(&[
+        "sweep",
+        CANARY,
+        "--seeds",
+        seeds,
+        "--color",
+        "always",
+        "--no-advice",
+    ]);
     assert!(text.stdout.contains(digest), "{}", text.stdout);
 }
 
@@ -230,6 +254,7 @@ fn stop(mut child: std::process::Child, signal: &str) -> (String, Option<i32>) {
 /// that of an uninterrupted sweep.
 #[cfg(unix)]
 #[test]
+#[ignore = "large: sweeps until two periodic checkpoints are written, then repeats those seeds"]
 fn an_interrupted_sweep_reports_and_can_resume() {
     let lab = Lab::new();
     let start = || {
@@ -334,6 +359,7 @@ fn text_and_page_name_the_worst_seeds() {
         "name": "lossy",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [{"name": "app", "count": 2}],
+        "phases": {"faults_until": "2s", "load_until": "3s"},
         "timeline": [
             {"at": "1s", "do": {"command": {"node": "new", "run": ["REPLICAOF NO ONE"]}}},
             {"at": "1500ms", "do": {"command": {"node": "old", "run": ["REPLICAOF new 6379"]}}}
@@ -341,11 +367,14 @@ fn text_and_page_name_the_worst_seeds() {
     });
     lab.write("s.json", &scenario.to_string());
     let text = lab
-        .shell("rebound sweep s.json --seeds 0..3 --html s.html")
+        .shell("rebound sweep s.json --seeds 0..3 --html s.html --no-advice")
         .stdout;
     let page = lab.read("s.html");
     // `max_by_key` returns the last maximum, and so the lowest seed.
-    let runs = ["2", "1", "0"].map(|seed| (seed, lab.json(&["run", "s.json", "--seed", seed]).1));
+    let runs = ["2", "1", "0"].map(|seed| {
+        let (_, run) = lab.json(&["run", "s.json", "--seed", seed, "--no-advice"]);
+        (seed, run)
+    });
     let outages = [
         "/groups/0/reads/longest_outage_ns",
         "/groups/0/writes/longest_outage_ns",
