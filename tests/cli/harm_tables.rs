@@ -54,7 +54,7 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
     for behaviour in ["8.0.0-rc1", "state-check", "9.1"] {
         let run = json_of(
             &lab,
-            &format!("run kinds.yaml --seed 3 --version {behaviour}"),
+            &format!("run kinds.yaml --seed 3 --version {behaviour} --no-advice"),
         );
         let bounced = run["bounced_clients"].as_array().expect("clients");
         for expected in run["groups"].as_array().expect("groups") {
@@ -119,7 +119,7 @@ fn the_terminal_and_the_page_open_with_the_table_and_warn_of_stale_reads() {
 fn lost_writes_and_stale_reads_belong_to_the_groups_that_had_them() {
     let lab = Lab::empty();
     let stale = json_of(&lab, "compare stale-reads --seeds 2..3 --versions combined");
-    let run = json_of(&lab, "run stale-reads --seed 2");
+    let run = json_of(&lab, "run stale-reads --seed 2 --no-advice");
     assert_eq!(
         group(&stale, "combined", "readers")["stale_reads"],
         run["findings_total"]["stale-read"]
@@ -127,7 +127,10 @@ fn lost_writes_and_stale_reads_belong_to_the_groups_that_had_them() {
     assert_eq!(group(&stale, "combined", "writers")["stale_reads"], 0);
 
     let lost = json_of(&lab, "compare transactions --seeds 2..3 --versions merged");
-    let run = json_of(&lab, "run transactions --seed 2 --version merged");
+    let run = json_of(
+        &lab,
+        "run transactions --seed 2 --version merged --no-advice",
+    );
     let lost = ["app", "arrivals"].map(|name| group(&lost, "merged", name)["lost_writes"].as_u64());
     let total: Option<u64> = lost.into_iter().sum();
     assert!(total > Some(0));
@@ -181,6 +184,7 @@ fn merged_shards_have_the_table_of_one_comparison() {
 }
 
 #[test]
+#[ignore = "large: a test of significance over 40 seeds, in four commands"]
 fn the_fix_of_a_skewed_finding_is_significant() {
     let lab = lab();
     let options = "lossy.yaml --seeds 40 --set count=20";

@@ -2,6 +2,7 @@
 
 use crate::overwriting::{SCENARIO, lab};
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 #[track_caller]
 fn refusal(lab: &Lab, line: &str) -> String {
@@ -24,7 +25,7 @@ fn code_spans(message: &str) -> Vec<&str> {
 #[test]
 fn a_suggested_edit_gives_the_intended_command() {
     let lab = lab();
-    for (typed, meant) in [
+    let cases = [
         ("run s --loss 5%", "run s --set loss=5%"),
         ("run --latency=5ms s", "run --set latency=5ms s"),
         ("run s --clients 3", "run s --set count=3"),
@@ -51,7 +52,8 @@ fn a_suggested_edit_gives_the_intended_command() {
             "compare s --seeds 1 --junit j",
             "compare s --seeds 1 --summary summary.md",
         ),
-    ] {
+    ];
+    for (typed, meant) in each_in_ci(5, cases) {
         let message = refusal(&lab, typed);
         let mut command = format!("rebound {typed}");
         for edit in code_spans(&message).chunks_exact(2) {
@@ -90,14 +92,15 @@ fn a_suggested_command_works() {
         "compose.yml",
         "services:\n  a: {image: 'valkey/valkey:9.1'}\n",
     );
-    for (typed, meant) in [
+    let cases = [
         ("run sentinel.conf", "init sentinel.conf"),
         ("report sentinel.conf", "init sentinel.conf"),
         ("sweep compose.yml", "init compose.yml"),
         ("run *.conf", "init sentinel.conf valkey.conf"),
         ("s.yaml", "run s.yaml"),
         ("replay 5", "replay SCENARIO --seed 5"),
-    ] {
+    ];
+    for (typed, meant) in each_in_ci(4, cases) {
         let message = refusal(&lab, typed);
         let command = format!("rebound {meant}");
         assert_eq!(code_spans(&message), [&command], "{message}");
@@ -109,7 +112,7 @@ fn a_suggested_command_works() {
 fn a_parameter_of_a_check_leads_to_the_scenario_file() {
     let lab = lab();
     let is_bounced = |file| {
-        lab.json(&["run", file]).1["findings_total"]
+        lab.json(&["run", file, "--no-advice"]).1["findings_total"]
             .get("bounce")
             .is_some()
     };

@@ -5,7 +5,7 @@ use rebound_fuzz::{Inputs, Target};
 use serde_json::{Value, json};
 
 use crate::program::{CANARY, Ended, Lab};
-use crate::sampling::{few_or_all, one_in};
+use crate::sampling::{each_in_ci, few_or_all, one_in};
 
 /// A string that ends an attribute, an element and a line, moves the cursor and reverses the text
 /// direction.
@@ -102,6 +102,7 @@ fn assert_harmless(ended: &Ended, what: &str) {
 }
 
 #[test]
+#[ignore = "large: draws a page for each changed string of five kinds of report"]
 fn no_string_of_a_report_becomes_markup() {
     let lab = Lab::new();
     let scenario = small(&lab);
@@ -145,6 +146,7 @@ fn no_string_of_a_report_becomes_markup() {
 
 /// Impossible numbers, lists and fields give a page or an error message.
 #[test]
+#[ignore = "large: the share of pages among many fuzzed reports"]
 fn no_changed_report_breaks_its_page() {
     let lab = Lab::new();
     let inputs = Inputs::of(Target::named("report"));
@@ -195,7 +197,7 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
     let choices = schedule["choices"].as_object_mut().expect("choices");
     *choices = std::mem::take(choices).into_iter().take(2).collect();
     let check = ["check", "--scenarios", "own", "--seeds-per-scenario", "1"];
-    for (file, original, arguments) in [
+    let cases = [
         (
             "changed/x.json",
             read(scenario),
@@ -205,9 +207,10 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
         ("changed/x.json", read("state.json"), &resume),
         ("changed/x.json", schedule, &follow),
         ("own/regressions.json", regressions, &check),
-    ] {
+    ];
+    for (file, original, arguments) in each_in_ci(2, cases) {
         for other in [EVIL, &long()] {
-            for changed in one_in(7, each_with(&original, other)) {
+            for changed in each_in_ci(8, one_in(7, each_with(&original, other))) {
                 lab.write(file, &changed.to_string());
                 let ended = lab.run(arguments);
                 assert_harmless(&ended, &format!("{arguments:?}: {changed}"));
@@ -223,6 +226,7 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
 }
 
 #[test]
+#[ignore = "large: checks a recording once for each changed string of every kind of line"]
 fn no_string_of_a_recording_reaches_the_terminal_unescaped() {
     let lab = Lab::new();
     let text = crate::program::recording();

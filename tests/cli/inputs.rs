@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::program::{CLEAN, Ended, Lab, SLOW};
+use crate::sampling::each_in_ci;
 
 /// Asserts that a run ended with one message that contains `parts`, and printed nothing else.
 pub fn assert_refused(ended: &Ended, parts: &[&str]) {
@@ -112,7 +113,7 @@ fn files_that_are_not_scenarios_are_refused() {
     // A sparse file is large but takes no disk space.
     let huge = std::fs::File::create(lab.path("huge.json")).expect("a new file");
     huge.set_len(100 << 20).expect("a long file");
-    for (arguments, parts) in [
+    let cases = [
         (
             &["run", "truncated.json"][..],
             &["truncated.json:", "ends too early"][..],
@@ -146,7 +147,8 @@ fn files_that_are_not_scenarios_are_refused() {
             &["check", "--scenarios", "scenarios/canary.json"],
             &["canary.json"],
         ),
-    ] {
+    ];
+    for (arguments, parts) in each_in_ci(4, cases) {
         assert_refused(&lab.run(arguments), parts);
     }
     lab.write("folder/truncated.json", "{");
@@ -238,6 +240,10 @@ fn a_recorded_schedule_is_written_atomically() {
 
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "needs `ulimit -v`")]
+#[cfg_attr(
+    target_os = "linux",
+    ignore = "large: parses files of up to 13 MB, with millions of values"
+)]
 fn a_scenario_that_would_exhaust_memory_is_refused_at_its_limit() {
     let lab = Lab::empty();
     let yaml = |nodes: &str| format!("name: s\nnodes:\n{nodes}");

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
-use crate::program::Lab;
-use crate::sampling::one_in;
+use crate::program::{CANARY, Lab};
+use crate::sampling::{each_in_ci, one_in};
 
 /// The smallest valid scenario, under a name that no built-in scenario has.
 const MINE: &str = r#"{"name": "mine", "nodes": [{"name": "a"}]}"#;
@@ -16,6 +16,7 @@ fn printed_command(stdout: &str) -> &str {
 }
 
 #[test]
+#[ignore = "large: copies the binary, and runs and replays the full-size slow hand-over"]
 fn a_copied_binary_runs_the_first_example_in_an_empty_directory() {
     let lab = Lab::empty();
     // A child process copies it. A descriptor opened here for writing could leak into another
@@ -114,7 +115,7 @@ fn a_typo_or_a_missing_file_gets_the_nearest_built_in_name() {
 #[test]
 fn commands_that_take_a_scenario_accept_a_built_in_name() {
     let lab = Lab::empty();
-    for line in one_in(
+    let lines = one_in(
         3,
         [
             "sweep clean-failover --seeds 0..1 --sarif out.sarif --html out.html",
@@ -126,7 +127,8 @@ fn commands_that_take_a_scenario_accept_a_built_in_name() {
             "conform --list clean-failover",
             "conform --list",
         ],
-    ) {
+    );
+    for line in each_in_ci(3, lines) {
         let ended = lab.shell(&format!("rebound {line}"));
         assert_ne!(ended.code, 2, "{line}: {}", ended.stderr);
         assert!(ended.code <= 4, "{line}: {}", ended.stderr);
@@ -138,12 +140,12 @@ fn commands_that_take_a_scenario_accept_a_built_in_name() {
 #[test]
 fn printed_commands_work_for_paths_that_begin_with_a_dash() {
     let lab = Lab::empty();
-    lab.write("-a b.json", &lab.run(&["scenarios", "canary"]).stdout);
+    lab.write("-a b.json", &Lab::new().read(CANARY));
     for line in one_in(
         2,
         [
-            "rebound run --record=-schedule.json -- '-a b.json'",
-            "rebound run --schedule=-schedule.json -- '-a b.json'",
+            "rebound run --no-advice --record=-schedule.json -- '-a b.json'",
+            "rebound run --no-advice --schedule=-schedule.json -- '-a b.json'",
         ],
     ) {
         let ended = lab.shell(line);

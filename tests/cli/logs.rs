@@ -56,6 +56,7 @@ fn a_log_leads_to_the_entries_of_its_messages() {
 }
 
 #[test]
+#[ignore = "large: searches a log of 9 MiB"]
 fn a_huge_log_is_searched_from_its_end() {
     let lab = Lab::empty();
     let filler = format!("{}\n", "x".repeat(1023)).repeat(9 << 10);

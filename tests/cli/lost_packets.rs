@@ -42,7 +42,7 @@ fn a_replay_shows_every_lost_packet_in_order() {
 }
 
 #[test]
-fn every_view_shows_the_loss_that_delays_the_hand_over() {
+fn every_text_view_shows_the_loss_that_delays_the_hand_over() {
     let lab = Lab::empty();
     let story = unwrapped(&run(&lab, "replay", &[]));
     let line = "new PACKET LOST once on its way to `old`: SYN-ACK; the SYN that gets through is \
@@ -53,12 +53,17 @@ fn every_view_shows_the_loss_that_delays_the_hand_over() {
     assert!(diagram.contains("SYN-ACK (lost)"), "{diagram}");
 
     let why = "The network lost the SYN-ACK from `new` to `old` once, which delayed it by 1s.";
-    let text = unwrapped(&run(&lab, "run", &[]));
+    let text = unwrapped(&run(&lab, "run", &["--no-advice"]));
     assert!(text.contains(why), "{text}");
     assert!(
         text.contains("1s `old` had demoted itself, and its hand-over waited for a retransmission")
     );
+}
 
+#[test]
+#[ignore = "large: draws the page of a long lossy run, with the search for its fix"]
+fn the_page_shows_the_loss_that_delays_the_hand_over() {
+    let lab = Lab::empty();
     run(
         &lab,
         "report",
@@ -93,6 +98,7 @@ fn the_timeline_of_a_page_draws_losses_without_numbering_them() {
 }
 
 #[test]
+#[ignore = "large: searches more than 100 lost packets for the decisive one"]
 fn cause_names_the_loss_without_which_few_clients_bounce() {
     let lab = Lab::empty();
     let cause: Value = run(&lab, "cause", &["--format", "json"]).parse().unwrap();

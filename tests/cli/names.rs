@@ -6,6 +6,7 @@ use rebound_sim::scenario::{load, parse, to_yaml};
 use serde_json::{Value, json};
 
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 const RETIRED_FIELDS: [&str; 5] = [
     "behaviour",
@@ -71,7 +72,11 @@ fn lists_are_short_and_a_name_gives_the_details() {
 fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     let lab = Lab::empty();
     for file in ["s.json", "s.yaml"] {
-        assert_eq!(lab.run(&["init", "-o", file]).code, 0);
+        assert_eq!(
+            lab.run(&["init", "-o", file, "--no-advice", "--no-variations"])
+                .code,
+            0
+        );
     }
 
     let written = |file| load(&lab.path(file)).unwrap().written;
@@ -82,16 +87,28 @@ fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     lab.write("s.yaml", &edited);
     assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 2);
     assert_eq!(lab.read("s.yaml"), edited);
-    assert_eq!(lab.run(&["init", "-o", "s.yaml", "--force"]).code, 0);
+    assert_eq!(
+        lab.run(&[
+            "init",
+            "-o",
+            "s.yaml",
+            "--force",
+            "--no-advice",
+            "--no-variations"
+        ])
+        .code,
+        0
+    );
 }
 
 #[test]
 fn the_extension_selects_the_format_of_a_scenario() {
-    for command in [
-        "init --mode cluster --no-variations --force",
+    let cases = [
+        "init --mode cluster --no-variations --no-advice --force",
         "scenarios handover-lossy",
         "shrink blocked-clients",
-    ] {
+    ];
+    for command in each_in_ci(3, cases) {
         let lab = Lab::empty();
         // A command may replace its own earlier output in either format.
         for file in ["s.json", "s.yml", "s.yml"] {
@@ -107,6 +124,7 @@ fn the_extension_selects_the_format_of_a_scenario() {
 }
 
 #[test]
+#[ignore = "large: converts and parses every built-in scenario"]
 fn every_built_in_scenario_means_the_same_in_yaml() {
     let (_, list) = Lab::empty().json(&["scenarios"]);
     for entry in list["scenarios"].as_array().unwrap() {

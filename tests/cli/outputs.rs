@@ -1,7 +1,7 @@
 //! Unwritable outputs give one clear line and exit code 2. A closed pipe is not an error.
 
 use crate::program::{CANARY, CLEAN, Lab};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, one_in};
 
 /// Returns every command that prints, in every format, with its exit code.
 fn printing() -> Vec<(String, i32)> {
@@ -64,7 +64,7 @@ fn lab() -> Lab {
 #[test]
 fn a_full_standard_output_is_one_line_and_code_2() {
     let lab = lab();
-    for (line, _) in one_in(4, printing()) {
+    for (line, _) in each_in_ci(6, one_in(4, printing())) {
         let ended = lab.shell(&format!("rebound {line} > /dev/full"));
         assert_eq!(ended.code, 2, "{line}: {}", ended.stderr);
         let said = "rebound: cannot write standard output: No space left on device";
@@ -77,7 +77,7 @@ fn a_full_standard_output_is_one_line_and_code_2() {
 #[test]
 fn a_closed_pipe_is_not_an_error() {
     let lab = lab();
-    for (line, code) in one_in(4, printing()) {
+    for (line, code) in each_in_ci(6, one_in(4, printing())) {
         // Standard output is closed from the start, or the reader exits before the first write.
         for (before, after) in [("", ">&-"), ("sleep 0.05;", "| true")] {
             let status = "status=${PIPESTATUS[0]}; exit $status";
@@ -111,8 +111,11 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
     }
     // Three cases: files can be created but not grow, the device is full, the path is not writable.
     let full = "trap '' XFSZ; ulimit -f 0;";
-    for (prefix, file) in [(full, "out.txt"), ("", "/dev/full"), ("", "/proc/out.txt")] {
-        for line in one_in(5, &written) {
+    for (prefix, file) in each_in_ci(
+        3,
+        [(full, "out.txt"), ("", "/dev/full"), ("", "/proc/out.txt")],
+    ) {
+        for line in each_in_ci(2, one_in(5, &written)) {
             let line = line.replace("FILE", file);
             let ended = lab.shell(&format!(
                 "{prefix} rebound {line} | cat; exit ${{PIPESTATUS[0]}}"
@@ -139,7 +142,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
 
 /// Writes a regression seed whose trace hash is not known yet.
 fn regression(lab: &Lab) -> String {
-    let (_, run) = lab.json(&["run", CANARY]);
+    let (_, run) = lab.json(&["run", CANARY, "--no-advice"]);
     let findings: Vec<_> = run["findings_total"]
         .as_object()
         .expect("counts")

@@ -3,6 +3,7 @@
 use std::fs;
 
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// A short run whose clients start two redirects away from the primary.
 pub const SCENARIO: &str = "\
@@ -36,7 +37,7 @@ fn assert_refused(lab: &Lab, line: &str, victim: &str, reason: &str) {
 fn an_option_that_swallows_an_input_is_refused_before_any_other_output() {
     let lab = lab();
     lab.write("a.yaml", SCENARIO);
-    for command in [
+    let cases = [
         "check --sarif other --junit",
         "check --summary",
         "check -o",
@@ -49,7 +50,8 @@ fn an_option_that_swallows_an_input_is_refused_before_any_other_output() {
         "shrink -o",
         "merge -o",
         "serve --record",
-    ] {
+    ];
+    for command in each_in_ci(3, cases) {
         assert_refused(
             &lab,
             &format!("{command} *.yaml"),
@@ -88,7 +90,7 @@ fn an_option_that_swallows_an_input_is_refused_before_any_other_output() {
 #[test]
 fn a_file_is_recognised_in_any_encoding_and_despite_mistakes() {
     let lab = lab();
-    for (name, text, kind) in [
+    let cases = [
         ("plain", SCENARIO, "a scenario"),
         (
             "unclosed",
@@ -136,7 +138,8 @@ fn a_file_is_recognised_in_any_encoding_and_despite_mistakes() {
         ),
         ("worker.py", "import valkey\n", "a program"),
         ("start", "#!/bin/sh\n", "a program"),
-    ] {
+    ];
+    for (name, text, kind) in each_in_ci(4, cases) {
         let marked = format!("\u{feff}{text}");
         let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.into(), marked.into_bytes(), utf16] {
@@ -195,7 +198,7 @@ fn an_earlier_output_is_kept_from_the_command_that_reads_it() {
 #[test]
 fn every_output_replaces_an_empty_file_and_then_itself() {
     let lab = lab();
-    for line in [
+    let cases = [
         "run s -o",
         "run s -q -o",
         "run s --json -o",
@@ -224,7 +227,8 @@ fn every_output_replaces_an_empty_file_and_then_itself() {
         "behaviours -o",
         "completions bash -o",
         "completions zsh -o",
-    ] {
+    ];
+    for line in each_in_ci(7, cases) {
         lab.write("out", "");
         for _ in 0..2 {
             let ended = lab.shell(&format!("rebound {line} out"));
@@ -252,8 +256,7 @@ fn devices_pipes_and_the_step_summary_are_written() {
 #[test]
 fn a_scenario_in_an_output_folder_gives_way_only_to_its_next_version() {
     let lab = lab();
-    let line =
-        "explore clean-failover --version 8.0.0-rc1 --clients 1 --commands 1 --losses 1 -o found";
+    let line = "explore clean-failover --version 8.0.0-rc1 --clients 1 --commands 1 -o found";
     for _ in 0..2 {
         let ended = lab.shell(&format!("rebound {line}"));
         assert_eq!(ended.code, 1, "{}", ended.stderr);

@@ -40,6 +40,7 @@ pub fn replayed(lab: &Lab, command: &str) -> Value {
 }
 
 #[test]
+#[ignore = "large: runs every drill of a Sentinel deployment"]
 fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() {
     let lab = Lab::empty();
     // No command can read this input again.
@@ -71,6 +72,7 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
 }
 
 #[test]
+#[ignore = "large: runs a drill of three seeds, resumes it twice and replays its worst seed"]
 fn a_resumed_drill_replays_its_worst_seed() {
     let lab = Lab::empty();
     let init = format!(
@@ -117,6 +119,7 @@ fn the_folder_of_scenarios_never_stops_a_drill() {
 }
 
 #[test]
+#[ignore = "large: benchmarks two versions over 20 seeds of each failover"]
 fn the_benchmark_replays_a_difference_on_both_builds() {
     let lab = Lab::empty();
     let ended = lab.shell("rebound compare --versions 9.1,8.0.1 --failover standalone/planned,frozen-primary --seeds 20 --summary s.md --html p.html");

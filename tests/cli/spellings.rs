@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 use crate::validators;
 
 /// A name with the special characters of every output format.
@@ -38,7 +39,7 @@ fn lab() -> Lab {
 }
 
 fn trace_hash(lab: &Lab, command: &str) -> Value {
-    let ended = lab.shell(&format!("{command} --format json"));
+    let ended = lab.shell(&format!("{command} --format json --no-advice"));
     let report: Result<Value, _> = serde_json::from_str(&ended.stdout);
     report.unwrap_or_else(|_| panic!("{}", ended.stderr))["trace_hash"].take()
 }
@@ -85,7 +86,7 @@ fn shards_and_their_commands_keep_the_overrides() {
 #[test]
 fn a_setting_that_the_model_lacks_needs_real_servers() {
     let lab = lab();
-    for command in [
+    let cases = [
         "run own/s",
         "sweep own/s --seeds 1",
         "compare own/s --seeds 1",
@@ -94,7 +95,8 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
         "report own/s",
         "report own",
         "check --scenarios own",
-    ] {
+    ];
+    for command in each_in_ci(3, cases) {
         let ended = lab.shell(&format!("rebound {command} --set repl-timout=5"));
         let expected = "(nearest: \"repl-timeout\"); with --server";
         assert!(
@@ -240,7 +242,7 @@ fn common_words_give_the_same_run_and_a_long_fault_extends_the_phases() {
 #[test]
 fn commands_share_their_output_options_and_need_no_seeds() {
     let lab = lab();
-    for command in ["run", "sweep", "compare", "check"] {
+    for command in each_in_ci(2, ["run", "sweep", "compare", "check"]) {
         let ended = lab.shell(&format!(
             "rebound {command} own/s --json -o out --html {command}.html"
         ));

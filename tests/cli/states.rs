@@ -72,7 +72,7 @@ fn nodes_and_clients_can_be_chosen() {
 
 #[test]
 fn the_state_is_one_object_that_matches_its_schema() {
-    let lab = Lab::with_originals();
+    let lab = Lab::new();
     let (code, state) = lab.json(&with(&["--until", "1.5s"]));
     assert_valid(&lab, "state", &state);
     assert_eq!(
@@ -80,7 +80,7 @@ fn the_state_is_one_object_that_matches_its_schema() {
         (1, &Value::from("rebound.state/1"))
     );
     assert!(state["at_ns"].as_u64() < Some(1_500_000_000));
-    assert_eq!(state["nodes"][0]["postponed"], 22);
+    assert_eq!(state["nodes"][0]["postponed"], 17);
     assert_eq!(state["clients"].as_array().map(Vec::len), Some(35));
     let (_, again) = lab.json(&with(&["--until", "1.5s"]));
     assert_eq!(state, again);
@@ -100,7 +100,15 @@ fn the_state_honours_the_behaviour_and_the_schedule() {
         "{}",
         cured.stdout
     );
-    let recorded = lab.run(&["run", SLOW, "--seed", "1", "--record", "s.json"]);
+    let recorded = lab.run(&[
+        "run",
+        SLOW,
+        "--seed",
+        "1",
+        "--record",
+        "s.json",
+        "--no-advice",
+    ]);
     assert_eq!(recorded.code, 1);
     let (_, followed) = lab.json(&with(&["--schedule", "s.json", "--until", "1.5s"]));
     let (_, own) = lab.json(&with(&["--until", "1.5s"]));

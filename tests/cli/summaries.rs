@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 #[test]
 fn a_finding_that_lasted_is_dated_by_its_start() {
@@ -18,7 +19,7 @@ fn a_finding_that_lasted_is_dated_by_its_start() {
 
 #[test]
 fn a_shard_is_not_said_to_lose_the_primary_of_another() {
-    let (_, report) = Lab::empty().json(&["run", "cluster-refused-after-restart"]);
+    let (_, report) = Lab::empty().json(&["run", "cluster-refused-after-restart", "--no-advice"]);
     let mut findings = report["findings"]
         .as_array()
         .unwrap()
@@ -83,19 +84,22 @@ fn the_steps_of_a_finding_are_those_of_its_own_shard() {
 
 #[test]
 fn a_heading_covers_the_longest_outage_that_its_finding_names() {
-    let text = Lab::empty().run(&["run", "cluster-forgotten-alive"]).stdout;
+    let text = Lab::empty()
+        .run(&["run", "cluster-forgotten-alive", "--no-advice"])
+        .stdout;
     assert!(text.contains("no-primary from 1.00s for 10.1s"), "{text}");
     assert!(text.contains("no commands for up to 10.1s"), "{text}");
 }
 
 #[test]
 fn only_a_client_that_kept_trying_has_never_recovered() {
-    for (scenario, kept_trying) in [
+    let cases = [
         ("cluster-blocked-clients", false),
-        ("target-crash-in-progress", true),
         ("name-moves", true),
-    ] {
-        let (_, report) = Lab::empty().json(&["run", scenario]);
+        ("target-crash-in-progress", true),
+    ];
+    for (scenario, kept_trying) in each_in_ci(2, cases) {
+        let (_, report) = Lab::empty().json(&["run", scenario, "--no-advice"]);
         let text = Lab::empty().run(&["run", scenario]).stdout;
         assert_eq!(text.contains("never recovered"), kept_trying, "{text}");
         assert_eq!(report.to_string().contains("not_retried"), !kept_trying);

@@ -187,6 +187,7 @@ fn place(text: &str) -> (u64, u64) {
 }
 
 #[test]
+#[ignore = "large: a session of some 30 steps through the full-size slow hand-over"]
 fn stepping_breakpoints_and_quitting_work() {
     let lab = Lab::with_originals();
     let mut session = Session::start(&lab.path(""), &SEED, (80, 24));

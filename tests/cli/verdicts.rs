@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::{Value, json};
 
 use crate::program::{Ended, Lab, SLOW};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, few_or_more, one_in};
 
 const FILE: &str = "case.json";
 
@@ -71,12 +71,12 @@ fn run(scenario: &Value) -> Ended {
 }
 
 fn report(scenario: &Value) -> Value {
-    lab_with(scenario).json(&["run", FILE]).1
+    lab_with(scenario).json(&["run", FILE, "--no-advice"]).1
 }
 
 fn sweep(scenario: &Value, seeds: &str) -> Value {
     lab_with(scenario)
-        .json(&["sweep", FILE, "--seeds", seeds])
+        .json(&["sweep", FILE, "--seeds", seeds, "--no-advice"])
         .1
 }
 
@@ -167,7 +167,7 @@ fn a_step_without_effect_never_leaves_a_run_clean() {
         (sentinel(json!([crash("1s", "sentinel/0"), command("2s", "sentinel/0", "SENTINEL RESET *")])), "no-effect", "sentinel/0 was not running"),
         (cluster(json!({"timeline": [command("1s", "a", "CLUSTER FAILOVER")]})), "rejected", "to a replica"),
     ];
-    for (mut scenario, outcome, reason) in cases {
+    for (mut scenario, outcome, reason) in each_in_ci(3, cases) {
         let found = report(&scenario);
         let last = found["steps"].as_array().expect("steps").len() - 1;
         let step = &found["steps"][last];
@@ -280,7 +280,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
     unverified["clients"][0]["policy"] = json!("glide-cluster");
     let mut lettuce = case("lettuce-ignores-sentinel");
     lettuce["clients"][0]["count"] = json!(2);
-    for (scenario, parts) in [
+    let cases = [
         (
             lettuce,
             ["never asks the Sentinels", "\"lettuce-sentinel\""],
@@ -295,8 +295,10 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
             ["7.2.4 is simulated as 7.2.7", "rebound versions"],
         ),
         (unverified, ["nobody looked up", "dial_attempts"]),
-    ] {
-        assert_says(&run(&scenario).stdout, usize::MAX, &parts);
+    ];
+    for (scenario, parts) in each_in_ci(2, cases) {
+        let ended = lab_with(&scenario).run(&["run", FILE, "--no-advice"]);
+        assert_says(&ended.stdout, usize::MAX, &parts);
     }
     let lab = lab_with(&case("no-version"));
     for arguments in [
@@ -315,7 +317,7 @@ fn surprising_combinations_get_a_warning_that_names_the_fix() {
         assert_says(&text, usize::MAX, &["8.0.7 is simulated as 8.0.9"]);
         assert!(!text.contains("names no version"), "{text}");
     }
-    for version in ["8.1.3", "7.2", "8.0.0-rc1", "merged"] {
+    for version in each_in_ci(2, ["8.1.3", "7.2", "8.0.0-rc1", "merged"]) {
         let text = lab.run(&["run", FILE, "--version", version]).stdout;
         assert!(!text.contains("warning"), "{text}");
     }
@@ -335,7 +337,9 @@ fn a_replaced_cluster_primary_that_restarts_is_no_second_primary() {
 #[test]
 fn clients_get_noreplicas_only_if_replicas_are_missing() {
     let scenario = case("noreplicas-at-start");
-    assert_eq!(sweep(&scenario, "0..20")["verdicts"]["clean"], 20);
+    let seeds = few_or_more(3, 20);
+    let swept = sweep(&scenario, &format!("0..{seeds}"));
+    assert_eq!(swept["verdicts"]["clean"], seeds);
     for changes in [
         json!({"config": {"min-replicas-to-write": 2}}),
         json!({"config": {"min-replicas-to-write": 1, "requirepass": true}}),
@@ -378,7 +382,8 @@ fn a_comparison_separates_the_worst_seed_from_all_runs() {
     let (_, compared) = lab.json(&[&["compare"], &arguments[..]].concat());
     let bounce = &compared["scenarios"][0]["behaviours"][0]["findings"]["bounce"];
     let seed = bounce["worst_seed"].as_str().expect("a seed");
-    let in_seed = &lab.json(&["run", SLOW, "--seed", seed]).1["findings_total"]["bounce"];
+    let in_seed =
+        &lab.json(&["run", SLOW, "--seed", seed, "--no-advice"]).1["findings_total"]["bounce"];
     assert_eq!(&bounce["worst_seed_findings"], in_seed);
     assert_ne!(&bounce["findings"], in_seed);
     lab.write("compared.json", &compared.to_string());
@@ -450,7 +455,7 @@ fn a_node_name_is_quoted_in_text_and_is_code_on_the_page() {
     let lab = Lab::empty();
     let crash = json!({"at": "1s", "do": {"crash": {"node": "a"}}});
     lab.write(FILE, &pair(json!({"timeline": [crash]})).to_string());
-    let text = lab.run(&["run", FILE]).stdout;
+    let text = lab.run(&["run", FILE, "--no-advice"]).stdout;
     assert_says(&text, usize::MAX, &["`a` was down"]);
     lab.run(&["report", FILE, "--seed", "1", "--out", "run.html"]);
     let page = lab.read("run.html");
@@ -459,6 +464,7 @@ fn a_node_name_is_quoted_in_text_and_is_code_on_the_page() {
 }
 
 #[test]
+#[ignore = "large: runs, compares and sweeps full-size scenarios, with the search for their fixes"]
 fn the_answer_comes_first_and_fits_a_screen() {
     let lab = Lab::with_originals();
     let text = lab.run(&["run", SLOW]).stdout;

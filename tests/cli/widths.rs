@@ -7,7 +7,7 @@ use std::path::Path;
 use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, few_or_more, one_in};
 
 /// Returns the output of a command on a terminal with `columns` columns.
 fn printed(lab: &Lab, columns: u16, line: &str) -> String {
@@ -42,7 +42,7 @@ const COLUMNS: [u16; 4] = [60, 80, 120, 200];
 #[test]
 fn no_line_is_longer_than_the_terminal() {
     let lab = Lab::new();
-    for line in [
+    let cases = [
         &format!("run {SLOW}")[..],
         &format!("sweep {CANARY} --seeds 0..2"),
         &format!("compare {CLEAN} --seeds 0..1"),
@@ -53,8 +53,9 @@ fn no_line_is_longer_than_the_terminal() {
         "versions --verbose",
         "libraries",
         "scenarios",
-    ] {
-        for columns in one_in(2, COLUMNS) {
+    ];
+    for line in each_in_ci(2, cases) {
+        for columns in each_in_ci(2, one_in(2, COLUMNS)) {
             let text = printed(&lab, columns, line);
             // Commands are not wrapped, so that they can be copied.
             let own = text
@@ -73,21 +74,32 @@ fn outputs_at_each_width_are_as_expected() {
     let lab = Lab::with_originals();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/widths");
     let behaviours = "--versions 8.0.0-rc1,state-check,merged,8.0.1";
-    for (name, line) in [
-        ("run", format!("run {SLOW}")),
+    let commands = [
         (
             "compare",
             format!("compare {SLOW} --seeds 0..1 {behaviours}"),
         ),
-    ] {
-        for columns in COLUMNS {
-            let file = folder.join(format!("{name}-{columns}.txt"));
-            let text = printed(&lab, columns, &line);
-            if std::env::var_os("REBOUND_UPDATE").is_some() {
-                std::fs::write(&file, &text).expect("a file");
-            }
-            let expected = std::fs::read_to_string(&file).expect("an expected output");
-            assert_eq!(text, expected, "{}", file.display());
+        ("run", format!("run {SLOW}")),
+    ];
+    let cases = commands
+        .iter()
+        .flat_map(|command| COLUMNS.map(|columns| (command, columns)));
+
+    // An update must rewrite every file.
+    let is_update = std::env::var_os("REBOUND_UPDATE").is_some();
+    let count = if is_update {
+        usize::MAX
+    } else {
+        few_or_more(1, usize::MAX)
+    };
+
+    for ((name, line), columns) in cases.take(count) {
+        let file = folder.join(format!("{name}-{columns}.txt"));
+        let text = printed(&lab, columns, line);
+        if is_update {
+            std::fs::write(&file, &text).expect("a file");
         }
+        let expected = std::fs::read_to_string(&file).expect("an expected output");
+        assert_eq!(text, expected, "{}", file.display());
     }
 }

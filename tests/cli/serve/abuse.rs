@@ -54,6 +54,7 @@ fn a_client_that_never_reads_is_dropped() {
 }
 
 #[test]
+#[ignore = "large: opens 10,000 connections"]
 fn ten_thousand_connections_are_rejected_above_the_limit() {
     let lab = lab(json!({}));
     let serving = Serving::start(&lab, &["--max-connections", "50"]);

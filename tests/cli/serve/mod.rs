@@ -50,6 +50,7 @@ fn a_real_client_is_checked_like_a_simulated_one() {
 }
 
 #[test]
+#[ignore = "large: records a session, then runs 14 commands on it"]
 fn a_recorded_session_replays_only_as_recorded() {
     let (lab, report) = bounced(&["--record", "r.json", "--seed", "7"]);
     std::fs::remove_file(lab.path("s.json")).expect("the scenario");

@@ -1,11 +1,16 @@
 //! Snapshots of the text and the JSON of each command, and of the explanations of public reports.
 //!
-//! `INSTA_UPDATE=always cargo test --workspace --test cli snapshots::` rewrites them.
+//! This command rewrites them:
+//!
+//! ```text
+//! INSTA_UPDATE=always REBOUND_MORE_CASES=1 cargo test --workspace --test cli snapshots:: -- --include-ignored
+//! ```
 
 use serde_json::Value;
 
 use crate::explanations::input;
 use crate::program::Lab;
+use crate::sampling::each_in_ci;
 
 /// One client, which bounces during a slow hand-over.
 const SMALL: &str = r#"{"name": "small", "network": {"latency": "10ms"},
@@ -83,8 +88,8 @@ fn assert_command(name: &str, line: &str) {
 }
 
 macro_rules! commands {
-    ($($name:ident: $line:literal,)*) => {
-        $(#[test] fn $name() { assert_command(stringify!($name), $line); })*
+    ($($(#[$attribute:meta])* $name:ident: $line:literal,)*) => {
+        $(#[test] $(#[$attribute])* fn $name() { assert_command(stringify!($name), $line); })*
     };
 }
 
@@ -102,6 +107,7 @@ commands! {
     merge: "rebound sweep s/small.json --seeds 0..2 --shard 1/1 --resume part > log; rebound merge part",
     check_history: "rebound run s/small.json --history h.edn > log; rebound check-history h.edn",
     init: "echo 'sentinel monitor db 10.0.0.1 6379 2' | rebound init - --out drill.json",
+    #[ignore = "large: three drills and the search for their remedies, in two formats"]
     drills: "rebound drill --mode sentinel --set down-after-milliseconds=5000 --drill planned-failover,primary-crash,quick-restart --seeds 1",
 }
 
@@ -114,7 +120,7 @@ pub fn assert_explanation(name: &str, output: &str) {
 
 #[test]
 fn explanations() {
-    for name in [
+    let cases = [
         "ask-moved-loop-after-failover",
         "forget-after-fail",
         "forget-before-election",
@@ -129,7 +135,8 @@ fn explanations() {
         "stale-replica-returns",
         "stale-slot-map",
         "worker-without-timeout",
-    ] {
+    ];
+    for name in each_in_ci(7, cases) {
         // The command of a fix names the file, whose path depends on the checkout.
         let lab = Lab::empty();
         lab.write("s.json", &std::fs::read_to_string(input(name)).unwrap());
