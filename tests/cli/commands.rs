@@ -4,8 +4,8 @@ use rebound_sim::client::PRESETS;
 use rebound_sim::valkey::{BEHAVIOURS, Remedy};
 use serde_json::Value;
 
-use crate::program::{CANARY, CLEAN, Lab, SLOW};
-use crate::sampling::{each_in_ci, few_or_more};
+use crate::program::{CANARY, CLEAN, Lab, SLOW, with_advice_in_ci};
+use crate::sampling::each_in_ci;
 
 /// Returns a validator for `rebound schema SUBJECT`.
 pub fn validator(lab: &Lab, subject: &str) -> jsonschema::Validator {
@@ -22,13 +22,6 @@ pub fn assert_valid(lab: &Lab, subject: &str, value: &Value) {
         .map(|error| error.to_string())
         .collect();
     assert!(errors.is_empty(), "{subject}: {errors:?}");
-}
-
-/// Returns `arguments` for a test that covers the fix only as a part of the whole report. The
-/// search for it costs several times as much as the run, so it is left to CI.
-pub fn with_advice_in_ci<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
-    let options: &[&str] = few_or_more(&["--no-advice"], &[]);
-    [arguments, options].concat()
 }
 
 #[test]

@@ -17,7 +17,14 @@ pub fn primary_crash(changes: &Value) -> String {
         "phases": {"faults_until": "5s", "load_until": "12s"},
     });
     merge(&mut scenario, changes);
-    scenario.to_string()
+    without_null_sections(scenario).to_string()
+}
+
+/// Removes the sections that a test has turned off with `null`, which would get a warning.
+pub fn without_null_sections(mut scenario: Value) -> Value {
+    let sections = scenario.as_object_mut().expect("an object");
+    sections.retain(|_, section| !section.is_null());
+    scenario
 }
 
 fn merge(target: &mut Value, changes: &Value) {

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::commands::{assert_valid, with_advice_in_ci};
-use crate::program::Lab;
+use crate::commands::assert_valid;
+use crate::program::{Lab, with_advice_in_ci};
 use crate::sampling::each_in_ci;
 
 /// Returns the path of a scenario in the folder of this module.

@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::commands::assert_valid;
-use crate::program::{CANARY, Lab};
+use crate::program::{CANARY, Lab, advice_in_ci};
 use crate::sampling::{each_in_ci, one_in};
-use crate::sweeps::advice_in_ci;
 
 /// Returns a folder with the small histories that are stored beside this file.
 fn lab() -> Lab {

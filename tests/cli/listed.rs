@@ -1,7 +1,6 @@
 //! `rebound report` of a folder of pages, and `--open`.
 
 use crate::program::{CLEAN, Lab, SLOW};
-use crate::sweeps::light_lab;
 
 /// Creates a page of each kind.
 fn pages(lab: &Lab) {
@@ -18,7 +17,7 @@ fn pages(lab: &Lab) {
 
 #[test]
 fn pages_are_indexed_by_their_content_in_any_folder() {
-    let lab = light_lab();
+    let lab = Lab::light();
     pages(&lab);
     lab.write("reports/out/notes.html", "<title>Somebody else's</title>");
     lab.write(
@@ -54,7 +53,7 @@ fn pages_are_indexed_by_their_content_in_any_folder() {
 
 #[test]
 fn a_folder_without_pages_is_reported() {
-    let lab = light_lab();
+    let lab = Lab::light();
     lab.write("own/index.html", "<title>Mine</title>");
     let drawn = lab.run(&["report", CLEAN, "--out", "own/page.html"]);
     assert_eq!(drawn.code, 0, "{}", drawn.stderr);
@@ -96,7 +95,7 @@ fn a_page_is_opened() {
     use crate::program::wait_until;
     use std::os::unix::fs::PermissionsExt;
 
-    let lab = light_lab();
+    let lab = Lab::light();
     let seen = lab.path("seen");
     let browser = format!("#!/bin/sh\nprintf %s \"$1\" > '{}'\n", seen.display());
     lab.write("browser", &browser);

@@ -2,12 +2,11 @@
 
 use crate::program::{CLEAN, Lab};
 use crate::sampling::each_in_ci;
-use crate::sweeps::light_lab;
 
 /// A library scenario needs neither its folder nor its extension, and `run` needs no seed.
 #[test]
 fn a_bare_name_selects_a_library_scenario() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let whole = lab.run(&["run", CLEAN, "--seed", "1"]);
     for name in ["clean-failover", "clean-failover.json"] {
         let ended = lab.run(&["run", name]);

@@ -5,7 +5,6 @@ use serde_json::{Value, json};
 use crate::commands::assert_valid;
 use crate::inputs::assert_refused;
 use crate::program::{CLEAN, Lab, SLOW};
-use crate::sweeps::light_lab;
 
 /// One defect for each outcome.
 const FOUR: &[&str] = &[
@@ -17,7 +16,7 @@ const FOUR: &[&str] = &[
 
 #[test]
 fn the_defects_that_a_scenario_detects_are_listed() {
-    let lab = light_lab();
+    let lab = Lab::light();
     // The latency bounds the redirect storm that a replica causes if it is never promoted.
     let mut scenario: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     scenario["network"] = json!({"latency": "10ms"});
@@ -56,7 +55,7 @@ fn the_defects_that_a_scenario_detects_are_listed() {
 
 #[test]
 fn the_results_of_several_scenarios_are_combined() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let both = ["mutate", CLEAN, SLOW, "--version", "8.0.1"];
     let ended = lab.run(&[&both, FOUR].concat());
     assert_eq!((ended.code, ended.stderr.as_str()), (0, ""));
@@ -73,7 +72,7 @@ fn the_results_of_several_scenarios_are_combined() {
 /// A scenario detects no defect if it has no expectations, or if they allow any result.
 #[test]
 fn a_scenario_that_cannot_fail_says_so() {
-    let lab = light_lab();
+    let lab = Lab::light();
     lab.write("idle.json", r#"{"name": "idle", "nodes": [{"name": "a"}]}"#);
     let mut lenient: Value = serde_json::from_str(&lab.read(CLEAN)).expect("JSON");
     let anything = json!({"share": {"least_per_mille": 0, "most_per_mille": 1000}});
@@ -94,7 +93,7 @@ fn a_scenario_that_cannot_fail_says_so() {
 
 #[test]
 fn an_expectation_that_fails_without_any_defect_is_reported_first() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let mut wrong: Value = serde_json::from_str(&lab.read(SLOW)).expect("JSON");
     wrong["expect"] = json!([{"verdict": "clean"}]);
     lab.write("wrong.json", &wrong.to_string());

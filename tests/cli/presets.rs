@@ -3,7 +3,6 @@
 use serde_json::{Value, json};
 
 use crate::program::Lab;
-use crate::sweeps::light_lab;
 
 /// The load lasts for 70 s after the fault, so an outage this long has not ended.
 const STUCK: f64 = 69.0;
@@ -136,7 +135,7 @@ fn jedis_dials_a_cached_address_and_keeps_a_demoted_primary() {
 
 #[test]
 fn a_preset_that_was_never_compared_says_so() {
-    let lab = light_lab();
+    let lab = Lab::light();
     for (preset, is_marked) in [("valkey-swift", true), ("jedis", false), ("warm", false)] {
         let listed = lab.run(&["libraries", preset]).stdout;
         assert_eq!(listed.contains("Never compared"), is_marked, "{listed}");

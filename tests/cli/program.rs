@@ -9,6 +9,8 @@ use assert_cmd::Command;
 use flate2::read::GzDecoder;
 use serde_json::Value;
 
+use crate::sampling::few_or_more;
+
 /// A scenario without findings.
 pub const CLEAN: &str = "scenarios/clean-failover.json";
 /// A scenario in which clients bounce.
@@ -31,6 +33,17 @@ pub fn binary() -> &'static str {
     static CHOSEN: LazyLock<Option<String>> =
         LazyLock::new(|| std::env::var("REBOUND_PROGRAM").ok());
     CHOSEN.as_deref().unwrap_or(env!("CARGO_BIN_EXE_rebound"))
+}
+
+/// Returns the options for a test that covers the fix only as a part of the whole report. The search
+/// for it costs several times as much as the run, so it is left to CI.
+pub fn advice_in_ci() -> &'static [&'static str] {
+    few_or_more(&["--no-advice"], &[])
+}
+
+/// Returns `arguments`, followed by [`advice_in_ci`].
+pub fn with_advice_in_ci<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
+    [arguments, advice_in_ci()].concat()
 }
 
 /// Returns the text of a short recording that agrees with the model.
@@ -72,6 +85,18 @@ impl Lab {
             assert!(is_lightened(&text), "the layout of {name} has changed");
             lab.write(name, &text);
         }
+        lab
+    }
+
+    /// Like [`Lab::new`], with only two slow clients in [`CLEAN`].
+    pub fn light() -> Lab {
+        let lab = Lab::new();
+        let original = lab.read(CLEAN);
+        let slow =
+            r#""count": 2, "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}},"#;
+        let text = original.replace(r#""count": 20,"#, slow);
+        assert_ne!(text, original, "the layout of {CLEAN} has changed");
+        lab.write(CLEAN, &text);
         lab
     }
 

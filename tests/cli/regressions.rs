@@ -6,12 +6,11 @@ use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
 use crate::program::{CANARY, Lab};
-use crate::sweeps::light_lab;
 
 #[test]
 #[ignore = "large: checks every expectation of three scenarios five times"]
 fn every_expectation_is_one_item() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let arguments = ["check", "--seeds-per-scenario", "2"];
     let (code, report) = lab.json(&arguments);
     assert_valid(&lab, "check", &report);

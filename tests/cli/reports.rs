@@ -4,9 +4,8 @@ use serde_json::Value;
 
 use crate::commands::assert_valid;
 use crate::overwriting::SCENARIO;
-use crate::program::{CANARY, CLEAN, Lab, SLOW};
+use crate::program::{CANARY, CLEAN, Lab, SLOW, advice_in_ci};
 use crate::sampling::each_in_ci;
-use crate::sweeps::{advice_in_ci, light_lab};
 
 /// Writes a command's JSON to a file and returns it.
 fn written(lab: &Lab, name: &str, arguments: &[&str]) -> Value {
@@ -68,7 +67,7 @@ fn every_kind_of_report_has_a_page_at_its_default_path() {
 
 #[test]
 fn its_own_runs_match_those_of_the_other_commands() {
-    let lab = light_lab();
+    let lab = Lab::light();
     lab.write("s.yaml", SCENARIO);
     written(
         &lab,
@@ -228,7 +227,7 @@ fn names_in_a_report_cannot_become_markup_or_lead_elsewhere() {
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
 fn bad_input_is_named() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let (_, sweep) = lab.json(&["sweep", CLEAN, "--seeds", "0..2"]);
     let text = sweep.to_string();
     lab.write("sweep.json", &text);
@@ -362,7 +361,7 @@ fn a_sweep_with_detail_is_the_same_for_any_number_of_threads_and_resumes() {
 
 #[test]
 fn a_folder_of_scenarios_is_checked() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let ended = lab.run(&["report", "scenarios", "--seeds", "0..2", "--quiet"]);
     assert_eq!(
         (ended.code, &*ended.stdout),
@@ -401,7 +400,7 @@ fn a_folder_of_scenarios_is_checked() {
 
 #[test]
 fn a_regression_says_why_it_is_kept() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let regression = serde_json::json!({
         "scenario": "clean-failover.json", "behaviour": "8.0.1", "seed": "1", "verdict": "flagged",
         "findings": ["bounce"], "trace_hash": "", "note": "it bounced <once>"

@@ -2,7 +2,6 @@
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
 use crate::sampling::few_or_more;
-use crate::sweeps::light_lab;
 
 /// Runs all shards of a command and returns their files, sorted by name.
 fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
@@ -19,7 +18,7 @@ fn shards(lab: &Lab, command: &[&str], of: usize) -> Vec<String> {
 /// Asserts that the merged shards equal one run of all seeds byte for byte, in output and
 /// checkpoint.
 fn merges_to_the_whole(command: &[&str]) {
-    let lab = light_lab();
+    let lab = Lab::light();
     let whole = lab.run(&[command, &["--format", "json", "--resume", "whole"]].concat());
     let files = shards(&lab, command, 4);
     // The order of the files does not matter.
@@ -47,7 +46,7 @@ fn merged_sweeps_with_findings_and_detail_equal_one_sweep() {
 
 #[test]
 fn a_folder_of_shards_is_merged_without_the_earlier_output() {
-    let lab = light_lab();
+    let lab = Lab::light();
     lab.write("parts/log", "not a shard");
     let merge = ["merge", "parts", "--out", "parts/all.json"];
     let ended = lab.run(&merge);
@@ -77,7 +76,7 @@ fn merged_comparisons_equal_one_comparison() {
 
 #[test]
 fn mismatched_shards_are_named() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let files = shards(&lab, &["sweep", CLEAN, "--seeds", "0..9"], 3);
     let [one, two, three] = &files[..] else {
         panic!("three shards")
@@ -184,7 +183,7 @@ fn a_stopped_shard_must_be_resumed_before_it_is_merged() {
 
 #[test]
 fn job_array_variables_select_the_shard() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let sweep = |set: &[(&str, &str)], of: &str| {
         let arguments = [
             "sweep", CLEAN, "--seeds", "0..9", "--resume", "part", "--shard", of,

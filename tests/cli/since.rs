@@ -4,7 +4,6 @@
 use std::sync::LazyLock;
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW};
-use crate::sweeps::light_lab;
 
 /// Returns a folder with the reports of three nightly runs: a bug, its fix, and the bug again.
 fn nights() -> Lab {
@@ -137,7 +136,7 @@ fn a_page_shows_new_findings() {
 #[test]
 #[ignore = "large: runs three seeds under every version, remedy and changed rule"]
 fn the_rule_that_fixes_issue_821_is_named() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let (code, report) = lab.json(&["bisect", SLOW, "--seeds", "0..3"]);
     assert_eq!(code, 1);
     assert_eq!(report["same"]["cause"], "hand-over");
@@ -188,7 +187,7 @@ fn bisect_names_the_remedy_that_it_added() {
 /// `git bisect run` skips a revision on exit code 125, and treats other failures as bad.
 #[test]
 fn git_bisect_skips_inconclusive_revisions() {
-    let lab = light_lab();
+    let lab = Lab::light();
     for (arguments, plain, code) in [
         (&["run", CLEAN][..], 0, 0),
         (&["run", SLOW, "--no-advice"], 1, 1),

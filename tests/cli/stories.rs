@@ -3,8 +3,7 @@
 use serde_json::Value;
 
 use crate::formats::{kept, place, places, sweep};
-use crate::program::{CANARY, CLEAN, Lab, SLOW};
-use crate::sweeps::advice_in_ci;
+use crate::program::{CANARY, CLEAN, Lab, SLOW, advice_in_ci};
 use crate::validators::sarif;
 
 /// Returns the 1-based number of the line of `file` that contains `words`.

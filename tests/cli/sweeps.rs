@@ -10,25 +10,8 @@ use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 
 use crate::commands::assert_valid;
-use crate::program::{CANARY, CLEAN, Lab, SLOW, wait_until};
+use crate::program::{CANARY, CLEAN, Lab, SLOW, advice_in_ci, wait_until};
 use crate::sampling::few_or_more;
-
-/// Returns the folder of [`Lab::new`], in which [`CLEAN`] has two slow clients.
-pub fn light_lab() -> Lab {
-    let lab = Lab::new();
-    let original = lab.read(CLEAN);
-    let slow = r#""count": 2, "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}},"#;
-
-    let text = original.replace(r#""count": 20,"#, slow);
-    assert_ne!(text, original, "the layout of {CLEAN} has changed");
-    lab.write(CLEAN, &text);
-    lab
-}
-
-/// Returns the options that leave the search for a fix to CI, for tests that check a whole report.
-pub fn advice_in_ci() -> &'static [&'static str] {
-    few_or_more(&["--no-advice"], &[])
-}
 
 fn sweep(lab: &Lab, scenario: &str, seeds: &str, more: &[&str]) -> (i32, Value) {
     let arguments = [&["sweep", scenario, "--seeds", seeds], advice_in_ci(), more].concat();
@@ -87,7 +70,7 @@ fn a_sweep_is_valid_and_its_seeds_are_in_order() {
 
 #[test]
 fn a_clean_sweep_is_clean() {
-    let lab = light_lab();
+    let lab = Lab::light();
     let (code, report) = lab.json(&["sweep", CLEAN, "--seeds", "0..12"]);
     assert_eq!((code, &report["verdicts"]["clean"]), (0, &12.into()));
     assert_valid(&lab, "sweep", &report);
@@ -119,7 +102,7 @@ fn a_sweep_agrees_with_its_runs() {
 /// A reused world gives the same trace as a fresh one, in any order of seeds.
 #[test]
 fn seeds_give_the_same_traces_in_any_order() {
-    let lab = light_lab();
+    let lab = Lab::light();
     for (file, behaviour, seeds) in [
         (CLEAN, "8.0.1", 0..6),
         (CANARY, "8.0.0-rc1", 0..4),

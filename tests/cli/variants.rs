@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::commands::assert_valid;
+use crate::deployments::without_null_sections;
 use crate::program::{CLEAN, Lab};
 
 const FILE: &str = "drill.json";
@@ -134,7 +135,7 @@ fn suggested_changes(fields: Value, seeds: &str) -> Vec<Value> {
         scenario[name] = value.clone();
     }
     let lab = Lab::empty();
-    lab.write(FILE, &scenario.to_string());
+    lab.write(FILE, &without_null_sections(scenario).to_string());
 
     let (_, mut report) = lab.json(&["compare", FILE, "--suggest", "--seeds", seeds]);
     assert_valid(&lab, "compare", &report);

@@ -72,7 +72,7 @@ impl RunbookCase {
         RunbookCase {
             change,
             harm,
-            scenario: merged(pair, &fields),
+            scenario: crate::deployments::without_null_sections(merged(pair, &fields)),
             spares: json!({}),
             platform: None,
         }
