@@ -342,3 +342,22 @@ slow_tests() { # FOLDER
     find "$1" -name '*.rs' -exec sed -n \
         '/#\[ignore = "slow:/,/^ *fn /s/^ *fn \([a-z0-9_]*\).*/\1/p' {} +
 }
+
+# Runs the tests that are marked `#[ignore = "large: …"]`. The test harness cannot select by reason, so
+# their names come from the output of the run that has ignored them.
+run_large_tests() { # OUTPUT
+    local names passed
+    mapfile -t names < <(sed -n 's/^test \([^ ]*\) \.\.\. ignored, large:.*/\1/p' "$1")
+    if [ "${#names[@]}" -eq 0 ]; then
+        echo "!! the output of the tests names no large test"
+        return 1
+    fi
+
+    cargo test --workspace --tests --no-fail-fast -- --ignored --exact "${names[@]}" |
+        tee "$scratch/large" || return
+    passed=$(awk '/^test result: / { sum += $4 } END { print sum + 0 }' "$scratch/large")
+    if [ "$passed" -lt "${#names[@]}" ]; then
+        echo "!! only $passed of ${#names[@]} large tests ran"
+        return 1
+    fi
+}

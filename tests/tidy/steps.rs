@@ -371,3 +371,39 @@ fn each_step_of_the_full_checks_is_in_one_job_of_the_workflow() {
     listed.sort_unstable();
     assert_eq!(listed, defined);
 }
+
+/// A Cargo that prints its arguments, reports `$PASSED` tests, and exits with `$CODE`.
+const LARGE_SCRIPT: &str = r#"
+    set -euo pipefail
+    . .ci/steps.sh
+    cargo() { [ "$1" = fetch ] || { echo "$@"; echo "test result: ok. $PASSED passed"; return "$CODE"; }; }
+    rustc() { :; }
+    lanes=(tests)
+    step_tests() {
+        printf 'test %s ... ignored, %s: why\n' a::one "$MARK" b::two slow c::three "$MARK" > "$scratch/log"
+        run_large_tests "$scratch/log" || exit
+    }
+    run_steps
+"#;
+
+#[test]
+fn every_large_test_must_run_and_pass() {
+    for (variables, expected_code, expected_text) in [
+        (
+            "MARK=large PASSED=2 CODE=0",
+            0,
+            "--exact a::one c::three test",
+        ),
+        ("MARK=large PASSED=2 CODE=101", 1, "exit code 101"),
+        (
+            "MARK=large PASSED=1 CODE=0",
+            1,
+            "only 1 of 2 large tests ran",
+        ),
+        ("MARK=big PASSED=0 CODE=0", 1, "names no large test"),
+    ] {
+        let (code, text) = run_script(root(), &format!("{variables}{LARGE_SCRIPT}"), &[]);
+        assert_eq!(code, Some(expected_code), "{variables}: {text}");
+        assert!(text.contains(expected_text), "{variables}: {text}");
+    }
+}
