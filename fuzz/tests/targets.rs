@@ -1,7 +1,10 @@
 //! Runs every fuzz target on its corpus and on a fixed set of mutated inputs.
 //!
-//! By default a twentieth of each target's cases runs. `REBOUND_FUZZ_CASES=all` runs all of them,
-//! and `REBOUND_FUZZ_CASES=A..B` runs that range.
+//! By default a hundredth of each target's cases runs, and in CI a twentieth. `REBOUND_FUZZ_CASES=all`
+//! runs all of them, and `REBOUND_FUZZ_CASES=A..B` runs that range.
+
+#[path = "../../tests/sampling/mod.rs"]
+mod sampling;
 
 use std::io::{Write, stderr};
 use std::path::{Path, PathBuf};
@@ -18,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// Returns the numbers of the mutated inputs to run.
 fn cases(target: &Target) -> Seeds {
     let Ok(wanted) = std::env::var("REBOUND_FUZZ_CASES") else {
-        return Seeds(0..target.cases.div_ceil(20));
+        return Seeds(0..target.cases.div_ceil(sampling::few_or_more(100, 20)));
     };
     if wanted == "all" {
         return Seeds(0..target.cases);
@@ -98,9 +101,10 @@ fn try_all(name: &str) {
 }
 
 macro_rules! tests {
-    ($($name:ident)*) => {
+    ($($(#[$attribute:meta])* $name:ident)*) => {
         $(
             #[test]
+            $(#[$attribute])*
             fn $name() {
                 try_all(stringify!($name));
             }
@@ -113,4 +117,9 @@ macro_rules! tests {
     };
 }
 
-tests!(scenario run schedule recording report state history words resp session deployment);
+tests! {
+    scenario run schedule
+    #[ignore = "large: its corpus has redirect loops that run until a limit stops them"]
+    recording
+    report state history words resp session deployment
+}

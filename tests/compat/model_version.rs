@@ -96,6 +96,7 @@ fn digest(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> String {
 }
 
 #[test]
+#[ignore = "large: runs every scenario of the library"]
 fn a_changed_run_needs_a_new_model_version() {
     let path = root().join("tests/compat/model-digests.json");
     let pinned: Digests = files::read_json(&path, "pinned digests").expect("the pinned digests");

@@ -1,5 +1,6 @@
 //! A temporary copy of one release's fixtures, in which the current binary runs.
 
+use std::cmp::Reverse;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -7,6 +8,8 @@ use std::time::Duration;
 use assert_cmd::Command;
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::sampling::each_in_ci;
 
 /// The scenario of most fixtures. It has a bounce under its own behaviour.
 pub const SMALL: &str = "scenarios/small.json";
@@ -29,23 +32,28 @@ pub struct Outcome {
 }
 
 impl Release {
-    /// Copies the fixtures of every release.
+    /// Copies the fixtures of every release, newest first. Outside CI, it takes only the newest and
+    /// the oldest.
     pub fn all() -> Vec<Release> {
-        let entries = fs::read_dir(fixtures()).expect("the fixtures");
-        let names = entries.map(|entry| entry.expect("an entry").file_name());
-        let all: Vec<_> = names
-            .map(|name| Release::named(&name.to_string_lossy()))
-            .collect();
-        assert!(all.len() >= 3, "fixtures are missing");
-        all
+        Release::with("run.json")
     }
 
-    /// Copies the fixtures of the releases that wrote `file`.
+    /// Like [`Release::all`], for the releases that wrote `file`.
     pub fn with(file: &str) -> Vec<Release> {
-        let mut all = Release::all();
-        all.retain(|release| release.path(file).exists());
-        assert!(!all.is_empty(), "no release has {file}");
-        all
+        let entries = fs::read_dir(fixtures()).expect("the fixtures");
+        let mut names: Vec<String> = entries
+            .map(|entry| entry.expect("an entry").file_name().display().to_string())
+            .collect();
+        assert!(names.len() >= 3, "fixtures are missing");
+
+        names.retain(|name| fixtures().join(name).join(file).exists());
+        assert!(!names.is_empty(), "no release has {file}");
+        names.sort_by_cached_key(|name| Reverse(model_of(name)));
+
+        let to_oldest = (names.len() - 1).max(1);
+        each_in_ci(to_oldest, names)
+            .map(|name| Release::named(&name))
+            .collect()
     }
 
     /// Copies the fixtures of one release.
@@ -132,6 +140,14 @@ impl Release {
 /// Returns the directory that has a subdirectory for each release.
 pub fn fixtures() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat/releases")
+}
+
+/// Returns the model version of a release, by which the releases are ordered.
+fn model_of(release: &str) -> u32 {
+    let text = fs::read(fixtures().join(release).join("run.json")).expect("a result");
+    let run: Value = serde_json::from_slice(&text).expect("JSON");
+    let version = run["model"].as_str().expect("a version");
+    version.parse().expect("a number")
 }
 
 /// Copies a directory with all that is in it.

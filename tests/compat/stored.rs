@@ -1,6 +1,7 @@
 //! Stored files keep opening: scenarios, schedules, results and recordings of every release.
 
 use rebound_batch::explain::ExplainedRunReport;
+use rebound_batch::files;
 use rebound_sim::results::MODEL;
 use serde_json::{Value, json};
 
@@ -21,7 +22,7 @@ fn scenarios_and_regression_files_run() {
         assert!(has_bounce(&release.report(&format!("run {SMALL}"), 1)));
         release.expect("run scenarios/cluster.json", &[0]);
         // The old primary accepts writes until Sentinel demotes it.
-        let sentinel = release.report("run scenarios/sentinel.json", 1);
+        let sentinel = release.report("run scenarios/sentinel.json --no-advice", 1);
         assert_eq!(checks(&sentinel), ["lost-write", "two-primaries"]);
         // Exit code 6 is the same findings with another trace, which `--bless` resolves.
         let checked = release.expect("check --scenarios scenarios -j 1", &[0, 6]);
@@ -116,7 +117,8 @@ fn results_become_pages_that_name_their_model_version() {
 #[test]
 fn a_finding_of_an_earlier_release_is_known_and_another_is_new() {
     for release in Release::all() {
-        let sweep = format!("sweep {SMALL} --seeds 0..8 -j 1 --exit-zero-on-findings=known");
+        let sweep =
+            format!("sweep {SMALL} --seeds 0..8 -j 1 --no-advice --exit-zero-on-findings=known");
         for earlier in ["sweep.json", "run.json", "sweep-state.json"] {
             let line = format!("{sweep} --since {earlier}");
             let stdout = release.expect(&line, &[0]).stdout;
@@ -159,7 +161,7 @@ fn recordings_and_histories_open() {
 #[test]
 fn drills_yaml_and_results_of_real_servers_open() {
     for release in Release::with("drill.json") {
-        let drill = release.report("run drill.json", 1);
+        let drill = release.report("run drill.json --no-advice", 1);
         assert!(
             checks(&drill).contains(&&"no-primary".to_owned()),
             "{drill}"
@@ -241,7 +243,7 @@ fn a_saved_deployment_gives_a_drill_with_its_version_and_settings() {
         let drill = release.json("saved.json");
         assert_eq!(drill["nodes"].as_array().map(Vec::len), Some(1), "{drill}");
         // The server has no save points, so its restart loses the data.
-        let run = release.report("run saved.json", 1);
+        let run = release.report("run saved.json --no-advice", 1);
         assert_eq!(run["behaviour"], "9.1");
         assert!(run["writes"]["lost"].as_u64() > Some(0), "{run}");
     }
@@ -261,10 +263,32 @@ fn results_shards_and_scenarios_of_tests_open() {
                 stored.pointer(&path).expect(field)
             );
         }
-        for kept in release.path("tested").read_dir().expect("a directory") {
-            let name = kept.expect("an entry").file_name();
+        for kept in files::list(&release.path("tested"), &["json"]).expect("a directory") {
+            let name = kept.file_name().expect("a name");
             // Without the program, no request triggers the failover.
             release.expect(&format!("run tested/{}", name.display()), &[3]);
         }
+    }
+}
+
+#[test]
+fn the_yaml_of_init_gives_the_trace_of_its_json() {
+    for release in Release::with("drill.yaml") {
+        let trace = |file: &str| {
+            let run = release.report(&format!("run {file} --no-advice"), 1);
+            run["trace_hash"].as_str().expect("a hash").to_owned()
+        };
+        assert_eq!(trace("drill.yaml"), trace("drill.json"));
+    }
+}
+
+#[test]
+fn the_scenario_that_a_drill_saved_still_loses_its_writes() {
+    for release in Release::with("rebound-drill") {
+        let saved = files::list(&release.path("rebound-drill"), &["json"]).unwrap();
+        let name = saved[0].file_name().unwrap().display();
+
+        let run = release.report(&format!("run rebound-drill/{name} --no-advice"), 1);
+        assert!(run["writes"]["lost"].as_u64() > Some(0), "{run}");
     }
 }

@@ -17,6 +17,7 @@ type Graph = BTreeMap<String, BTreeSet<String>>;
 const LAYERED: [&str; 1] = ["sim/host/src/hosted/"];
 
 #[test]
+#[ignore = "large: parses every source file of the workspace"]
 fn top_level_modules_form_no_cycle() {
     let sources = sources("rs");
     let folders = packages().into_iter().map(|package| package.path("src/"));

@@ -59,7 +59,8 @@ fn the_links_in_messages_and_comments_work() {
         if source.path.starts_with("tests/") {
             continue;
         }
-        for (number, line) in (1..).zip(source.text.lines()) {
+        let lines = (1..).zip(source.text.lines());
+        for (number, line) in lines.filter(|(_, line)| line.contains("docs/")) {
             for link in manual_links(line) {
                 if !resolves(link, &pages) {
                     let expected = "a page or a heading of the manual";

@@ -12,7 +12,7 @@ use rebound_sim::scenario::{self, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 
-use crate::sampling::one_in;
+use crate::sampling::{each_in_ci, few_or_more, one_in};
 
 const BEHAVIOURS: [&str; 12] = [
     "8.0.0-rc1",
@@ -46,7 +46,11 @@ fn behaviour(name: &str) -> &'static Behaviour {
     Behaviour::named(name).unwrap_or_else(|| panic!("no behaviour {name}"))
 }
 
-/// The columns of a comparison over seeds 0..12, by behaviour.
+fn seed_count() -> u64 {
+    few_or_more(4, 12)
+}
+
+/// The columns of a comparison over the first seeds, by behaviour.
 fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourResults> {
     let plan = plan(name);
     let behaviours: Vec<_> = behaviours.iter().copied().map(behaviour).collect();
@@ -55,7 +59,7 @@ fn compared(name: &str, behaviours: &[&str]) -> BTreeMap<String, BehaviourResult
         .iter()
         .map(|behaviour| ScenarioRunner::new(plan.clone(), behaviour))
         .collect();
-    for seed in 0..12 {
+    for seed in 0..seed_count() {
         let runs: Vec<_> = runners
             .iter_mut()
             .map(|runner| {
@@ -82,7 +86,7 @@ fn max(column: &BehaviourResults, figure: &str) -> u64 {
 /// arrivals, delays, losses and faults coincide.
 #[test]
 fn every_behaviour_gets_the_same_random_choices() {
-    for name in ["handover-slow", "handover-lossy", "swarm"] {
+    for name in each_in_ci(3, ["handover-lossy", "handover-slow", "swarm"]) {
         let plan = plan(name);
         let record = |name: &str| -> Schedule {
             let (_, choices) =
@@ -116,7 +120,7 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
     let of = compared("handover-slow", &BEHAVIOURS);
     // Without a remedy, clients bounce for as long as the window lasts.
     let none = &of["8.0.0-rc1"];
-    assert_eq!(none.verdicts.flagged, 12);
+    assert_eq!(none.verdicts.flagged, seed_count());
     assert!(none.figures["longest-chain"].p50 > 1_000);
     // The state check alone: no bounce, but writes are told READONLY, and reads are served by a
     // node that is no longer the primary: their outage is a redirect's round trip.
@@ -131,7 +135,7 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
     // Both, or the merged rule: no bounce and no error; the merged one lets reads wait too.
     for name in ["combined", "merged", "8.0.1"] {
         let column = &of[name];
-        assert_eq!(column.verdicts.clean, 12, "{name}");
+        assert_eq!(column.verdicts.clean, seed_count(), "{name}");
         assert_eq!(max(column, "bounces"), 0, "{name}");
         assert_eq!(max(column, "longest-chain"), 1, "{name}");
         assert!(column.errors.is_empty(), "{name}");
@@ -143,11 +147,14 @@ fn each_remedy_costs_what_the_order_of_gates_implies() {
     }
     // Client-side remedies cut thousands of redirects to tens, or to one.
     let catch_panic = &of[GUARD];
-    assert!(catch_panic.figures["longest-chain"].p50 < 60 && catch_panic.verdicts.flagged == 12);
+    assert!(
+        catch_panic.figures["longest-chain"].p50 < 60
+            && catch_panic.verdicts.flagged == seed_count()
+    );
     let epochs = &of[EPOCHS];
     assert_eq!(
         (epochs.verdicts.clean, max(epochs, "longest-chain")),
-        (12, 1)
+        (seed_count(), 1)
     );
     assert!(max(&of["combined"], "read-outage") < 10_000_000);
     assert!(of["merged"].figures["read-outage"].p50 > 1_000_000_000);
@@ -169,7 +176,7 @@ fn late_joiners_still_meet_two_redirects() {
     assert!(max(&of["8.0.0-rc1"], "longest-chain") > 2);
     // A target that holds too needs one redirect at most, and so does everything together.
     for name in [HOLDS, EVERYTHING] {
-        assert_eq!(of[name].verdicts.clean, 12, "{name}");
+        assert_eq!(of[name].verdicts.clean, seed_count(), "{name}");
         assert_eq!(max(&of[name], "longest-chain"), 1, "{name}");
     }
 }
@@ -185,8 +192,8 @@ fn a_lost_reply_leaves_one_primary_only_if_it_is_asked_for_again() {
         ("8.0.1", 0),
         (HOLDS, 0),
         (CONNECTED, 0),
-        (AGAIN, 12),
-        (EVERYTHING, 12),
+        (AGAIN, seed_count()),
+        (EVERYTHING, seed_count()),
     ] {
         assert_eq!(of[name].verdicts.clean, clean, "{name}");
     }
@@ -199,6 +206,6 @@ fn a_primary_that_stays_one_until_it_is_connected_serves_reads() {
     assert!(of["8.0.1"].figures["read-outage"].p50 > 1_000_000_000);
     for name in [CONNECTED, EVERYTHING] {
         assert!(max(&of[name], "read-outage") < 300_000_000, "{name}");
-        assert_eq!(of[name].verdicts.clean, 12, "{name}");
+        assert_eq!(of[name].verdicts.clean, seed_count(), "{name}");
     }
 }

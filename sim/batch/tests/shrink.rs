@@ -213,14 +213,20 @@ fn a_rare_bounce_has_instants_that_matter() {
         !report.steps[0].survives,
         "without a failover nobody bounces"
     );
+}
+
+#[test]
+#[ignore = "large: repeats a whole analysis with two numbers of threads"]
+fn the_cause_does_not_depend_on_threads() {
     assert_eq!(
         explained("clean-failover", 25, 1),
-        report,
+        explained("clean-failover", 25, 2),
         "threads decide nothing"
     );
 }
 
 #[test]
+#[ignore = "large: continues a long redirect loop from each of its instants"]
 fn a_finding_of_every_seed_has_no_decisive_choice() {
     let report = explained("handover-slow", 1, 2);
     assert_eq!(report.curve[0].alike, report.futures);

@@ -91,6 +91,7 @@ fn a_broken_connection_makes_two_primaries() {
 }
 
 #[test]
+#[ignore = "large: explores eight state spaces, also without the reduction"]
 fn partial_order_reduction_preserves_violations() {
     let nothing = ExplorationBounds {
         clients: 1,

@@ -6,7 +6,13 @@ use super::scenario;
 
 /// Returns the number of seeds whose scenarios are parsed. `.ci/full` asks for all cases.
 pub(crate) fn seed_count() -> u64 {
-    std::env::var_os("REBOUND_ALL_CASES").map_or(400, |_| 3_000)
+    if std::env::var_os("REBOUND_ALL_CASES").is_some() {
+        3_000
+    } else if std::env::var_os("REBOUND_MORE_CASES").is_some() {
+        400
+    } else {
+        100
+    }
 }
 
 #[test]
@@ -33,6 +39,7 @@ fn drivable_scenarios_are_supported_by_real_servers() {
 }
 
 #[test]
+#[ignore = "large: draws 1,000 scenarios, to meet the rare stresses"]
 fn hosted_scenarios_are_valid_and_have_every_stress() {
     let mut texts = String::new();
     for seed in 0..1_000 {

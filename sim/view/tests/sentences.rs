@@ -234,6 +234,7 @@ fn plans() -> Vec<Arc<Plan>> {
 }
 
 #[test]
+#[ignore = "large: words every event of eight scenarios, under several versions"]
 fn every_sentence_about_a_sample_of_scenarios_is_whole() {
     assert_sentences_are_whole(25);
 }

@@ -34,6 +34,7 @@ fn two_primaries(by: &'static str) -> FaultSearchBenchmark {
 }
 
 #[test]
+#[ignore = "large: an unguided search must exhaust its seeds"]
 fn only_guided_search_finds_a_lost_reply() {
     let by_reset = two_primaries("reset");
     assert!(seeds(&by_reset, FaultSearchStrategy::Coverage).is_some());

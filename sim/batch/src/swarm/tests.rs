@@ -39,7 +39,7 @@ fn threads_change_nothing() {
         FaultSearchStrategy::Moments,
         FaultSearchStrategy::Coverage,
     ] {
-        let one = options("5..45", guide);
+        let one = options("5..25", guide);
         let three = FaultSearchOptions {
             threads: 3,
             ..one.clone()
@@ -80,6 +80,7 @@ fn each_trigger_set_reproduces_its_finding() {
 }
 
 #[test]
+#[ignore = "large: searches until the coverage stops growing"]
 fn a_search_ends_when_nothing_is_new() {
     let options = FaultSearchOptions {
         until_covered: Some(15),

@@ -13,7 +13,7 @@ mod recordings;
 
 use rebound_sim::valkey::Behaviour;
 
-use crate::sampling::few_or_all;
+use crate::sampling::{each_in_ci, few_or_all};
 
 /// The minimum number of facts in a meaningful comparison of a failover.
 const LEAST: u32 = 25;
@@ -59,7 +59,7 @@ fn the_report_on_recordings_is_current() {
 #[test]
 fn the_version_with_the_defect_is_told_from_the_one_with_the_fix() {
     let fixed = Behaviour::named("8.0.1").expect("a version");
-    for bounce in recordings::of("8.0.0-rc1", "S2-hold") {
+    for bounce in each_in_ci(3, recordings::of("8.0.0-rc1", "S2-hold")) {
         let agreement = recordings::compare(bounce, fixed);
         let table = agreement.table();
         assert!(!agreement.agrees(), "{table}");

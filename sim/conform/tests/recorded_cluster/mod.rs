@@ -124,6 +124,7 @@ fn every_recording_of_a_slow_bus_agrees() {
 }
 
 #[test]
+#[ignore = "large: runs the model many times for each recording"]
 fn every_plain_recording_agrees() {
     assert_each_agrees("plain");
 }

@@ -186,6 +186,7 @@ mod tests {
     /// Generates every kind of record with small and boundary values. No encoding may equal
     /// another, or be a prefix of one.
     #[test]
+    #[ignore = "large: looks for collisions among 400,000 records"]
     fn different_records_have_different_bytes() {
         let mut chooser = RandomChooser::default();
         let stream = chooser.stream("records");

@@ -171,6 +171,7 @@ static EXAMINED: LazyLock<Examined> = LazyLock::new(|| {
 });
 
 #[test]
+#[ignore = "large: runs every scenario of the library"]
 fn findings_of_each_scenarios_first_run_say_only_what_it_shows() {
     let mut examined = 0;
     for plan in plans() {

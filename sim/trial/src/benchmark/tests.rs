@@ -81,6 +81,7 @@ fn compare(pairs: &[[BenchmarkSample; 2]], limit_millis: Option<u64>) -> CaseCom
 }
 
 #[test]
+#[ignore = "large: estimates a rate of errors from 1,000 benchmarks"]
 fn equal_builds_differ_in_at_most_five_percent_of_benchmarks_however_often_they_are_inspected() {
     let distributions: [(&str, PairDistribution); 5] = [
         ("independent", |random| [random.usual(), random.usual()]),

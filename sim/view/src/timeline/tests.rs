@@ -18,8 +18,16 @@ fn plan(name: &str) -> Arc<Plan> {
     Arc::new(rebound_sim::scenario::load(&path).expect("a shipped scenario"))
 }
 
-fn timeline(name: &str, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>, RunReport) {
-    let plan = plan(name);
+/// Returns `handover-slow` on a slower network, which leaves its bounces and a tenth of its events.
+fn slow_hand_over() -> Arc<Plan> {
+    let mut document = serde_json::Value::clone(&plan("handover-slow.json").written);
+    document["network"] = serde_json::json!({"latency": "5ms"});
+    document["phases"] = serde_json::json!({"faults_until": "3500ms", "load_until": "4s"});
+    let plan = rebound_sim::scenario::validate_document(&document, "handover-slow.json");
+    Arc::new(plan.expect("a valid scenario"))
+}
+
+fn timeline(plan: Arc<Plan>, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>, RunReport) {
     let mut builder = TimelineBuilder::new(&plan, plan.behaviour, window);
     let mut runner = ScenarioRunner::new(plan.clone(), plan.behaviour);
     let report = runner.run(seed, &mut builder);
@@ -30,11 +38,11 @@ fn timeline(name: &str, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>
 
 #[test]
 fn every_record_is_an_event_in_its_own_words() {
-    let (timeline, records, _) = timeline("handover-slow.json", 1, WHOLE);
+    let (timeline, records, _) = timeline(slow_hand_over(), 1, WHOLE);
     let events = &timeline.events;
     assert_eq!(events.len() as usize, records.len());
     assert_eq!(timeline.left_out, 0);
-    let plan = plan("handover-slow.json");
+    let plan = slow_hand_over();
     let mut run = RunState::new(&plan, plan.behaviour);
     let mut numbers = events.numbers.iter();
     let mut at = 0;
@@ -58,7 +66,7 @@ fn every_record_is_an_event_in_its_own_words() {
 
 #[test]
 fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
-    let (timeline, _, report) = timeline("handover-slow.json", 1, WHOLE);
+    let (timeline, _, report) = timeline(slow_hand_over(), 1, WHOLE);
     let events = &timeline.events;
     let (mut arrows, mut bounces) = (0, 0);
     for index in 0..events.len() as usize {
@@ -79,7 +87,7 @@ fn each_redirect_that_is_followed_is_an_arrow_with_its_number_and_its_gate() {
 
 #[test]
 fn bands_show_the_failover_and_its_fault() {
-    let (timeline, records, _) = timeline("handover-slow.json", 1, WHOLE);
+    let (timeline, records, _) = timeline(slow_hand_over(), 1, WHOLE);
     let of = |kind| {
         let bands = timeline.bands.iter().filter(move |band| band.kind == kind);
         bands.collect::<Vec<_>>()
@@ -116,7 +124,7 @@ fn bands_show_the_failover_and_its_fault() {
 
 #[test]
 fn only_undelivered_messages_are_listed_as_such() {
-    let (timeline, ..) = timeline("psync-reply-lost.json", 1, WHOLE);
+    let (timeline, ..) = timeline(plan("psync-reply-lost.json"), 1, WHOLE);
     let [lost] = &timeline.undelivered[..] else {
         panic!("one message is lost");
     };
@@ -133,8 +141,8 @@ fn a_window_starts_with_the_preceding_states() {
         from: 2_000_000_000,
         until: Some(2_100_000_000),
     };
-    let (part, ..) = timeline("handover-slow.json", 1, window);
-    let (whole, ..) = timeline("handover-slow.json", 1, WHOLE);
+    let (part, ..) = timeline(slow_hand_over(), 1, window);
+    let (whole, ..) = timeline(slow_hand_over(), 1, WHOLE);
     assert!(part.events.len() > 100 && part.events.len() < whole.events.len());
     assert!(part.events.since_last[0] >= window.from);
     assert_eq!(part.bands, {
@@ -150,7 +158,7 @@ fn a_window_starts_with_the_preceding_states() {
 
 #[test]
 fn commands_are_followed_to_their_ends() {
-    let (timeline, _, report) = timeline("canary.json", 1, WHOLE);
+    let (timeline, _, report) = timeline(plan("canary.json"), 1, WHOLE);
     let events = &timeline.events;
     let count = |wanted| {
         let progress = events.progress.iter();
@@ -180,7 +188,7 @@ fn bands(timeline: &Timeline, kind: StateBandKind) -> Vec<(&str, &str, [u64; 2])
 
 #[test]
 fn two_writable_primaries_are_marked_while_they_overlap() {
-    let (timeline, _, report) = timeline("two-primaries-amplified.json", 1, WHOLE);
+    let (timeline, _, report) = timeline(plan("two-primaries-amplified.json"), 1, WHOLE);
     let [(old, new_too, one), (new, old_too, other)] =
         bands(&timeline, StateBandKind::TwoPrimaries)[..]
     else {
@@ -192,13 +200,13 @@ fn two_writable_primaries_are_marked_while_they_overlap() {
     let found = report.findings.iter();
     let mut found = found.filter(|finding| finding.check.name() == "two-primaries");
     assert!(found.all(|finding| (one[0]..=one[1]).contains(&finding.at_ns)));
-    let (clean, ..) = self::timeline("clean-failover.json", 1, WHOLE);
+    let (clean, ..) = self::timeline(plan("clean-failover.json"), 1, WHOLE);
     assert_eq!(bands(&clean, StateBandKind::TwoPrimaries), []);
 }
 
 #[test]
 fn a_partitioned_cluster_shows_its_failure_flags() {
-    let (timeline, ..) = timeline("cluster-partition.json", 1, WHOLE);
+    let (timeline, ..) = timeline(plan("cluster-partition.json"), 1, WHOLE);
     let of_a = |kind| {
         let bands = bands(&timeline, kind).into_iter();
         bands.filter(|(node, ..)| *node == "a").collect::<Vec<_>>()
@@ -225,7 +233,7 @@ fn a_partitioned_cluster_shows_its_failure_flags() {
 
 #[test]
 fn runs_diverge_where_their_rules_differ() {
-    let plan = plan("handover-slow.json");
+    let plan = slow_hand_over();
     let under = |name: &str| {
         let behaviour = Behaviour::named(name).expect("a behaviour");
         let mut builder = TimelineBuilder::new(&plan, behaviour, WHOLE);
@@ -244,7 +252,7 @@ fn runs_diverge_where_their_rules_differ() {
 
 #[test]
 fn a_sentinel_lane_shows_down_hosts_and_its_failover() {
-    let (timeline, ..) = timeline("sentinel-classic-crash.json", 1, WHOLE);
+    let (timeline, ..) = timeline(plan("sentinel-classic-crash.json"), 1, WHOLE);
     let of = |node: &str, kind| -> Vec<String> {
         let bands = bands(&timeline, kind).into_iter();
         let own = bands.filter(|(name, ..)| *name == node);

@@ -11,6 +11,7 @@ use super::point::{CoverageEventKind, CoveragePhase, InFlightMessageKind};
 use super::*;
 
 #[test]
+#[ignore = "large: runs 300 random scenarios"]
 fn runs_stay_within_the_domain() {
     let all = CoveragePhase::VARIANTS.iter().flat_map(|phase| {
         let in_flight = InFlightMessageKind::VARIANTS.iter();

@@ -56,6 +56,7 @@ fn count(setups: &[GeneratedSetup], text: &str) -> usize {
 }
 
 #[test]
+#[ignore = "large: draws 300 setups, to meet every context"]
 fn unknown_inputs_are_drawn_in_the_contexts_that_the_build_allows() {
     let setups = setups(&catalog(), &catalog());
     for setup in &setups {

@@ -4,10 +4,18 @@ use std::fs;
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use rebound_engine::{Duration, Time};
 
 use super::*;
+
+/// The path of Python's interpreter. A version manager's wrapper costs more than most of these tests.
+static PYTHON: LazyLock<String> = LazyLock::new(|| {
+    let script = "import sys; print(sys.executable, end='')";
+    let output = Command::new("python3").args(["-c", script]).output();
+    String::from_utf8(output.unwrap().stdout).unwrap()
+});
 
 fn start_in(directory: &Path, seed: u64, words: &[&str]) -> Result<ProgramMachine, ProgramError> {
     let mut command = ProgramCommand::resolve(words.iter().map(Into::into).collect(), Vec::new())?;
@@ -83,14 +91,14 @@ fn compare_with_linux(probe: &str) {
     for (name, text) in files {
         fs::write(directory.join(name), text).unwrap();
     }
-    let mut machine = start_in(directory, 1, &["python3", "probe.py"]).unwrap();
+    let mut machine = start_in(directory, 1, &[&PYTHON, "probe.py"]).unwrap();
     let simulated = lines(&mut machine);
     assert_eq!(machine.unsupported_calls(), [""; 0]);
     assert_eq!(fs::read_dir(directory).unwrap().count(), files.len());
     for (name, text) in files {
         assert_eq!(fs::read_to_string(directory.join(name)).unwrap(), text);
     }
-    let on_linux = Command::new("python3")
+    let on_linux = Command::new(&*PYTHON)
         .arg("probe.py")
         .current_dir(directory)
         .output();
@@ -100,7 +108,7 @@ fn compare_with_linux(probe: &str) {
 
 #[test]
 fn socket_options_and_states_are_those_of_linux() {
-    let arguments = ["python3", "-c", include_str!("sockets.py")];
+    let arguments = [&PYTHON, "-c", include_str!("sockets.py")];
     let on_linux = Command::new(arguments[0]).args(&arguments[1..]).output();
     let expected = String::from_utf8(on_linux.unwrap().stdout).unwrap() + "exited with code 0";
     assert_eq!(
@@ -125,7 +133,7 @@ print(os.urandom(8), open('/dev/urandom', 'rb').read(8), hash('text'))
 print(time.time_ns(), os.getpid(), os.getcwd(), os.stat('.'))";
     let run = |seed, prefix| {
         let directory = tempfile::Builder::new().prefix(prefix).tempdir().unwrap();
-        timed_lines(&mut start_in(directory.path(), seed, &["python3", "-c", SCRIPT]).unwrap())
+        timed_lines(&mut start_in(directory.path(), seed, &[&PYTHON, "-S", "-c", SCRIPT]).unwrap())
             .unwrap()
     };
     let first = run(1, "short");
@@ -141,7 +149,7 @@ import time
 time.sleep(3600)
 end = time.time() + 0.5
 while time.time() < end: pass";
-    let (at, exit) = timed_lines(&mut start(&["python3", "-c", SCRIPT]))
+    let (at, exit) = timed_lines(&mut start(&[&PYTHON, "-c", SCRIPT]))
         .unwrap()
         .remove(0);
     assert_eq!(exit, "exited with code 0");
@@ -227,7 +235,7 @@ fn a_loop_that_changes_only_memory_is_not_taken_for_a_spin() {
 
 #[test]
 fn sigterm_interrupts_a_program_that_waits_forever() {
-    let mut machine = start(&["python3", "-c", "import signal; signal.pause()"]);
+    let mut machine = start(&[&PYTHON, "-c", "import signal; signal.pause()"]);
     assert_eq!(lines(&mut machine), [""; 0]);
     machine.terminate();
     assert_eq!(lines(&mut machine), ["was killed by signal 15"]);
@@ -249,7 +257,7 @@ fn sigterm_reaches_a_program_behind_a_shell() {
 fn the_machine_has_two_network_interfaces() {
     let script = "import socket; print(socket.if_nameindex(), socket.if_nametoindex('eth0'))";
     assert_eq!(
-        lines(&mut start(&["python3", "-c", script]))[0],
+        lines(&mut start(&[&PYTHON, "-c", script]))[0],
         "[(1, 'lo'), (2, 'eth0')] 2"
     );
 }
@@ -261,7 +269,7 @@ import os, socket
 socket.socket().setsockopt(socket.SOL_TCP, socket.TCP_USER_TIMEOUT, 1000)
 socket.socket().setsockopt(socket.SOL_TCP, socket.TCP_CORK, 1)
 os.chroot('/')";
-    let mut machine = start(&["python3", "-c", SCRIPT]);
+    let mut machine = start(&[&PYTHON, "-c", SCRIPT]);
     assert!(
         lines(&mut machine)
             .concat()
@@ -292,6 +300,7 @@ fn a_file_that_cannot_be_executed_is_explained() {
 }
 
 #[test]
+#[ignore = "large: must exceed the limits on output and on processes"]
 fn floods_of_output_and_of_processes_are_stopped() {
     assert!(error_of("yes").contains("printed more than 100000 lines"));
     assert!(error_of("cat /dev/zero").contains("printed more than 8 MiB"));

@@ -172,6 +172,7 @@ fn a_guess_raises_a_doubt_only_if_it_reaches_the_server() {
 
 proptest! {
     #[test]
+    #[ignore = "large: compares hundreds of generated scripts with Bash"]
     fn a_result_without_a_doubt_is_that_of_bash(body in scripts()) {
         if let Ok(result) = interpret(&body) {
             prop_assert_eq!(result, run_in_bash(&body), "{}", body);
