@@ -50,9 +50,7 @@ fn remove_nulls(value: &mut Value, keys: &[&str]) {
             }
         }
         (Value::Object(fields), [key]) => {
-            if fields.get(*key).is_some_and(Value::is_null) {
-                fields.remove(*key);
-            }
+            fields.retain(|name, inner| name != key || !inner.is_null());
         }
         (Value::Object(fields), [key, rest @ ..]) => {
             if let Some(inner) = fields.get_mut(*key) {
