@@ -30,7 +30,13 @@ pub(super) fn find(command: &str) -> Vec<String> {
 
 /// Returns the password of `user:password@host`, which follows `scheme`.
 fn password_of_account<'a>(scheme: &str, url: &'a str) -> Option<&'a str> {
-    let (account, _) = url.rsplit_once('@')?;
+    let (mut account, _) = url.rsplit_once('@')?;
+
+    // The colon of a leading `${env:NAME}` does not end a user's name.
+    if account.starts_with("${") {
+        (_, account) = account.split_once('}')?;
+    }
+
     let Some((user, password)) = account.split_once(':') else {
         return is_bare_password(scheme, account).then_some(account);
     };
@@ -66,7 +72,12 @@ fn is_reference(password: &str) -> bool {
     let Some(name) = password.strip_prefix('$') else {
         return false;
     };
-    name.starts_with(['{', '(']) || name.chars().all(|it| it.is_ascii_uppercase() || it == '_')
+
+    let is_expansion = name.starts_with(['{', '(']);
+    let is_variable = name
+        .chars()
+        .all(|letter| letter.is_ascii_uppercase() || letter == '_');
+    is_expansion || is_variable
 }
 
 #[cfg(test)]
@@ -89,6 +100,8 @@ mod tests {
             ("app http://registry:8080/@scope/name", &[]),
             ("app http://registry/@scope/name", &[]),
             ("app redis://app:@db", &[]),
+            ("app 'redis://${env:PASSWORD}@db'", &[]),
+            ("app 'redis://${env:USER}:secret@db'", &["secret"]),
             ("app redis://default@db postgres://reader@db", &[]),
             ("app redis://app:$PASSWORD@db", &[]),
             ("app 'redis://app:${env:PASSWORD}@db'", &[]),

@@ -120,7 +120,8 @@ impl ProgramVariables {
     pub(super) fn add_url_passwords(&mut self, command: &str) {
         static WARNING: Once = Once::new();
 
-        for password in url_passwords::find(command) {
+        // A URL that is itself a secret needs no second variable for its password.
+        for password in url_passwords::find(&self.conceal(command)) {
             let is_secret = self.conceal(&password) != password;
             // With `--plain-env`, the user has said that the value may be shown.
             let is_plain = self.plain.values().any(|value| value.contains(&password));

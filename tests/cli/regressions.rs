@@ -291,7 +291,7 @@ fn commands_that_keep_seeds_at_once_lose_none() {
 
     let file: Value = serde_json::from_str(&lab.read("scenarios/regressions.json")).unwrap();
     let entries = file["regressions"].as_array().unwrap();
-    let mut seeds: Vec<_> = entries.iter().map(|it| it["seed"].as_str()).collect();
+    let mut seeds: Vec<_> = entries.iter().map(|entry| entry["seed"].as_str()).collect();
     seeds.sort_unstable();
     assert_eq!(seeds, ["1", "2", "3", "4"].map(Some), "{}", ended.stderr);
     assert_eq!(lab.json(&["check"]).1["totals"]["passed"], 4);

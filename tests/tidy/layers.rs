@@ -1,5 +1,7 @@
 //! Checks that the simulator's crates depend on no crate for real processes or jobs.
 
+use toml::Value;
+
 use crate::complaint::{Complaint, assert_none};
 use crate::repository::{Package, packages, read};
 
@@ -47,13 +49,15 @@ fn crates_under<'p>(page: &'p str, heading: &str) -> Vec<&'p str> {
 /// Finds the crates of the workspace outside `group` that `package` uses on any platform.
 fn foreign_dependencies(package: &Package, group: &[&str]) -> Vec<Complaint> {
     let mut scopes = vec![&package.manifest];
-    if let Some(targets) = package.manifest.get("target").and_then(|it| it.as_table()) {
-        scopes.extend(targets.values().filter_map(|it| it.as_table()));
+    if let Some(Value::Table(platforms)) = package.manifest.get("target") {
+        scopes.extend(platforms.values().filter_map(Value::as_table));
     }
 
     let mut complaints = Vec::new();
     for scope in scopes {
-        let tables = SECTIONS.iter().filter_map(|it| scope.get(*it)?.as_table());
+        let tables = SECTIONS
+            .iter()
+            .filter_map(|section| scope.get(*section)?.as_table());
         for name in tables.flat_map(|table| table.keys()) {
             if name.starts_with("rebound") && !group.contains(&name.as_str()) {
                 complaints.push(Complaint::new(

@@ -32,7 +32,7 @@ fn no_debug_assertion_is_turned_off() {
     let is_off = |package: &&Package| {
         let own = profile["package"].get(&package.name);
         let setting = own
-            .and_then(|it| it.get("debug-assertions"))
+            .and_then(|settings| settings.get("debug-assertions"))
             .or(profile.get("debug-assertions"));
         setting.and_then(toml::Value::as_bool) == Some(false)
     };

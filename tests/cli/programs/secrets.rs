@@ -165,3 +165,18 @@ fn a_password_of_a_url_that_is_too_short_to_mask_gets_one_warning() {
     let warnings = ended.stderr.matches("the password in the program's URL");
     assert_eq!(warnings.count(), 1, "{}", ended.stderr);
 }
+
+#[test]
+fn a_url_that_is_passed_with_env_needs_no_warning_and_no_second_variable() {
+    let lab = lab_with(json!([]));
+    for url in ["redis://:1234@db", "redis://:Zq7madeup@db"] {
+        let ended = lab.shell(&format!(
+            "rebound run s.json --format json --env URL={url} -- false {url}"
+        ));
+        assert_eq!(ended.stderr, "", "{url}");
+        assert!(!ended.stdout.contains(url), "{}", ended.stdout);
+
+        let run: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
+        assert_eq!(run["programs"][0]["variables"], json!(["URL"]));
+    }
+}
