@@ -8,6 +8,7 @@ equal        follows it, while other callers send equal commands to the old node
 transaction  follows it with ASKING inside MULTI
 hurries      sends equal commands without a pause, and tries the old node three times
 stale        follows it, but broadcasts FLUSHALL to the primaries that it began with
+lags         follows it, but broadcasts FLUSHALL to the primaries of its previous turn
 fresh        follows it, and broadcasts FLUSHALL to the current primaries
 """
 
@@ -87,9 +88,10 @@ class Client:
             self.call("GET {b}:1")
 
     def broadcast(self) -> None:
+        outdated = {"stale": NODES[0], "lags": self.owner}
         if self.is_redirected(self.call("SET {b}:1 v")):
             self.call("SET {b}:1 v")
-        for address in [NODES[0] if HABIT == "stale" else self.owner, *NODES[1:3]]:
+        for address in [outdated.get(HABIT, self.owner), *NODES[1:3]]:
             self.links[address].call("FLUSHALL")
 
 
@@ -100,6 +102,7 @@ def main() -> None:
         "transaction": client.transaction,
         "hurries": client.hurry,
         "stale": client.broadcast,
+        "lags": client.broadcast,
         "fresh": client.broadcast,
     }
     end = time.monotonic() + float(os.environ["REBOUND_SECONDS"])

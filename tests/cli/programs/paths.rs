@@ -125,3 +125,19 @@ fn another_shard_does_not_make_up_for_a_refused_part_of_a_broadcast() {
 
     assert_eq!(counts(&run("fresh")), [1, 0, 0, 0]);
 }
+
+#[test]
+fn a_stall_does_not_make_the_next_broadcast_look_like_a_resend() {
+    let lab = lab();
+    let mut scenario: Value = serde_json::from_str(&lab.read("s.json")).unwrap();
+    scenario["phases"] = json!({"faults_until": "8s", "load_until": "9s", "settle_within": "2s"});
+    scenario["timeline"] = json!([
+        {"at": "300ms", "do": {"clog": {"from": "app", "to": "a", "lasts": "5s"}}},
+        {"at": "7500ms", "do": {"command": {"node": "b", "run": ["CLUSTER FAILOVER"]}}},
+    ]);
+    lab.write("s.json", &scenario.to_string());
+
+    let run = report(&lab, "run s.json --no-advice -- python3 -S app.py lags");
+    let [.., failed] = counts(&run);
+    assert_eq!(failed, 1, "{run}");
+}

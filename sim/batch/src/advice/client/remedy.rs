@@ -144,8 +144,8 @@ impl ProgramRemedy {
                 &[],
             ),
             Self::UpgradeForPause => (
-                "Upgrade the servers to Redis 6.2.8 or later, which lifts the pause when a manual \
-                 failover ends. Older releases hold the paused writes for 10 s.",
+                "Upgrade the servers to the latest patch of Redis 6.2, or to a later series. Before \
+                 6.2.8, a manual failover holds the paused writes for 10 s.",
                 &[],
             ),
             Self::ConfirmWithWait => (

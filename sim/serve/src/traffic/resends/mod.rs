@@ -159,6 +159,19 @@ fn was_refused(attempt: &RequestAttempt) -> bool {
         || (attempt.outcome == AttemptOutcome::Declined && attempt.kind != CommandKind::Exec)
 }
 
+/// Returns for each attempt how many earlier ones a server kept waiting, although they do not block.
+fn count_stalls(attempts: &[RequestAttempt]) -> Vec<usize> {
+    let mut stalls = 0;
+    let mut counts = Vec::with_capacity(attempts.len());
+    for attempt in attempts {
+        counts.push(stalls);
+        if !attempt.is_wait() && attempt.ended.since(attempt.begun) > MAX_RESEND_DELAY {
+            stalls += 1;
+        }
+    }
+    counts
+}
+
 impl<'a> ResendFinder<'a> {
     fn thread_of(&self, attempt: &RequestAttempt) -> SendingThread<'a> {
         (
@@ -219,6 +232,7 @@ impl<'a> ResendFinder<'a> {
         // Compare each attempt with the previous one that has the same bytes.
         let mut order: Vec<AttemptId> = (0..facts.attempts.len() as u32).collect();
         order.sort_unstable_by_key(|id| (facts.attempt(*id).fingerprint, *id));
+        let stalls_before = count_stalls(&facts.attempts);
         let mut follows_doubt = false;
         for pair in order.windows(2) {
             let [earlier, later] = [pair[0], pair[1]].map(|id| facts.attempt(id));
@@ -226,8 +240,11 @@ impl<'a> ResendFinder<'a> {
             let is_ordinary = is_same && !self.is_in_doubt(earlier, later.begun);
             // A timer can fire just after a resend.
             if is_ordinary && !follows_doubt {
-                let usual = found.intervals.entry(later.fingerprint).or_default();
-                usual.0.push(later.begun.since(earlier.begun));
+                // A client that waited for a stalled server in between did not keep its pace.
+                if stalls_before[pair[0] as usize] == stalls_before[pair[1] as usize] {
+                    let usual = found.intervals.entry(later.fingerprint).or_default();
+                    usual.0.push(later.begun.since(earlier.begun));
+                }
 
                 if later.begun < earlier.ended {
                     found.overlapping.insert(later.fingerprint);
