@@ -8,7 +8,7 @@ use rebound_batch::explain::{ClientRemedy, ExplainedOutage, OutagePhase, OutageP
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{NodeId, Persistence};
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::{FailoverKind, StoppedProcesses};
 use rebound_trial::figures::OutageLength;
 use rebound_trial::measure::MeasuredTrial;
 use rebound_trial::observation::TrialRun;
@@ -125,10 +125,10 @@ pub struct DrillCauses {
 impl DrillCauses {
     /// Examines the `trials` of all seeds and positions, of which there is at least one.
     pub(crate) fn find(drill: FailoverKind, trials: &[&MeasuredTrial]) -> DrillCauses {
-        let imposed = if drill == FailoverKind::AllPodsRestart {
+        let imposed = if drill.stops() == StoppedProcesses::All {
             trials[0].runs[0].plan.nodes[0].config.boot
         } else {
-            drill.imposed_outage()
+            drill.properties().imposed_outage
         };
 
         // `rev` makes `max_by_key` pick the first among equals.
@@ -161,15 +161,15 @@ fn has_promotion(trial: &MeasuredTrial) -> bool {
 }
 
 pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
-    let is_expected = trial.intent.moves_primary || drill == FailoverKind::Failback;
+    let is_expected = trial.intent.moves_primary || drill.properties().fails_back;
     is_expected && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
 }
 
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
     // A rollout can stop each new primary in turn.
-    let expected = if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
+    let expected = if drill.stops().is_replacement() {
         run.plan.nodes.len()
-    } else if drill == FailoverKind::Failback {
+    } else if drill.properties().fails_back {
         2
     } else {
         1
@@ -202,9 +202,7 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
     if cause == Cause::Restart {
         let mut nodes = run.plan.nodes.iter();
         let node = nodes.position(|node| oldest.node.as_ref() == Some(&node.name));
-        let restarts_all = drill.is_rolling()
-            || drill == FailoverKind::AllPodsRestart
-            || run.extent.has_lost_all_hosts;
+        let restarts_all = drill.stops().is_replacement() || run.extent.has_lost_all_hosts;
         Some(RiskCause::Restart {
             source: RestartSource::of(&run.plan, node.unwrap_or(0)),
             is_copied: has_replica(&run.plan) && !restarts_all && !has_promotion(trial),

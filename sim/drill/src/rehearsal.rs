@@ -12,6 +12,7 @@ use rebound_import::options::{FailoverKind, ImportOptions};
 use rebound_import::scripts;
 use rebound_import::variation::{AssumedRange, AssumedSubject, Variation};
 use rebound_sim::valkey::Behaviour;
+use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::measure::{Trial, why_real_servers};
 use rebound_trial::observation::TrialObserver;
 
@@ -155,7 +156,7 @@ impl Rehearsal<'_> {
 /// Gives a sparse load to the drill that waits out Sentinel's backoff. It lasts ten minutes by
 /// default, and would cost more than all others together.
 pub(crate) fn thin_out(kind: FailoverKind, trial: Trial) -> Trial {
-    if kind == FailoverKind::LostMajority && trial.plan.sentinel.is_some() {
+    if kind.stops() == StoppedProcesses::MostVoters && trial.plan.sentinel.is_some() {
         drill::with_sparse_load(&trial).unwrap_or(trial)
     } else {
         trial

@@ -79,7 +79,7 @@ impl RehearsalSettings {
         if self.excuses_imposed_outage
             && let Some(limit) = &mut policy.limits.outage
         {
-            limit.0 = limit.0.saturating_add(drill.imposed_outage().0);
+            limit.0 = limit.0.saturating_add(drill.properties().imposed_outage.0);
         }
 
         // An operator asks about harm, whoever is to blame. That includes a missing failover.

@@ -5,6 +5,7 @@ use std::fmt::Display;
 
 use itertools::Itertools;
 use rebound_sim::scenario::{ProxyHealthCheck, shell_word, truncate};
+use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::platform::Platform;
 
 use crate::concern::{Concern, ImportWarning};
@@ -73,16 +74,12 @@ impl UnknownScope {
     }
 
     pub fn includes(self, drill: FailoverKind) -> bool {
-        use FailoverKind::{AllPodsRestart, PlannedFailover, SilentHost, SplitBrain, ZoneLoss};
         match self {
             Self::All => true,
-            Self::Restart => !matches!(
-                drill,
-                PlannedFailover | SplitBrain | FailoverKind::ClientPartition
-            ),
-            Self::Shutdown => drill.is_rolling() || drill == AllPodsRestart,
+            Self::Restart => drill.stops() != StoppedProcesses::None,
+            Self::Shutdown => drill.stops().is_replacement(),
             Self::Rollout => drill.is_rolling(),
-            Self::HostLoss => matches!(drill, SilentHost | ZoneLoss),
+            Self::HostLoss => drill.stops().is_host_loss(),
         }
     }
 }

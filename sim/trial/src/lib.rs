@@ -26,7 +26,6 @@ pub mod facts;
 pub mod features;
 #[doc(hidden)]
 pub mod figures;
-mod frozen_sentinel;
 #[doc(hidden)]
 pub mod judge;
 #[doc(hidden)]
@@ -56,8 +55,8 @@ pub mod site;
 #[doc(hidden)]
 pub mod stall;
 mod steps;
+mod struck_sentinel;
 #[doc(hidden)]
 pub mod tally;
-mod undo;
 #[doc(hidden)]
 pub mod whole_run;

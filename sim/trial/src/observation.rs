@@ -20,7 +20,7 @@ use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
-use crate::frozen_sentinel::FrozenSentinelWatch;
+use crate::struck_sentinel::StruckSentinelWatch;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -101,8 +101,8 @@ pub struct TrialRun {
     pub(crate) idle_periods: Vec<Range<Time>>,
     /// The programs' commands that ended with a timeout.
     pub(crate) timeouts: Vec<TimedOutCommand>,
-    /// True if a Sentinel was frozen while no client had a connection to it.
-    pub(crate) has_frozen_unused_sentinel: bool,
+    /// True if a Sentinel was disabled while no client had a connection to it.
+    pub(crate) has_struck_unused_sentinel: bool,
     /// True if a node held a client's commands after its manual failover had ended.
     pub has_leftover_pause: bool,
     /// Each report of a node's role, in order.
@@ -208,7 +208,7 @@ pub struct TrialObserver {
     dead_hosts: Vec<NodeId>,
     dials: Vec<Time>,
     timeouts: Vec<TimedOutCommand>,
-    frozen_sentinel: FrozenSentinelWatch,
+    struck_sentinel: StruckSentinelWatch,
     roles: Vec<(Time, NodeId, Role)>,
 }
 
@@ -228,7 +228,7 @@ impl TrialObserver {
             dead_hosts: Vec::new(),
             dials: Vec::new(),
             timeouts: Vec::new(),
-            frozen_sentinel: FrozenSentinelWatch::default(),
+            struck_sentinel: StruckSentinelWatch::default(),
             roles: Vec::new(),
         }
     }
@@ -321,7 +321,7 @@ impl TrialObserver {
             dials: self.dials,
             idle_periods: Vec::new(),
             timeouts: self.timeouts,
-            has_frozen_unused_sentinel: self.frozen_sentinel.has_missed_clients(),
+            has_struck_unused_sentinel: self.struck_sentinel.has_missed_clients(),
             has_leftover_pause: false,
             roles: self.roles,
         }
@@ -352,7 +352,7 @@ fn busy_period(outage: &ClientOutage, of_client: &[ClientOutage]) -> Range<Time>
 
 impl Sink for TrialObserver {
     fn record(&mut self, record: &Record) {
-        self.frozen_sentinel.note_record(&self.state.plan, record);
+        self.struck_sentinel.note_record(&self.state.plan, record);
 
         match record.event {
             Event::Node(id, ServerEvent::Role { .. }) => self.note_role(id, record),
@@ -413,7 +413,7 @@ impl Sink for TrialObserver {
 
         let plan = &self.state.plan;
         if let Some(step) = plan.timeline.get(index) {
-            self.frozen_sentinel.note_step(plan, at, step);
+            self.struck_sentinel.note_step(plan, at, step);
         }
     }
 

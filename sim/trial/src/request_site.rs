@@ -16,10 +16,7 @@ pub fn fault_length(plan: &Plan, failover: FailoverKind) -> Duration {
         return time + Duration::secs(10);
     }
 
-    let loses_sentinel = matches!(
-        failover,
-        FailoverKind::SilentHostAndSentinel | FailoverKind::FrozenSentinel
-    );
+    let loses_sentinel = failover.properties().strikes_sentinel;
     let lost = loses_sentinel.then_some(InstanceId::Sentinel(SentinelId(0)));
     let detection = plan.detection_time_among(|instance| Some(instance) != lost);
     detection.unwrap_or(OPERATOR_DELAY).times(2) + Duration::secs(8)

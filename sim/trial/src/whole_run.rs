@@ -88,10 +88,10 @@ impl MeasuredTrial {
         has_felt_fault && (facts.has_stuck_client() || facts.has_unexcused_exit())
     }
 
-    /// A client that recovers without contacting the frozen Sentinel has met only a crash.
+    /// A client that recovers without contacting the disabled Sentinel has met only a crash.
     fn sentinel_miss(&self) -> Option<TrialMiss> {
-        let is_spared = self.runs[0].has_frozen_unused_sentinel && self.figures.recovered;
-        (is_spared && !self.intent.is_custom).then_some(TrialMiss::SentinelNotUsed)
+        let is_spared = self.runs[0].has_struck_unused_sentinel && self.figures.recovered;
+        (is_spared && self.intent.needs_used_sentinel).then_some(TrialMiss::SentinelNotUsed)
     }
 
     fn findings(&self, habits: ProgramHabits) -> Vec<FindingFact> {

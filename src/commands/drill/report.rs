@@ -254,10 +254,9 @@ impl InitReport {
             sentences.push("No limit is exceeded.".to_owned());
         }
         if limits.outage.is_some() && self.settings.excuses_imposed_outage {
-            let drills = self
-                .drills
-                .iter()
-                .filter(|drill| drill.figures.is_some() && drill.failover.imposed_outage().0 > 0);
+            let drills = self.drills.iter().filter(|drill| {
+                drill.figures.is_some() && drill.failover.properties().imposed_outage.0 > 0
+            });
             let names = drills.map(|drill| &drill.drill).join(" and ");
             if !names.is_empty() {
                 sentences.push(format!(

@@ -63,7 +63,8 @@ impl<'a> KnownFailures<'a> {
 
         report.accept(self.accepted);
         report.compare_with(&self.earlier);
-        let changes = report.results().flat_map(|(_, result)| &result.changes);
+        let deciding = report.results().filter(|(_, result)| !result.is_advisory);
+        let changes = deciding.flat_map(|(_, result)| &result.changes);
         if report.verdict == Verdict::Flagged
             && self.baseline.fails(changes.map(|change| change.status))
         {

@@ -98,6 +98,7 @@ fn case(
     CiCase {
         scenario: format!("{} ({})", program.name, report.deployment()),
         status: match (result.verdict, report.verdict) {
+            _ if result.is_excused() => CiCaseStatus::NotJudged,
             (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
             (verdict, _) => verdict.into(),
         },

@@ -7,7 +7,7 @@ use itertools::{Itertools, chain};
 use rebound_batch::program_test::{BlindSpot, FailoverResult, TestReport, TestedProgram};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
 use rebound_trial::facts::TrialMiss;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::TrialResult;
@@ -112,7 +112,8 @@ fn explain_miss(
         .iter()
         .map(|(reason, runs)| describe_miss(reason, *runs))
         .collect_vec();
-    if result.failover == FailoverKind::ReplicaLoss && result.placements == 0 {
+    let is_at_replica = result.failover.properties().start == FailoverStart::AtReplicaRequest;
+    if is_at_replica && result.placements == 0 {
         reasons.push(format!(
             "It was not run, because {}.",
             TrialMiss::NoReplicaRead
@@ -182,7 +183,11 @@ pub fn best_change(report: &TestReport) -> Option<String> {
 
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
-    trial::headline(report.results().map(|(_, row)| row.result()), "failover")
+    let headline = trial::headline(report.results().map(|(_, row)| row.result()), "failover");
+    match report.results().filter(|(_, row)| row.is_excused()).count() {
+        0 => headline,
+        excused => format!("{headline} ({excused} not counted)"),
+    }
 }
 
 /// Returns the verdict whose colour the headline has. Harm is never green.
@@ -238,7 +243,7 @@ fn outcome(result: &FailoverResult, names_request: bool) -> String {
     escape(&trial::result_cell(result.result(), &reason, &harm))
 }
 
-/// Returns the phrases that `--accept` and `--since` add to a row.
+/// Returns the phrases that say whether a row's failures are known, and whether they count.
 fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
     let accepted = result
         .accepted
@@ -265,6 +270,11 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         .skip(usize::from(result.result() == TrialResult::Accepted))
         .chain(unused)
         .chain(changes.unique())
+        .chain(
+            result
+                .is_excused()
+                .then(|| "not counted unless named".to_owned()),
+        )
 }
 
 fn figure_cells(figures: FailoverFigures) -> [String; 6] {
@@ -357,7 +367,7 @@ pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
         .iter()
         .take(1)
         .flat_map(|program| &program.failovers);
-    rows.filter(|row| row.failover.is_ambiguous() && !row.description.is_empty())
+    rows.filter(|row| row.failover.properties().is_ambiguous && !row.description.is_empty())
         .map(|row| format!("{}: {}", row.failover.name(), row.description))
         .chain(report.platform.iter().flat_map(PlatformReport::sentences))
         .chain(not_judged)
@@ -429,6 +439,7 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
     }
     notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
     notes.extend(skipped_note(report));
+    notes.extend(advisory_note(report));
     notes.extend(reuse_notes(report));
 
     let mut not_judged = BTreeMap::<&str, u64>::new();
@@ -452,6 +463,18 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         ));
     }
     notes
+}
+
+/// Says how to make the rows count that have not changed the exit code.
+fn advisory_note(report: &TestReport) -> Option<String> {
+    let excused = report.results().filter(|(_, row)| row.is_excused());
+    let names = excused
+        .map(|(_, row)| row.failover.name())
+        .unique()
+        .join(",");
+    (!names.is_empty()).then(|| {
+        format!("To let the newer failovers change the exit code, pass --failover all,{names}.")
+    })
 }
 
 /// Says why a failover has no row, or no result for some programs.

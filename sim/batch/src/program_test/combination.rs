@@ -11,7 +11,7 @@ use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
-use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, FailoverStart};
 use rebound_trial::rhythm::RequestRhythm;
 
 use super::control_output::ControlOutput;
@@ -262,7 +262,8 @@ impl<'a> Combination<'a> {
         failover: FailoverKind,
         control: &'a ControlRequests,
     ) -> Vec<Self> {
-        let is_at_replica = failover == FailoverKind::ReplicaLoss;
+        let properties = failover.properties();
+        let is_at_replica = properties.start == FailoverStart::AtReplicaRequest;
         let kinds = if is_at_replica {
             &control.replica_kinds
         } else {
@@ -270,7 +271,7 @@ impl<'a> Combination<'a> {
         };
 
         let mut all = Vec::new();
-        for &stage in failover.stages() {
+        for &stage in properties.stages {
             for kind in kinds {
                 // Nothing depends on the reply of a request that failed or found its queue empty.
                 let is_possible =
@@ -297,7 +298,7 @@ impl<'a> Combination<'a> {
         }
 
         // A drill has its own timeline, which no request triggers.
-        if failover == FailoverKind::Drill {
+        if properties.start == FailoverStart::OwnTimeline {
             all.truncate(1);
         }
 
@@ -306,9 +307,8 @@ impl<'a> Combination<'a> {
             combination.round = round;
         }
 
-        // The write pause holds the connections that are in use when a hand-over begins, so only a
-        // newcomer meets the two replicas (Valkey issue 821). It is in round 0, which always runs.
-        if failover == FailoverKind::SlowHandOver
+        // This one is in round 0, which always runs.
+        if properties.precedes_program
             && let Some(first) = all.first()
         {
             all.push(Combination {
@@ -317,6 +317,11 @@ impl<'a> Combination<'a> {
             });
         }
         all
+    }
+
+    /// Returns whether the failover is a drill's own, which no request triggers.
+    pub(super) fn has_own_timeline(&self) -> bool {
+        self.failover.properties().start == FailoverStart::OwnTimeline
     }
 
     /// Returns whether the failover is meant for an established subscription.
@@ -332,7 +337,7 @@ impl<'a> Combination<'a> {
             // A short job or a test suite has no start-up that is apart from its work.
             return self.kind.works_until.is_some();
         }
-        self.kind.is_setup && !self.follows_subscription() && self.failover != FailoverKind::Drill
+        self.kind.is_setup && !self.follows_subscription() && !self.has_own_timeline()
     }
 
     /// Returns the scenario, and the time until which the program should work in it.
@@ -344,7 +349,7 @@ impl<'a> Combination<'a> {
         let kind = self.kind;
         let observation = self.observation_time();
 
-        if self.failover == FailoverKind::Drill {
+        if self.has_own_timeline() {
             // The program starts so that the drill's fault meets it at this request, or after its
             // start-up if it sends the request only then.
             let mut meeting_point = kind.example.sent_at;
@@ -388,7 +393,7 @@ impl<'a> Combination<'a> {
             ..TriggerSpec::default()
         };
         // The primary may serve the same kind of request.
-        if self.failover == FailoverKind::ReplicaLoss
+        if self.failover.properties().start == FailoverStart::AtReplicaRequest
             && let Some(replica) = kind.example.node
         {
             plan.node_name(replica).clone_into(&mut when.node);
@@ -405,15 +410,12 @@ impl<'a> Combination<'a> {
 
     /// Returns the scripts to try, until one of them meets the program.
     pub(super) fn scripts(&self, deployment: &TestDeployment) -> Vec<FailoverScript> {
-        // The first Sentinel is the one that most libraries ask, but some shuffle their list.
-        if self.failover == FailoverKind::FrozenSentinel && self.saved.is_none() {
-            return deployment.frozen_sentinel_scripts();
-        }
-
         let script = if self.precedes_program {
             deployment.script_without_request(self.failover)
-        } else {
+        } else if self.saved.is_some() {
             deployment.script(self.failover).ok()
+        } else {
+            return deployment.aimed_scripts(self.failover);
         };
         script.into_iter().collect()
     }

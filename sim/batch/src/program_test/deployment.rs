@@ -6,9 +6,8 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::draft::{ClientGroupDraft, DnsRecordDraft, RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::{NameList, StepSpec};
 use rebound_sim::scenario::{Plan, StepTiming};
-use rebound_sim::sentinel::SentinelId;
 use rebound_sim::valkey::{AddressBook, Behaviour};
-use rebound_trial::catalogue::{FailoverKind, FailoverScript, has_shard_names};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, NodeAddressing, has_shard_names};
 use rebound_trial::churn::DEFAULT_STORM_LIMIT;
 use rebound_trial::observation::stops_sentinel;
 use rebound_trial::platform::Platform;
@@ -205,11 +204,9 @@ impl TestDeployment {
         FailoverSite::of_request(&self.plan, self.behaviour, failover, successor)
     }
 
-    /// Returns `frozen-sentinel` once for each Sentinel.
-    pub(super) fn frozen_sentinel_scripts(&self) -> Vec<FailoverScript> {
-        let site = self.site(FailoverKind::FrozenSentinel);
-        let script = |id: SentinelId| site.frozen_sentinel(id).ok();
-        self.plan.sentinels().filter_map(script).collect()
+    /// Returns the scripts of a failover to try, until one of them meets the program.
+    pub(super) fn aimed_scripts(&self, failover: FailoverKind) -> Vec<FailoverScript> {
+        self.site(failover).aimed_scripts(failover)
     }
 
     /// Returns a failover whose steps name their nodes, because no request triggers it.
@@ -224,15 +221,32 @@ impl TestDeployment {
         site.script(failover).ok()
     }
 
-    /// Returns the deployment on which a failover runs. Only `moved-name` needs a change to it.
+    /// Returns the deployment on which a failover runs, with the names that it needs.
     pub(super) fn fitted_to(&self, failover: FailoverKind) -> TestDeployment {
+        let changed = match failover.properties().addressing {
+            NodeAddressing::Any => None,
+            NodeAddressing::ShardNames => self.with_shard_names(),
+            NodeAddressing::FollowingNames => self.with_following_names(),
+        };
+
         let mut fitted = self.clone();
-        if failover == FailoverKind::MovedName
-            && let Some(plan) = self.with_shard_names()
-        {
+        if let Some(plan) = changed {
             fitted.plan = Arc::new(plan);
         }
         fitted
+    }
+
+    /// Gives a cluster's program host names to start at, as no application is configured with the
+    /// IP addresses of pods. The other modes start at a name or at Sentinels, which do not move.
+    fn with_following_names(&self) -> Option<Plan> {
+        self.plan.cluster.as_ref()?;
+
+        let mut scenario = self.control();
+        scenario.enable_cluster_announce_ip();
+        if !scenario.has_dns_records() {
+            scenario.set_dns_records(&[]);
+        }
+        scenario.validate(&self.plan.path).ok()
     }
 
     /// Gives each shard a host name that all of its nodes announce. It returns `None` if the shards

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rebound_engine::Duration;
 use rebound_sim::scenario::{Plan, scenario_arguments, steps};
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::FailoverStart;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 
@@ -89,7 +89,9 @@ impl KeptTest {
             .iter()
             .any(|step| step.not_before.is_some());
         // A drill and a failover that precedes the program have times of their own.
-        let is_timed = trigger.is_none() || self.options.failovers == [FailoverKind::Drill];
+        let mut failovers = self.options.failovers.iter();
+        let is_timed = trigger.is_none()
+            || failovers.all(|failover| failover.properties().start == FailoverStart::OwnTimeline);
         let is_saved = |kind: &RequestKind| {
             let has_pattern = trigger.is_some_and(|trigger| trigger.pattern == kind.pattern);
             let has_become_setup = was_regular && kind.not_before.is_none();
@@ -104,7 +106,7 @@ impl KeptTest {
         let mut row = program.failovers.remove(0);
 
         let mut all = Combination::all(0, row.failover, &control);
-        if row.failover == FailoverKind::SlowHandOver {
+        if row.failover.properties().precedes_program {
             all.retain(|combination| combination.precedes_program == is_timed);
         }
 

@@ -29,7 +29,7 @@ use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, RunReport, Ver
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
-use rebound_trial::catalogue::{FailoverKind, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, FailoverOffer, FailoverStart, TrialCommand};
 use rebound_trial::judge::JUDGE_VERSION;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
@@ -65,7 +65,8 @@ pub struct TestOptions {
     /// The deployment must have a [script](TestDeployment::script) for each, unless its servers
     /// [lack a feature](TestDeployment::lacks_feature_for).
     pub failovers: Vec<FailoverKind>,
-    /// The failovers that only `all` has selected. A program that one cannot meet skips it.
+    /// The failovers that only `all` has selected. A program that one cannot meet skips it, and an
+    /// [advisory](FailoverOffer::Advisory) one does not change the verdict.
     pub optional: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,
@@ -224,7 +225,8 @@ impl TestOptions {
         let mut skipped = Vec::new();
         for &failover in &self.failovers {
             let count = Combination::all(program, failover, control).len();
-            let lacks_replica_reads = failover == FailoverKind::ReplicaLoss && count == 0;
+            let is_at_replica = failover.properties().start == FailoverStart::AtReplicaRequest;
+            let lacks_replica_reads = is_at_replica && count == 0;
             let is_needless = lacks_replica_reads && self.optional.contains(&failover);
 
             if is_needless || self.deployment.lacks_feature_for(failover) {
@@ -236,11 +238,22 @@ impl TestOptions {
         (rows, skipped)
     }
 
+    fn is_advisory(&self, failover: FailoverKind) -> bool {
+        failover.properties().in_test == FailoverOffer::Advisory
+            && self.optional.contains(&failover)
+    }
+
     fn empty_result(&self, failover: FailoverKind, combinations: u64) -> FailoverResult {
         let script = self.deployment.script(failover);
+        let is_advisory = self.is_advisory(failover);
         FailoverResult {
             failover,
-            verdict: Verdict::Inconclusive,
+            verdict: if is_advisory {
+                Verdict::Clean
+            } else {
+                Verdict::Inconclusive
+            },
+            is_advisory,
             placements: combinations,
             runs: 0,
             result: Some(TrialResult::NotTested),
@@ -285,12 +298,16 @@ impl TestOptions {
             .map(|(name, plan)| json!([name, plan.program_options()]));
         let requests = programs.iter().map(|program| program.requests.clone());
 
+        // The same command line had no advisory failovers in an earlier release.
+        let mut failovers = self.failovers.clone();
+        failovers.retain(|failover| !self.is_advisory(*failover));
+
         let inputs: [(&str, Value); 9] = [
             ("deployment", deployment.into()),
             ("servers", self.deployment.behaviour.name.into()),
             ("programs", commands.collect()),
             ("requests", requests.collect()),
-            ("failovers", json!(self.failovers)),
+            ("failovers", json!(failovers)),
             ("limits", json!(self.limits)),
             ("--duration", json!(self.deployment.duration)),
             ("--keep", json!(self.folder.to_string_lossy())),

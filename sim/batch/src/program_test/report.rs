@@ -154,7 +154,12 @@ pub struct FailoverResult {
     /// The failover.
     pub failover: FailoverKind,
     /// Flagged if there are failures. Otherwise inconclusive if there are doubts or no run was judged.
+    /// Always clean if the row is advisory.
     pub verdict: Verdict,
+    /// True if its result does not change the exit code, because `--failover all` has gained this
+    /// failover since an earlier release, and the command does not name it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_advisory: bool,
     /// The result, which also tells harm from none. Release `4180439` did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<TrialResult>,
@@ -370,8 +375,17 @@ impl TestReport {
 impl FailoverResult {
     /// Derives the verdict from the findings.
     pub(super) fn update_verdict(&mut self) {
-        self.verdict = self.result().verdict();
+        self.verdict = if self.is_advisory {
+            Verdict::Clean
+        } else {
+            self.result().verdict()
+        };
         self.result = self.result.and(Some(self.result()));
+    }
+
+    /// Returns whether its result would change the exit code if the command named its failover.
+    pub fn is_excused(&self) -> bool {
+        self.is_advisory && self.result().verdict() != Verdict::Clean
     }
 
     /// Returns the worst result of any combination. One that missed the program counts only if all did.

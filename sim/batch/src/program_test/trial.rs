@@ -156,7 +156,7 @@ impl Combination<'_> {
         let servers = (case.behaviour.binaries())
             .map_or(String::new(), |_| format!(" {}", case.behaviour.options()));
         let trace_option = trace.as_ref().map(SavedTrace::option).unwrap_or_default();
-        let is_placed = self.failover != FailoverKind::Drill && !self.precedes_program;
+        let is_placed = !self.has_own_timeline() && !self.precedes_program;
 
         let reason = &remark.reason;
         let summary = if remark.result == TrialResult::Harm {

@@ -185,8 +185,7 @@ impl DrillChange {
         };
 
         // Nobody follows a procedure in an accident.
-        let is_planned = drill == FailoverKind::PlannedFailover || drill.is_rolling();
-        if is_planned || !matches!(change, ServerChange::Procedure(_)) {
+        if drill.properties().follows_runbook || !matches!(change, ServerChange::Procedure(_)) {
             trial.plan = Arc::new(change.patch(&trial.plan).apply_to_file(&trial.plan)?);
         }
         Some(trial)

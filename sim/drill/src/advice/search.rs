@@ -133,7 +133,8 @@ impl<'a> RemedySearch<'a> {
         let effect = target.effect_of(&self.runs.earlier, harm);
 
         // Any failover has some outage, whereas a planned one need not lose a single write.
-        let can_lose_nothing = target.kind == HarmKind::Loss && row.failover.is_hand_over();
+        let can_lose_nothing =
+            target.kind == HarmKind::Loss && row.failover.properties().is_hand_over;
         let goal = if can_lose_nothing {
             ChangeEffect::Complete
         } else {

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use itertools::Itertools;
 use rebound_import::notes::KnownProblem;
 use rebound_sim::scenario::Plan;
-use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::figures::LONG_OUTAGE;
 use rebound_trial::limits::LimitKind;
 use schemars::JsonSchema;
@@ -88,13 +88,13 @@ impl RiskExample<'_> {
         };
 
         // Several failures at once are rare, so their outage must not displace that of every crash.
-        let is_rare = self.row.failover == FailoverKind::LostMajority;
+        let is_rare = self.row.failover.stops() == StoppedProcesses::MostVoters;
         (self.kind, is_rare, Reverse(amount))
     }
 
     fn is_same_risk(&self, other: &Self) -> bool {
         use RiskCause::{Obstacle, RepeatedFailovers, Restart, TwoPrimaries};
-        let is_planned = |example: &Self| example.row.failover.is_hand_over();
+        let is_planned = |example: &Self| example.row.failover.properties().is_hand_over;
 
         match (&self.cause, &other.cause) {
             (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => true,

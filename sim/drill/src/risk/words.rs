@@ -2,7 +2,6 @@
 
 use itertools::Itertools;
 use rebound_sim::scenario::Plan;
-use rebound_trial::catalogue::FailoverKind::{self, *};
 use rebound_trial::figures::OutageLength;
 use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
@@ -13,32 +12,9 @@ use crate::harm::SECOND;
 
 pub(super) const MISCONFIGURED: &str = "As given, the configuration does not work.";
 
-/// The fault of each drill, as the subject of a sentence.
-const SUBJECTS: [(FailoverKind, &str); 15] = [
-    (PlannedFailover, "A planned failover"),
-    (PlannedReadonly, "Maintenance that keeps connections open"),
-    (PlannedOnline, "Maintenance that goes on serving"),
-    (Crash, "A crash of the primary"),
-    (SilentHost, "Losing the primary's host"),
-    (SplitBrain, "A primary that is cut off"),
-    (RollingRestart, "A rolling restart"),
-    (RollingUpgrade, "A rolling upgrade"),
-    (AllPodsRestart, "A restart of all servers"),
-    (ZoneLoss, "Losing the primary's zone"),
-    (QuickRestart, "A quick restart of the primary"),
-    (LaggingReplica, "A crash while replication lags"),
-    (ClientPartition, "Cutting off the clients"),
-    (Failback, "A failover with a failback"),
-    (LostMajority, "Losing the primary and most voters"),
-];
-
 impl RiskExample<'_> {
     pub(super) fn title(&self) -> String {
-        let subject = SUBJECTS
-            .iter()
-            .find(|(drill, _)| *drill == self.row.failover);
-        let subject = subject.map_or(&*self.row.drill, |(_, subject)| subject);
-
+        let subject = self.row.failover.properties().subject;
         let predicate = match self.kind {
             RiskKind::Misconfigured => return MISCONFIGURED.to_owned(),
             RiskKind::OldDataLost => self.old_data().to_owned(),
@@ -74,7 +50,7 @@ impl RiskExample<'_> {
                 format!("stops {object} for {length}")
             }
             OutageLength::UntilHealed => format!("stops {object} until the network heals"),
-            OutageLength::UntilRestarted if self.row.failover == Crash => {
+            OutageLength::UntilRestarted if self.row.failover.properties().is_single_crash() => {
                 format!("stops {object} until it is restarted")
             }
             OutageLength::UntilRestarted => format!("stops {object} until it returns"),

@@ -21,6 +21,7 @@ use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::NameList;
 use rebound_sim::scenario::{Plan, escape, truncate};
 use rebound_trial::catalogue::FailoverIntent;
+use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::platform::PlatformReport;
 
 use crate::deployment::ImportedDeployment;
@@ -74,7 +75,7 @@ pub fn build(
     servers.add_lookups(&mut sections, drill, options, notes);
     assume_persistence(deployment, drill, options, notes);
     servers.assign_machines(&mut sections, notes);
-    if matches!(drill, FailoverKind::SilentHost | FailoverKind::ZoneLoss) {
+    if drill.stops().is_host_loss() {
         servers.assign_hosts(&mut sections, notes);
     }
     let proxy = add_proxy(&mut sections, deployment, &servers, mode, options, notes);
@@ -85,7 +86,7 @@ pub fn build(
         doubt_problems(&containers, notes);
     }
 
-    let upgrade_to = if drill == FailoverKind::RollingUpgrade {
+    let upgrade_to = if drill.properties().upgrades {
         let running = &sections.behaviour;
         Some(versions::upgrade_target(
             running, deployment, options, notes,
@@ -251,7 +252,8 @@ fn check_reboot_period(
 
     let config = &plan.nodes[0].config;
     let boots_undetected = Some(config.boot) < plan.detection_time();
-    let is_quick = drill == FailoverKind::QuickRestart || (drill.is_rolling() && boots_undetected);
+    let is_quick = drill.stops() == StoppedProcesses::PrimaryBriefly
+        || (drill.is_rolling() && boots_undetected);
     if !is_quick {
         return;
     }
@@ -321,18 +323,14 @@ fn add_machine_times(
     options: &ImportOptions,
     notes: &mut ImportNotes,
 ) {
-    if (drill.is_rolling() || drill == FailoverKind::AllPodsRestart)
-        && !options.overrides_key("boot")
-    {
+    if drill.stops().is_replacement() && !options.overrides_key("boot") {
         scenario.set_setting("boot", POD_START);
         notes.assume_within(
             AssumedSubject::BootTime,
             ["boot=1s", "boot=60s"].map(Variation::set),
             format!("A stopped server listens again after {POD_START} (--set boot=DURATION)."),
         );
-    } else if matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart)
-        && !options.overrides_key("boot")
-    {
+    } else if drill.properties().is_single_crash() && !options.overrides_key("boot") {
         notes.assume_within(
             AssumedSubject::BootTime,
             [Variation::set("boot=10s")],

@@ -7,7 +7,7 @@ use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::NodeId;
-use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, StoppedProcesses};
 use rebound_trial::platform::{Platform, endpoint_failover_time};
 use rebound_trial::site::{
     DEMOTION_TIME, FailoverSite, failover_time, replicas_of, successor_among,
@@ -126,10 +126,7 @@ pub fn timeline(
         .filter(|(_, other)| container.is_some_and(|facts| ends_with(other, facts)));
 
     // Without an automatic failover or a proxy, the clients follow a name that the drill moves.
-    let is_hand_over = matches!(
-        drill,
-        FailoverKind::PlannedFailover | FailoverKind::Failback
-    );
+    let is_hand_over = drill.properties().is_hand_over;
     let moves_service = is_hand_over && failover == 0 && plan.names.is_empty();
     let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
@@ -152,7 +149,7 @@ pub fn timeline(
         rollout,
     };
 
-    let is_planned = drill == FailoverKind::PlannedFailover;
+    let is_planned = is_hand_over && drill.properties().follows_runbook;
     let kind = if is_planned && has_endpoint && parameters.keeps_writers_connected {
         FailoverKind::PlannedReadonly
     } else {
@@ -185,7 +182,7 @@ pub fn timeline(
             rollout_seconds + seconds(config.shutdown_timeout) + OVERRUN,
             0,
         )
-    } else if drill == FailoverKind::AllPodsRestart {
+    } else if drill.stops() == StoppedProcesses::All {
         let shutdown = seconds(config.shutdown_timeout + config.snapshot_save);
         (
             shutdown + rollout_seconds + startup_seconds(node) + 2,
@@ -202,7 +199,7 @@ pub fn timeline(
     };
 
     // A client may send a request to a failed node until that node is replaced.
-    let last_failure = if drill.is_rolling() || drill == FailoverKind::AllPodsRestart {
+    let last_failure = if drill.stops().is_replacement() {
         length
     } else if is_planned && !has_endpoint {
         0

@@ -75,7 +75,7 @@ pub fn stated(
 
 /// Returns the version of servers that do not show theirs.
 pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, String> {
-    if drill == FailoverKind::RollingUpgrade {
+    if drill.properties().upgrades {
         let message =
             "an upgrade needs the version that the servers run: pass --from, or the output of INFO";
         return Err(message.to_owned());

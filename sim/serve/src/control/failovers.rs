@@ -11,7 +11,7 @@ use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::steps::StepSpec;
 use rebound_sim::valkey::{HashSlot, NodeId};
 use rebound_sim::world::control::{ControlEffect, ControlView};
-use rebound_trial::catalogue::{FailoverKind, FailoverScript, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, FailoverScript, FailoverStart, TrialCommand};
 use rebound_trial::site::{FailoverSite, failover_time, first_successor, successor_among};
 
 use super::{ControlError, ControlResult, FailoverController};
@@ -158,7 +158,8 @@ impl FailoverController {
         let shard = self.plan.shard_of(self.shard_member(None, slot));
         !self.active.is_empty()
             && self.active.iter().all(|earlier| {
-                ![kind, earlier.kind].contains(&FailoverKind::SlotMigration)
+                !kind.properties().moves_slot
+                    && !earlier.kind.properties().moves_slot
                     && self
                         .plan
                         .shard_of(self.test.failovers[earlier.index].primary)
@@ -192,7 +193,7 @@ impl FailoverController {
         let member = self.shard_member(node, slot);
         let primary = current(member);
         let replica = successor_among(&self.plan, run.service.linked_replicas(primary));
-        let node = if kind == FailoverKind::ReplicaLoss {
+        let node = if kind.properties().start == FailoverStart::AtReplicaRequest {
             self.replica_in_use(run, primary, node).or(replica)
         } else {
             node
@@ -303,7 +304,7 @@ impl FailoverController {
     }
 }
 
-/// A drill's own timeline names fixed nodes and times, so it cannot start on request.
+/// A timeline that names fixed nodes or times cannot start on request.
 fn offered() -> impl Iterator<Item = FailoverKind> {
-    FailoverKind::all_of(TrialCommand::Test).filter(|kind| *kind != FailoverKind::Drill)
+    FailoverKind::all_of(TrialCommand::Test).filter(|kind| kind.properties().is_on_request)
 }

@@ -131,7 +131,7 @@ impl ControlCommand {
             .iter()
             .find(|(name, _)| arguments.first().is_some_and(|word| word.is_keyword(name)));
         if let Some((_, stage)) = stage {
-            if !kind.stages().contains(stage) {
+            if !kind.properties().stages.contains(stage) {
                 return Err(ControlError::Stage(kind));
             }
             if arguments.len() < 2 {
@@ -143,7 +143,7 @@ impl ControlCommand {
         if arguments.len() > 1 {
             return Err(usage());
         }
-        Ok(match kind.stages() {
+        Ok(match kind.properties().stages {
             // There is no reply to lose until the next request.
             [only] => arm(format!("* {}", join(arguments)), *only),
             _ => Self::Failover(kind, arguments.first().map(|key| HashSlot::of(key))),

@@ -5,7 +5,7 @@ use std::task::{Poll, ready};
 use rebound_sim::scenario::programs::ProgramInput;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::world::control::{ControlEffect, ControlView};
-use rebound_trial::catalogue::{FailoverKind, FailoverScript};
+use rebound_trial::catalogue::FailoverScript;
 
 use super::failovers::{NO_WRITES, SettlingWait};
 use super::{ControlError, ControlResult, FailoverController};
@@ -33,7 +33,7 @@ impl FailoverController {
         let has_migration = self
             .active
             .iter()
-            .any(|active| active.kind == FailoverKind::SlotMigration);
+            .any(|active| active.kind.properties().moves_slot);
         // Without binaries the servers are modelled, and the model cannot complete a migration.
         if has_migration && goal == RepairGoal::NextFailover && self.behaviour.binaries().is_none()
         {

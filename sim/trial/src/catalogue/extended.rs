@@ -172,7 +172,7 @@ impl FailoverSite<'_> {
     }
 
     /// Returns the time in which a restarted primary becomes a replica that is in sync.
-    fn rejoin_time(&self) -> Duration {
+    pub(super) fn rejoin_time(&self) -> Duration {
         let resyncs = self.plan.nodes.iter().map(|node| {
             let config = &node.config;
             let start = config.boot + config.dataset_load;

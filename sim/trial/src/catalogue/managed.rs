@@ -6,7 +6,7 @@ use rebound_scenario::scenario::steps::{ActionSpec, StepSpec};
 use rebound_server::valkey::NodeId;
 
 use super::FailoverKind::{self, *};
-use super::{FailoverScript, ScriptOrMisfit, in_seconds};
+use super::{FailoverScript, ScriptOrMisfit, ServiceOffer, in_seconds};
 use crate::platform::Platform;
 use crate::site::FailoverSite;
 use crate::steps::{after, close, command, first, once, optional, terminate, then};
@@ -17,27 +17,17 @@ const SHARDS_FOR_ELECTION: usize = 3;
 impl FailoverKind {
     /// Returns the reason why a service does not have this failover, as a predicate.
     pub fn misfit_on(self, platform: Platform, is_cluster: bool) -> Option<&'static str> {
-        let is_imitated = match self {
-            Planned | PlannedFailover | Crash | SilentHost | ZoneLoss | FrozenPrimary
-            | LaggingReplica | LostReply | SlotMigration | RetiredNode | Drill
-            | ClientPartition | ClosedConnection | ReplicaLoss | SlowServer => true,
+        let profile = platform.profile();
+        let is_imitated = match self.properties().on_services {
+            ServiceOffer::None => false,
+            ServiceOffer::All => true,
+            ServiceOffer::Clusters => is_cluster,
             // The reports of this loop come from ElastiCache, whose nodes announce host names.
-            MovedName => is_cluster && platform == Platform::ElastiCache,
-            PlannedReadonly => !is_cluster && platform.profile().leaves_connections.is_some(),
-            PlannedOnline => !is_cluster && platform.profile().serves_in_maintenance.is_some(),
-            // No source says what an endpoint does with a primary that returns.
-            Partition | SplitBrain | Failback => is_cluster,
-            // The service decides how long a repair takes, and needs no majority for it.
-            LongOutage | LostMajority => false,
-            // A service fails over before it restarts a node, and has no Sentinels.
-            SlowHandOver
-            | SilentHostAndSentinel
-            | FrozenSentinel
-            | Restart
-            | QuickRestart
-            | RollingRestart
-            | RollingUpgrade
-            | AllPodsRestart => false,
+            ServiceOffer::NamedClusters => is_cluster && platform == Platform::ElastiCache,
+            ServiceOffer::KeepingConnections => !is_cluster && profile.leaves_connections.is_some(),
+            ServiceOffer::ServingInMaintenance => {
+                !is_cluster && profile.serves_in_maintenance.is_some()
+            }
         };
         (!is_imitated).then_some("is not among the failovers of this managed service")
     }
@@ -55,7 +45,7 @@ impl FailoverSite<'_> {
         }
 
         let profile = platform.profile();
-        let is_silent = matches!(kind, SilentHost | ZoneLoss);
+        let is_silent = kind.stops().is_host_loss();
         let hangs_until_replaced =
             kind == FrozenPrimary || (is_silent && profile.closes_silent_connections.value);
 

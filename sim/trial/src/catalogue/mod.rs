@@ -1,15 +1,19 @@
 //! The catalogue of failovers: the names, the description and the steps of each.
 //!
-//! A new failover needs a variant of [`FailoverKind`], its names in [`FailoverKind::name_in`], and
-//! an arm in [`FailoverSite::script`].
+//! A new failover needs a variant of [`FailoverKind`], its [properties](FailoverProperties) in `rows`,
+//! and its steps in [`FailoverSite::script`].
 
 mod extended;
 mod managed;
+mod migration;
+mod properties;
+mod replacements;
 mod routing;
+mod rows;
+mod undo;
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Accepted, Primary, Ready, Replica, Stopped};
-use rebound_scenario::scenario::programs::requests::RequestStage;
 use rebound_scenario::scenario::steps::{
     self, ActionSpec, FailoverStateName, RoleName, StepSpec, TriggerSpec,
 };
@@ -26,6 +30,10 @@ use crate::steps::{
     after, command, cut, first, once, optional, path, point, reset, restart, send, terminate, then,
 };
 use FailoverKind::*;
+pub use properties::{
+    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, ServiceOffer,
+    StoppedProcesses,
+};
 pub use routing::has_shard_names;
 
 /// Sentinel's default `down-after-milliseconds`, which outlasts the retries of most libraries.
@@ -85,6 +93,7 @@ pub enum FailoverKind {
     SlowServer,
     LostMajority,
     Drill,
+    CrashInMigration,
 }
 
 /// A command that runs trials. Each keeps the names with which it was released.
@@ -101,39 +110,29 @@ impl FailoverKind {
         self.into()
     }
 
+    /// Returns the row of the failover that has this [name](Self::name).
+    pub fn properties_of(name: &str) -> Option<&'static FailoverProperties> {
+        let kind = Self::VARIANTS.iter().find(|kind| kind.name() == name)?;
+        Some(kind.properties())
+    }
+
+    /// Returns the selections of `command` that run it.
+    pub fn offer_in(self, command: TrialCommand) -> FailoverOffer {
+        match command {
+            TrialCommand::Test => self.properties().in_test,
+            TrialCommand::Drill => self.properties().in_drill,
+        }
+    }
+
     /// Returns its name in `command`, if that offers it.
     pub fn name_in(self, command: TrialCommand) -> Option<&'static str> {
-        let own = Some(self.name());
-        let [in_test, in_drill] = match self {
-            Crash => [own, Some("primary-crash")],
-            SilentHost => [own, Some("host-loss")],
-            SplitBrain => [own, Some("partition")],
-            LaggingReplica | ClientPartition | Failback | PlannedFailover | PlannedReadonly => {
-                [own, own]
-            }
-            Planned
-            | SlowHandOver
-            | SilentHostAndSentinel
-            | FrozenPrimary
-            | Partition
-            | LostReply
-            | Restart
-            | SlotMigration
-            | RetiredNode
-            | LongOutage
-            | ClosedConnection
-            | MovedName
-            | ReplicaLoss
-            | FrozenSentinel
-            | SlowServer
-            | Drill => [own, None],
-            RollingRestart | RollingUpgrade | AllPodsRestart | ZoneLoss | QuickRestart
-            | PlannedOnline | LostMajority => [None, own],
-        };
-        match command {
-            TrialCommand::Test => in_test,
-            TrialCommand::Drill => in_drill,
+        if self.offer_in(command) == FailoverOffer::Absent {
+            return None;
         }
+        Some(match command {
+            TrialCommand::Test => self.name(),
+            TrialCommand::Drill => self.drill_name(),
+        })
     }
 
     /// Returns the other command's name for it, unless `command` has a failover of that name.
@@ -153,7 +152,7 @@ impl FailoverKind {
     }
 
     pub fn drill_name(self) -> &'static str {
-        self.name_in(TrialCommand::Drill).unwrap_or(self.name())
+        self.properties().released_drill_name.unwrap_or(self.name())
     }
 
     /// Returns the failovers that `command` offers.
@@ -161,98 +160,39 @@ impl FailoverKind {
         (Self::VARIANTS.iter().copied()).filter(move |kind| kind.name_in(command).is_some())
     }
 
-    /// Returns whether `test` runs it by default, or `init` for `--drill all`. These sets never grow,
-    /// so that an upgrade fails nobody's CI.
+    /// Returns whether `test` runs it by default, or `init` for `--drill all`.
     pub fn is_default_in(self, command: TrialCommand) -> bool {
-        let is_addition = matches!(
-            self,
-            LongOutage
-                | ClientPartition
-                | ClosedConnection
-                | Failback
-                | MovedName
-                | ReplicaLoss
-                | FrozenSentinel
-                | SlowServer
-                | LostMajority
-                | PlannedOnline
-        );
-        !is_addition && self.is_extended_in(command)
+        self.offer_in(command) == FailoverOffer::Default
     }
 
     /// Returns whether `--failover all` or `--drill extended` runs it. The others run only by name.
     pub fn is_extended_in(self, command: TrialCommand) -> bool {
-        match command {
-            // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
-            TrialCommand::Test => !matches!(self, SplitBrain | PlannedFailover),
-            // No setting of the servers prevents this loss.
-            TrialCommand::Drill => self != LaggingReplica,
-        }
-    }
-
-    /// Returns whether a reader could take its name for another fault, so that tables must describe it.
-    pub fn is_ambiguous(self) -> bool {
-        matches!(
-            self,
-            Planned
-                | PlannedFailover
-                | PlannedReadonly
-                | PlannedOnline
-                | Partition
-                | SplitBrain
-                | SlotMigration
-                | Drill
+        !matches!(
+            self.offer_in(command),
+            FailoverOffer::Absent | FailoverOffer::ByName
         )
-    }
-
-    /// Returns whether it only ends a connection, just before a reply.
-    pub fn drops_reply(self) -> bool {
-        matches!(self, LostReply | ClosedConnection)
     }
 
     /// Returns whether only a managed service has it.
     pub fn needs_platform(self) -> bool {
-        matches!(self, PlannedReadonly | PlannedOnline)
+        matches!(
+            self.properties().on_services,
+            ServiceOffer::KeepingConnections | ServiceOffer::ServingInMaintenance
+        )
     }
 
     /// Returns the feature that it needs and that some supported releases lack, as a predicate.
     pub fn needed_feature(self) -> Option<&'static str> {
-        (self == MovedName).then_some("needs cluster-announce-hostname, which is new in Redis 7.0")
+        let needs_names = self.properties().addressing == NodeAddressing::ShardNames;
+        needs_names.then_some("needs cluster-announce-hostname, which is new in Redis 7.0")
     }
 
-    /// Returns the time for which its fault rules out any service, whatever the deployment.
-    pub fn imposed_outage(self) -> Duration {
-        if self == ClientPartition {
-            LONG_FAULT
-        } else if self == LostMajority {
-            extended::MINORITY_TIME
-        } else {
-            Duration::ZERO
-        }
-    }
-
-    /// Returns whether an operator or a service moves the primary on purpose.
-    pub fn is_hand_over(self) -> bool {
-        matches!(
-            self,
-            Planned | PlannedFailover | PlannedReadonly | SlowHandOver | Failback
-        )
+    pub fn stops(self) -> StoppedProcesses {
+        self.properties().stops
     }
 
     pub fn is_rolling(self) -> bool {
-        matches!(self, RollingRestart | RollingUpgrade)
-    }
-
-    /// Returns the stages of a program's request at which it can begin, the most revealing first.
-    pub fn stages(self) -> &'static [RequestStage] {
-        use RequestStage::{AfterReply, BeforeExecution, BeforeReply};
-        if self.drops_reply() {
-            &[BeforeReply]
-        } else if self == Crash {
-            &[AfterReply, BeforeReply, BeforeExecution]
-        } else {
-            &[BeforeExecution, BeforeReply, AfterReply]
-        }
+        self.stops() == StoppedProcesses::EachInTurn
     }
 }
 
@@ -276,6 +216,8 @@ pub struct FailoverIntent {
     pub is_custom: bool,
     /// A fault of at least this length ends only because the trial says so, and may be prolonged.
     pub arbitrary_length: Option<Duration>,
+    /// True if it proves nothing unless the program uses the Sentinel that it disables.
+    pub needs_used_sentinel: bool,
 }
 
 impl FailoverScript {
@@ -320,7 +262,7 @@ impl FailoverSite<'_> {
     /// Returns whether the servers' release lacks the [feature](FailoverKind::needed_feature) that a
     /// failover needs. The other failovers choose among the commands that the servers have.
     pub fn lacks_feature_for(&self, kind: FailoverKind) -> bool {
-        kind == MovedName
+        kind.properties().addressing == NodeAddressing::ShardNames
             && self.plan.cluster.is_some()
             && !has_cluster_hostnames(self.plan, self.behaviour)
     }
@@ -376,7 +318,7 @@ impl FailoverSite<'_> {
             }
             SilentHost => self.power_off("loses its host", node),
             SilentHostAndSentinel if plan.sentinel.is_none() => return Err("needs Sentinel"),
-            SilentHostAndSentinel => self.silent_host_and_sentinel(),
+            SilentHostAndSentinel => self.silent_host_and_sentinel(SentinelId(0)),
             ZoneLoss if self.replica.is_none() && plan.cluster.is_none() => {
                 return Err("needs a second node");
             }
@@ -412,9 +354,14 @@ impl FailoverSite<'_> {
             }
             LostReply => lost_reply(),
             Restart => graceful_restart(primary),
-            SlotMigration | RetiredNode if plan.cluster.is_none() => return Err("needs a cluster"),
+            SlotMigration | CrashInMigration | RetiredNode if plan.cluster.is_none() => {
+                return Err("needs a cluster");
+            }
+            CrashInMigration => self.crash_in_migration()?,
             SlotMigration => self.slot_migration(primary, OTHER_PRIMARY),
             RetiredNode => self.retired_node()?,
+            RollingRestart if primary == REQUEST_PRIMARY => self.replace_each_server()?,
+            AllPodsRestart if primary == REQUEST_PRIMARY => self.restart_everything(),
             RollingRestart | RollingUpgrade => self.rolling_restart(),
             AllPodsRestart => FailoverScript::new(
                 "All processes get SIGTERM at once, and then restart.",
@@ -447,13 +394,38 @@ impl FailoverSite<'_> {
         script
     }
 
-    fn silent_host_and_sentinel(&self) -> FailoverScript {
-        let predicate = "and the first Sentinel each lose their host";
+    /// Returns the scripts of a failover in the order in which to try them, until one meets the
+    /// program. Most libraries ask the first Sentinel, but some shuffle their list.
+    pub fn aimed_scripts(&self, kind: FailoverKind) -> Vec<FailoverScript> {
+        let Ok(usual) = self.script(kind) else {
+            return Vec::new();
+        };
+
+        let sentinels = self.plan.sentinels();
+        if kind == FrozenSentinel {
+            sentinels
+                .filter_map(|id| self.frozen_sentinel(id).ok())
+                .collect()
+        } else if kind == SilentHostAndSentinel {
+            let aimed = sentinels.map(|id| {
+                let mut script = self.silent_host_and_sentinel(id);
+                script.intent.needs_used_sentinel = true;
+                script
+            });
+            // A plain `test` has this row, so a program that needs no Sentinel must still pass it.
+            aimed.chain([usual]).collect()
+        } else {
+            vec![usual]
+        }
+    }
+
+    fn silent_host_and_sentinel(&self, lost: SentinelId) -> FailoverScript {
+        let predicate = "and a Sentinel each lose their host";
         let mut script = self.power_off(predicate, self.primary.to_owned());
 
         // That Sentinel may share the primary's machine.
         script.steps.push(optional(then(ActionSpec::HostDown {
-            node: "sentinel/0".to_owned(),
+            node: format!("sentinel/{}", lost.0),
             lasts: self.downtime,
         })));
         script
@@ -624,12 +596,8 @@ impl FailoverSite<'_> {
         Ok(script)
     }
 
-    /// Moves the request's slot from `source` to `target`.
-    pub(crate) fn slot_migration(&self, source: &str, target: &str) -> FailoverScript {
-        // A step resolves `request/slot` to the slot of the program's request.
-        let set_slot = |node, state, peer| {
-            command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
-        };
+    /// Returns the steps that open the request's slot for a migration, and move its keys.
+    fn open_slot(&self, source: &str, target: &str) -> Vec<StepSpec> {
         let mut steps = vec![
             first(set_slot(target, "IMPORTING", source)),
             once(None, Accepted, set_slot(source, "MIGRATING", target)),
@@ -646,8 +614,16 @@ impl FailoverSite<'_> {
             let words = ["EVAL", MIGRATE_KEYS, "0", "request/slot", &id]
                 .into_iter()
                 .chain(login);
+            steps.push(after(Duration::millis(200), send(source, words)));
+        }
+        steps
+    }
+
+    /// Moves the request's slot from `source` to `target`.
+    pub(crate) fn slot_migration(&self, source: &str, target: &str) -> FailoverScript {
+        let mut steps = self.open_slot(source, target);
+        if self.behaviour.binaries().is_some() {
             steps.extend([
-                after(Duration::millis(200), send(source, words)),
                 after(Duration::secs(3), set_slot(target, "NODE", target)),
                 once(None, Accepted, set_slot(source, "NODE", target)),
             ]);
@@ -720,6 +696,11 @@ fn disables_a_primary(plan: &Plan, action: &TimelineAction, length: Duration) ->
         Crash | HostDown | Pause | Cut | Clog | Partition
     ) && action.duration() >= Some(length)
         && (0..).map(NodeId).zip(&plan.nodes).any(hides)
+}
+
+/// A step resolves `request/slot` to the slot of the program's request.
+fn set_slot(node: &str, state: &str, peer: &str) -> ActionSpec {
+    command(node, format!("CLUSTER SETSLOT request/slot {state} {peer}"))
 }
 
 fn lost_reply() -> FailoverScript {

@@ -90,7 +90,7 @@ impl FailoverSite<'_> {
     }
 
     /// Returns a crash of the primary, during which this Sentinel is frozen.
-    pub fn frozen_sentinel(&self, frozen: SentinelId) -> ScriptOrMisfit {
+    pub(super) fn frozen_sentinel(&self, frozen: SentinelId) -> ScriptOrMisfit {
         let sentinels = self.plan.sentinel.as_ref().ok_or("needs Sentinel")?;
         self.successor()?;
 
@@ -111,6 +111,7 @@ impl FailoverSite<'_> {
         );
         script.steps.push(then(ActionSpec::Pause { node, lasts }));
         script.intent.arbitrary_length = lasts;
+        script.intent.needs_used_sentinel = true;
         Ok(script)
     }
 

@@ -10,7 +10,7 @@ use rebound_server::valkey::NodeId;
 
 use super::period::FailoverPeriod;
 use super::{body_end, shard_of};
-use crate::catalogue::{FailoverKind, TrialCommand};
+use crate::catalogue::{FailoverKind, FailoverStart};
 use crate::facts::TrialMiss;
 
 /// An ordinary redirect takes less than this, and so does the start of a repair that need not wait.
@@ -71,7 +71,8 @@ impl FailoverPeriod<'_> {
             return Some(TrialMiss::UnrelatedErrors);
         }
 
-        if failover.name == FailoverKind::ReplicaLoss.name() {
+        let properties = FailoverKind::properties_of(&failover.name);
+        if properties.is_some_and(|row| row.start == FailoverStart::AtReplicaRequest) {
             return self.miss_of_replica_loss();
         }
 
@@ -86,13 +87,11 @@ impl FailoverPeriod<'_> {
         // A request is rerouted if the old primary refused it, or if another node served it other
         // than as a replica routinely would. That, or a dropped reply, shows the failover was met.
         let is_rerouted = valid.iter().any(|request| self.is_rerouted(request));
-        let has_dropped_reply = FailoverKind::all_of(TrialCommand::Test)
-            .any(|kind| kind.name() == failover.name && kind.drops_reply());
+        let has_dropped_reply = properties.is_some_and(|row| row.drops_reply);
         if is_rerouted || has_dropped_reply {
             return None;
         }
-        if failover.name == FailoverKind::SlotMigration.name() && !self.session.requests.is_empty()
-        {
+        if properties.is_some_and(|row| row.moves_slot) && !self.session.requests.is_empty() {
             return Some(TrialMiss::SlotNotFollowed);
         }
 

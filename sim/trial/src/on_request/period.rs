@@ -72,7 +72,7 @@ impl FailoverPeriod<'_> {
     }
 
     fn stall_timeouts(&self) -> Option<StallTimeouts> {
-        if self.failover.name != FailoverKind::SlowServer.name() {
+        if !FailoverKind::properties_of(&self.failover.name)?.is_brief_stall {
             return None;
         }
 

@@ -9,6 +9,7 @@ use std::net::IpAddr;
 use itertools::Itertools;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, NameList, StepSpec};
+use rebound_trial::catalogue::StoppedProcesses;
 
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
@@ -137,7 +138,7 @@ impl DrillServers {
             }
 
             let all_move = moved.len() == self.nodes.len() && moved.len() > 1;
-            if all_move && drill == FailoverKind::AllPodsRestart && !options.has_scripts {
+            if all_move && drill.stops() == StoppedProcesses::All && !options.has_scripts {
                 notes.warn(format!(
                     "If all pods are replaced at once, nodes.conf has only their old addresses. \
                      The cluster then stays down until CLUSTER MEET introduces the new ones. If an \
@@ -188,7 +189,7 @@ impl DrillServers {
         let container = sentinel.settings.container.as_ref();
         let keeps_file = container
             .is_none_or(|facts| facts.storage == DataStorage::Persistent && !facts.resets_config);
-        if index == 0 && drill == FailoverKind::AllPodsRestart && !keeps_file {
+        if index == 0 && drill.stops() == StoppedProcesses::All && !keeps_file {
             // Every Sentinel starts afresh, and looks the primary up again.
             return false;
         }

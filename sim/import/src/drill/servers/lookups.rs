@@ -11,6 +11,7 @@ use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, ImportOptions};
 use crate::process::RestartPolicy;
 use crate::variation::{AssumedSubject, Variation};
+use rebound_trial::catalogue::StoppedProcesses;
 
 /// Longer than `SENTINEL_TILT_TRIGGER`, and shorter than the timeout of glibc's resolver.
 const SLOW_LOOKUP_SECONDS: u64 = 4;
@@ -43,11 +44,11 @@ impl DrillServers {
         let restarts_at_once =
             container.is_some_and(|facts| facts.restart == RestartPolicy::AT_ONCE);
         let longest_absence = if restarts_at_once {
-            FailoverKind::SilentHost
+            StoppedProcesses::Host
         } else {
-            FailoverKind::Crash
+            StoppedProcesses::Primary
         };
-        if drill != longest_absence {
+        if drill.stops() != longest_absence || drill.properties().fails_back {
             return;
         }
 

@@ -14,6 +14,7 @@ mod sections;
 use std::collections::BTreeMap;
 
 use rebound_sim::scenario::RestartRole;
+use rebound_trial::catalogue::StoppedProcesses;
 
 use crate::concern::ImportWarning;
 use crate::deployment::ImportedDeployment;
@@ -247,7 +248,7 @@ impl DrillServers {
             entries.push(entry);
         }
 
-        if drill == FailoverKind::ZoneLoss && !self.has_one_host() {
+        if drill.stops() == StoppedProcesses::Zone && !self.has_one_host() {
             self.assign_zones(&mut entries);
             self.check_reported_zones(notes);
             self.check_sentinel_zones(notes);
@@ -370,7 +371,7 @@ impl DrillServers {
             {
                 entry.volume = Some(false);
             }
-            if drill == FailoverKind::ZoneLoss {
+            if drill.stops() == StoppedProcesses::Zone {
                 entry.location.zone = Some(zone);
             }
             instances.push(entry);

@@ -153,11 +153,7 @@ impl DrillServers {
 
     /// Each kind of shard is a position. The one with the fewest successors comes first.
     fn choose_shard(&mut self, drill: FailoverKind, position: usize) -> usize {
-        use FailoverKind::{LaggingReplica, PlannedFailover, SplitBrain};
-        let needs_replica = matches!(
-            drill,
-            LaggingReplica | PlannedFailover | SplitBrain | FailoverKind::Failback
-        );
+        let needs_replica = drill.properties().needs_replica;
         let nodes = &self.nodes;
         let machines = self.shared_machines();
         let indices = (0..nodes.len()).collect_vec();

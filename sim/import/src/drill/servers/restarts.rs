@@ -2,6 +2,7 @@
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
+use rebound_trial::catalogue::StoppedProcesses;
 
 use super::DrillServers;
 use crate::deployment::settings::ImportedSettings;
@@ -12,26 +13,22 @@ use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver, 
 impl DrillServers {
     /// Returns whether `drill` can restart each process. The nodes come first.
     pub(super) fn restarted(&self, drill: FailoverKind) -> Vec<bool> {
-        use FailoverKind::{AllPodsRestart, Crash, QuickRestart, SilentHost, ZoneLoss};
-
         let machines = self.shared_machines();
         let rolled = self.rolled_sentinels();
-        let is_restarted = |index: usize| {
-            if drill.is_rolling() {
+        let is_restarted = |index: usize| match drill.stops() {
+            StoppedProcesses::None | StoppedProcesses::OneForGood => false,
+            StoppedProcesses::Primary | StoppedProcesses::PrimaryBriefly => index == 0,
+            StoppedProcesses::Host => {
+                let is_beside_primary = machines[0].is_some() && machines[index] == machines[0];
+                index == 0 || self.has_one_host() || is_beside_primary
+            }
+            StoppedProcesses::EachInTurn => {
                 index < self.nodes.len()
                     || machines[index].is_some()
                     || rolled.contains(&format!("sentinel/{}", index - self.nodes.len()))
-            } else if drill == SilentHost {
-                let is_beside_primary = machines[0].is_some() && machines[index] == machines[0];
-                index == 0 || self.has_one_host() || is_beside_primary
-            } else {
-                matches!(
-                    (drill, index),
-                    (AllPodsRestart | ZoneLoss, _)
-                        | (Crash | QuickRestart | FailoverKind::Failback, 0)
-                        | (FailoverKind::LostMajority, 1..)
-                )
             }
+            StoppedProcesses::Zone | StoppedProcesses::All => true,
+            StoppedProcesses::MostVoters => index > 0,
         };
         (0..machines.len()).map(is_restarted).collect()
     }
@@ -112,7 +109,7 @@ impl DrillServers {
         notes: &mut ImportNotes,
     ) {
         let restarted = self.restarted(drill);
-        let stops_all = drill == FailoverKind::AllPodsRestart;
+        let stops_all = drill.stops() == StoppedProcesses::All;
 
         for (index, settings) in self.settings().enumerate() {
             let Some(facts) = &settings.container else {
@@ -237,8 +234,7 @@ pub(super) fn loses_data(
         ));
     }
 
-    let survives = facts.storage == DataStorage::Pod
-        && matches!(drill, FailoverKind::Crash | FailoverKind::QuickRestart);
+    let survives = facts.storage == DataStorage::Pod && drill.properties().is_single_crash();
     if survives {
         notes.assume("A crash restarts only the container, which keeps its emptyDir.");
     }
@@ -266,7 +262,7 @@ pub(super) fn loses_identity(
     // In such a rollout, no peer keeps the state.
     let stops_all =
         drill.is_rolling() && (sentinels == 1 || facts.update == UpdateStrategy::Recreate);
-    if drill != FailoverKind::AllPodsRestart && !stops_all {
+    if drill.stops() != StoppedProcesses::All && !stops_all {
         notes.assume(format!(
             "A restarted Sentinel of {name} has lost its state, and gets it back from its peers. \
              Only a drill that stops all Sentinels simulates the loss."

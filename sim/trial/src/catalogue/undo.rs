@@ -6,7 +6,7 @@ use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::steps::StepSpec;
 use rebound_server::valkey::{Behaviour, NodeId};
 
-use crate::catalogue::{FailoverIntent, FailoverKind, FailoverScript, LONG_FAULT, OTHER_PRIMARY};
+use super::{FailoverIntent, FailoverKind, FailoverScript, LONG_FAULT, OTHER_PRIMARY};
 use crate::site::{FailoverSite, failover_time};
 use crate::steps::{after, command, first, once, optional, send, then};
 

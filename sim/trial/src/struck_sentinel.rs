@@ -1,4 +1,4 @@
-//! The evidence that a frozen Sentinel was one that the program uses.
+//! The evidence that a frozen or lost Sentinel was one that the program uses.
 
 use std::collections::BTreeMap;
 
@@ -9,27 +9,30 @@ use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, SentinelTarget,
 
 /// Follows the connections between clients and Sentinels.
 #[derive(Default)]
-pub(crate) struct FrozenSentinelWatch {
+pub(crate) struct StruckSentinelWatch {
     /// The Sentinel's host of each open connection.
     open: BTreeMap<ConnId, HostId>,
-    /// The host of the frozen Sentinel, and the end of its freeze.
-    frozen: Option<(HostId, Time)>,
+    /// The host of the disabled Sentinel, and the end of its fault.
+    struck: Option<(HostId, Time)>,
     is_used: bool,
 }
 
-impl FrozenSentinelWatch {
-    /// Returns whether a Sentinel was frozen while no client had a connection to it.
+impl StruckSentinelWatch {
+    /// Returns whether a Sentinel was disabled while no client had a connection to it.
     pub fn has_missed_clients(&self) -> bool {
-        self.frozen.is_some() && !self.is_used
+        self.struck.is_some() && !self.is_used
     }
 
     pub fn note_step(&mut self, plan: &Plan, at: Time, step: &TimelineStep) {
-        if step.action.kind() == ActionKind::Pause
+        if matches!(step.action.kind(), ActionKind::Pause | ActionKind::HostDown)
             && let ActionTarget::Sentinel(SentinelTarget::This(id)) = step.action.target()
-            && let Some(length) = step.action.duration()
         {
             let host = plan.sentinel_host(id);
-            self.frozen = Some((host, at + length));
+            let until = step
+                .action
+                .duration()
+                .map_or(Time::NEVER, |length| at + length);
+            self.struck = Some((host, until));
             self.is_used |= self.open.values().any(|peer| *peer == host);
         }
     }
@@ -42,7 +45,7 @@ impl FrozenSentinelWatch {
             && plan.sentinels().any(|id| plan.sentinel_host(id) == to)
         {
             self.open.insert(conn, to);
-            if let Some((host, until)) = self.frozen {
+            if let Some((host, until)) = self.struck {
                 self.is_used |= host == to && record.at < until;
             }
         }

@@ -1,0 +1,146 @@
+//! The properties of a failover. Code outside the catalogue reads these, and never a failover's name.
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::programs::requests::RequestStage;
+
+/// The row of one failover in the catalogue.
+#[derive(Copy, Clone, Debug)]
+pub struct FailoverProperties {
+    /// The fault, as the subject of a sentence.
+    pub subject: &'static str,
+    pub in_test: FailoverOffer,
+    pub in_drill: FailoverOffer,
+    /// The name with which `drill` released it, if that differs from its own.
+    pub released_drill_name: Option<&'static str>,
+    /// True if a reader could take its name for another fault, so that tables must describe it.
+    pub is_ambiguous: bool,
+    /// True if a program can ask for it with `--on-request`.
+    pub is_on_request: bool,
+    pub on_services: ServiceOffer,
+
+    pub start: FailoverStart,
+    /// The stages of a program's request at which it can begin, the most revealing first.
+    pub stages: &'static [RequestStage],
+    /// True if it also runs once before a program's first request.
+    pub precedes_program: bool,
+
+    pub stops: StoppedProcesses,
+    /// True if it also disables a Sentinel, which must be one that the program uses.
+    pub strikes_sentinel: bool,
+    /// True if an operator or a service moves the primary on purpose.
+    pub is_hand_over: bool,
+    /// True if it stands for the operator's own procedure, which advice may change.
+    pub follows_runbook: bool,
+    /// True if the first primary takes over again, so that there are two promotions.
+    pub fails_back: bool,
+    /// True if it moves the request's slot, and so concerns two shards.
+    pub moves_slot: bool,
+    /// True if the servers return with another version.
+    pub upgrades: bool,
+    /// True if it only ends a connection, just before a reply.
+    pub drops_reply: bool,
+    /// True if the primary only stalls, so that a client could wait for it.
+    pub is_brief_stall: bool,
+    /// The time for which its fault rules out any service, whatever the deployment.
+    pub imposed_outage: Duration,
+
+    /// True if it shows nothing in a shard that has no replica.
+    pub needs_replica: bool,
+    pub addressing: NodeAddressing,
+}
+
+/// The selections of a command that run a failover.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum FailoverOffer {
+    /// The command lacks it.
+    Absent,
+    /// Only its name selects it.
+    ByName,
+    /// `--failover all` shows it, but it changes the exit code only if it is named. Each new failover
+    /// of `test` has this offer, so that no upgrade fails a command line that passed.
+    Advisory,
+    /// `--failover all` or `--drill extended` runs it.
+    Extended,
+    /// A plain `test` runs it, or `init` for `--drill all`. These sets never grow.
+    Default,
+}
+
+/// The managed services (`--platform`) that have a failover.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum ServiceOffer {
+    None,
+    All,
+    Clusters,
+    /// Clusters whose nodes announce host names.
+    NamedClusters,
+    /// Endpoints that can leave the connections to a demoted primary open. Plain servers lack it.
+    KeepingConnections,
+    /// Endpoints that go on serving during maintenance. Plain servers lack it.
+    ServingInMaintenance,
+}
+
+/// The event at which `test` begins a failover.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum FailoverStart {
+    AtRequest,
+    /// A request that a replica serves. The fault strikes that replica.
+    AtReplicaRequest,
+    /// The user's own timeline has its times.
+    OwnTimeline,
+}
+
+/// The processes that a failover stops.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum StoppedProcesses {
+    None,
+    /// One server, which stays down.
+    OneForGood,
+    /// The primary, which its platform may restart.
+    Primary,
+    /// The primary, which returns before anything notices that it was down.
+    PrimaryBriefly,
+    /// All on the primary's host.
+    Host,
+    /// All in the primary's zone.
+    Zone,
+    /// Each server in turn, with SIGTERM.
+    EachInTurn,
+    /// All at once, with SIGTERM.
+    All,
+    /// The primary, and most of the Sentinels or of the other primaries.
+    MostVoters,
+}
+
+/// The way in which a program must know the nodes for a failover to show anything.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum NodeAddressing {
+    Any,
+    /// The nodes of each shard announce one host name.
+    ShardNames,
+    /// The program starts at names that follow the nodes to new addresses.
+    FollowingNames,
+}
+
+impl FailoverProperties {
+    /// Returns whether its only fault is one crash of the primary, which its platform may restart.
+    pub fn is_single_crash(&self) -> bool {
+        self.stops.is_crash_of_primary() && !self.fails_back
+    }
+}
+
+impl StoppedProcesses {
+    /// Returns whether only the primary's process stops, and may return.
+    pub fn is_crash_of_primary(self) -> bool {
+        matches!(self, Self::Primary | Self::PrimaryBriefly)
+    }
+
+    /// Returns whether machines lose power.
+    pub fn is_host_loss(self) -> bool {
+        matches!(self, Self::Host | Self::Zone)
+    }
+
+    /// Returns whether an orchestrator replaces every server.
+    pub fn is_replacement(self) -> bool {
+        matches!(self, Self::EachInTurn | Self::All)
+    }
+}

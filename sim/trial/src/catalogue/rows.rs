@@ -1,0 +1,373 @@
+//! The row of each failover.
+
+use rebound_engine::Duration;
+use rebound_scenario::scenario::programs::requests::RequestStage::{
+    AfterReply, BeforeExecution, BeforeReply,
+};
+
+use super::extended::MINORITY_TIME;
+use super::properties::{
+    FailoverOffer, FailoverProperties, FailoverStart, NodeAddressing, ServiceOffer,
+    StoppedProcesses,
+};
+use super::{FailoverKind, LONG_FAULT};
+
+impl FailoverKind {
+    /// Returns its row in the catalogue.
+    pub fn properties(self) -> &'static FailoverProperties {
+        match self {
+            Self::Planned => &PLANNED,
+            Self::PlannedFailover => &PLANNED_FAILOVER,
+            Self::PlannedReadonly => &PLANNED_READONLY,
+            Self::PlannedOnline => &PLANNED_ONLINE,
+            Self::SlowHandOver => &SLOW_HAND_OVER,
+            Self::Crash => &CRASH,
+            Self::SilentHost => &SILENT_HOST,
+            Self::SilentHostAndSentinel => &SILENT_HOST_AND_SENTINEL,
+            Self::FrozenPrimary => &FROZEN_PRIMARY,
+            Self::Partition => &PARTITION,
+            Self::SplitBrain => &SPLIT_BRAIN,
+            Self::LostReply => &LOST_REPLY,
+            Self::Restart => &RESTART,
+            Self::SlotMigration => &SLOT_MIGRATION,
+            Self::RetiredNode => &RETIRED_NODE,
+            Self::RollingRestart => &ROLLING_RESTART,
+            Self::RollingUpgrade => &ROLLING_UPGRADE,
+            Self::AllPodsRestart => &ALL_PODS_RESTART,
+            Self::ZoneLoss => &ZONE_LOSS,
+            Self::QuickRestart => &QUICK_RESTART,
+            Self::LaggingReplica => &LAGGING_REPLICA,
+            Self::LongOutage => &LONG_OUTAGE,
+            Self::ClientPartition => &CLIENT_PARTITION,
+            Self::ClosedConnection => &CLOSED_CONNECTION,
+            Self::Failback => &FAILBACK,
+            Self::MovedName => &MOVED_NAME,
+            Self::ReplicaLoss => &REPLICA_LOSS,
+            Self::FrozenSentinel => &FROZEN_SENTINEL,
+            Self::SlowServer => &SLOW_SERVER,
+            Self::LostMajority => &LOST_MAJORITY,
+            Self::Drill => &DRILL,
+            Self::CrashInMigration => &CRASH_IN_MIGRATION,
+        }
+    }
+}
+
+/// The properties that a row does not state.
+const USUAL: FailoverProperties = FailoverProperties {
+    subject: "A failover",
+    in_test: FailoverOffer::Absent,
+    in_drill: FailoverOffer::Absent,
+    released_drill_name: None,
+    is_ambiguous: false,
+    is_on_request: true,
+    // A service has no Sentinels, fails over before it restarts a node, and decides how long a
+    // repair takes.
+    on_services: ServiceOffer::None,
+    start: FailoverStart::AtRequest,
+    stages: &[BeforeExecution, BeforeReply, AfterReply],
+    precedes_program: false,
+    stops: StoppedProcesses::None,
+    strikes_sentinel: false,
+    is_hand_over: false,
+    follows_runbook: false,
+    fails_back: false,
+    moves_slot: false,
+    upgrades: false,
+    drops_reply: false,
+    is_brief_stall: false,
+    imposed_outage: Duration::ZERO,
+    needs_replica: false,
+    addressing: NodeAddressing::Any,
+};
+
+const PLANNED: FailoverProperties = FailoverProperties {
+    subject: "A planned failover",
+    in_test: FailoverOffer::Default,
+    is_ambiguous: true,
+    on_services: ServiceOffer::All,
+    is_hand_over: true,
+    ..USUAL
+};
+
+const PLANNED_FAILOVER: FailoverProperties = FailoverProperties {
+    subject: "A planned failover",
+    in_test: FailoverOffer::ByName,
+    in_drill: FailoverOffer::Default,
+    is_ambiguous: true,
+    on_services: ServiceOffer::All,
+    is_hand_over: true,
+    follows_runbook: true,
+    needs_replica: true,
+    ..USUAL
+};
+
+const PLANNED_READONLY: FailoverProperties = FailoverProperties {
+    subject: "Maintenance that keeps connections open",
+    in_test: FailoverOffer::Default,
+    in_drill: FailoverOffer::Default,
+    is_ambiguous: true,
+    on_services: ServiceOffer::KeepingConnections,
+    is_hand_over: true,
+    ..USUAL
+};
+
+const PLANNED_ONLINE: FailoverProperties = FailoverProperties {
+    subject: "Maintenance that goes on serving",
+    in_drill: FailoverOffer::Extended,
+    is_ambiguous: true,
+    on_services: ServiceOffer::ServingInMaintenance,
+    ..USUAL
+};
+
+const SLOW_HAND_OVER: FailoverProperties = FailoverProperties {
+    subject: "A slow hand-over",
+    in_test: FailoverOffer::Default,
+    // The write pause holds the connections that are in use when a hand-over begins, so only a
+    // newcomer meets the two replicas (Valkey issue 821).
+    precedes_program: true,
+    is_hand_over: true,
+    ..USUAL
+};
+
+const CRASH: FailoverProperties = FailoverProperties {
+    subject: "A crash of the primary",
+    in_test: FailoverOffer::Default,
+    in_drill: FailoverOffer::Default,
+    released_drill_name: Some("primary-crash"),
+    on_services: ServiceOffer::All,
+    stages: &[AfterReply, BeforeReply, BeforeExecution],
+    stops: StoppedProcesses::Primary,
+    ..USUAL
+};
+
+const SILENT_HOST: FailoverProperties = FailoverProperties {
+    subject: "Losing the primary's host",
+    in_test: FailoverOffer::Default,
+    in_drill: FailoverOffer::Default,
+    released_drill_name: Some("host-loss"),
+    on_services: ServiceOffer::All,
+    stops: StoppedProcesses::Host,
+    ..USUAL
+};
+
+const SILENT_HOST_AND_SENTINEL: FailoverProperties = FailoverProperties {
+    subject: "Losing the hosts of the primary and a Sentinel",
+    in_test: FailoverOffer::Default,
+    stops: StoppedProcesses::Host,
+    strikes_sentinel: true,
+    ..USUAL
+};
+
+const FROZEN_PRIMARY: FailoverProperties = FailoverProperties {
+    subject: "A frozen primary",
+    in_test: FailoverOffer::Default,
+    on_services: ServiceOffer::All,
+    ..USUAL
+};
+
+const PARTITION: FailoverProperties = FailoverProperties {
+    subject: "A primary that no host reaches",
+    in_test: FailoverOffer::Default,
+    is_ambiguous: true,
+    // No source says what an endpoint does with a primary that returns.
+    on_services: ServiceOffer::Clusters,
+    ..USUAL
+};
+
+const SPLIT_BRAIN: FailoverProperties = FailoverProperties {
+    subject: "A primary that is cut off",
+    // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
+    in_test: FailoverOffer::ByName,
+    in_drill: FailoverOffer::Default,
+    released_drill_name: Some("partition"),
+    is_ambiguous: true,
+    on_services: ServiceOffer::Clusters,
+    needs_replica: true,
+    ..USUAL
+};
+
+const LOST_REPLY: FailoverProperties = FailoverProperties {
+    subject: "A lost reply",
+    in_test: FailoverOffer::Default,
+    on_services: ServiceOffer::All,
+    stages: &[BeforeReply],
+    drops_reply: true,
+    ..USUAL
+};
+
+const RESTART: FailoverProperties = FailoverProperties {
+    subject: "A restart of the primary",
+    in_test: FailoverOffer::Default,
+    stops: StoppedProcesses::PrimaryBriefly,
+    ..USUAL
+};
+
+const SLOT_MIGRATION: FailoverProperties = FailoverProperties {
+    subject: "A slot migration",
+    in_test: FailoverOffer::Default,
+    is_ambiguous: true,
+    on_services: ServiceOffer::All,
+    moves_slot: true,
+    ..USUAL
+};
+
+const RETIRED_NODE: FailoverProperties = FailoverProperties {
+    subject: "Retiring a primary",
+    in_test: FailoverOffer::Default,
+    on_services: ServiceOffer::All,
+    stops: StoppedProcesses::OneForGood,
+    ..USUAL
+};
+
+const ROLLING_RESTART: FailoverProperties = FailoverProperties {
+    subject: "A rolling restart",
+    in_test: FailoverOffer::Advisory,
+    in_drill: FailoverOffer::Default,
+    is_on_request: false,
+    stops: StoppedProcesses::EachInTurn,
+    follows_runbook: true,
+    addressing: NodeAddressing::FollowingNames,
+    ..USUAL
+};
+
+const ROLLING_UPGRADE: FailoverProperties = FailoverProperties {
+    subject: "A rolling upgrade",
+    in_drill: FailoverOffer::Default,
+    stops: StoppedProcesses::EachInTurn,
+    follows_runbook: true,
+    upgrades: true,
+    ..USUAL
+};
+
+const ALL_PODS_RESTART: FailoverProperties = FailoverProperties {
+    subject: "A restart of all servers",
+    in_test: FailoverOffer::Advisory,
+    in_drill: FailoverOffer::Default,
+    is_on_request: false,
+    stops: StoppedProcesses::All,
+    ..USUAL
+};
+
+const ZONE_LOSS: FailoverProperties = FailoverProperties {
+    subject: "Losing the primary's zone",
+    in_drill: FailoverOffer::Default,
+    on_services: ServiceOffer::All,
+    stops: StoppedProcesses::Zone,
+    ..USUAL
+};
+
+const QUICK_RESTART: FailoverProperties = FailoverProperties {
+    subject: "A quick restart of the primary",
+    in_drill: FailoverOffer::Default,
+    stops: StoppedProcesses::PrimaryBriefly,
+    ..USUAL
+};
+
+const LAGGING_REPLICA: FailoverProperties = FailoverProperties {
+    subject: "A crash while replication lags",
+    in_test: FailoverOffer::Default,
+    // No setting of the servers prevents this loss.
+    in_drill: FailoverOffer::ByName,
+    on_services: ServiceOffer::All,
+    stops: StoppedProcesses::OneForGood,
+    needs_replica: true,
+    ..USUAL
+};
+
+const LONG_OUTAGE: FailoverProperties = FailoverProperties {
+    subject: "A late replacement of the primary",
+    in_test: FailoverOffer::Extended,
+    stops: StoppedProcesses::OneForGood,
+    ..USUAL
+};
+
+const CLIENT_PARTITION: FailoverProperties = FailoverProperties {
+    subject: "Cutting off the clients",
+    in_test: FailoverOffer::Extended,
+    in_drill: FailoverOffer::Extended,
+    on_services: ServiceOffer::All,
+    imposed_outage: LONG_FAULT,
+    ..USUAL
+};
+
+const CLOSED_CONNECTION: FailoverProperties = FailoverProperties {
+    subject: "A closed connection",
+    in_test: FailoverOffer::Extended,
+    on_services: ServiceOffer::All,
+    stages: &[BeforeReply],
+    drops_reply: true,
+    ..USUAL
+};
+
+const FAILBACK: FailoverProperties = FailoverProperties {
+    subject: "A failover with a failback",
+    in_test: FailoverOffer::Extended,
+    in_drill: FailoverOffer::Extended,
+    on_services: ServiceOffer::Clusters,
+    stops: StoppedProcesses::Primary,
+    is_hand_over: true,
+    fails_back: true,
+    needs_replica: true,
+    ..USUAL
+};
+
+const MOVED_NAME: FailoverProperties = FailoverProperties {
+    subject: "A host name that moves",
+    in_test: FailoverOffer::Extended,
+    on_services: ServiceOffer::NamedClusters,
+    addressing: NodeAddressing::ShardNames,
+    ..USUAL
+};
+
+const REPLICA_LOSS: FailoverProperties = FailoverProperties {
+    subject: "Losing a replica's host",
+    in_test: FailoverOffer::Extended,
+    on_services: ServiceOffer::All,
+    start: FailoverStart::AtReplicaRequest,
+    stops: StoppedProcesses::OneForGood,
+    ..USUAL
+};
+
+const FROZEN_SENTINEL: FailoverProperties = FailoverProperties {
+    subject: "A crash while a Sentinel is frozen",
+    in_test: FailoverOffer::Extended,
+    stops: StoppedProcesses::OneForGood,
+    strikes_sentinel: true,
+    ..USUAL
+};
+
+const SLOW_SERVER: FailoverProperties = FailoverProperties {
+    subject: "A stall of the primary",
+    in_test: FailoverOffer::Extended,
+    on_services: ServiceOffer::All,
+    is_brief_stall: true,
+    ..USUAL
+};
+
+const LOST_MAJORITY: FailoverProperties = FailoverProperties {
+    subject: "Losing the primary and most voters",
+    in_drill: FailoverOffer::Extended,
+    stops: StoppedProcesses::MostVoters,
+    imposed_outage: MINORITY_TIME,
+    ..USUAL
+};
+
+const DRILL: FailoverProperties = FailoverProperties {
+    subject: "The scenario's own timeline",
+    in_test: FailoverOffer::Default,
+    is_ambiguous: true,
+    is_on_request: false,
+    on_services: ServiceOffer::All,
+    start: FailoverStart::OwnTimeline,
+    ..USUAL
+};
+
+const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
+    subject: "A crash during a slot migration",
+    in_test: FailoverOffer::Advisory,
+    is_on_request: false,
+    on_services: ServiceOffer::All,
+    stops: StoppedProcesses::OneForGood,
+    moves_slot: true,
+    ..USUAL
+};
