@@ -19,7 +19,7 @@ jobs:
         # Steps that need the same build share a job. tests/tidy checks that none is missing, except for
         # `histories`, whose data we may not distribute.
         steps: >-
-          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "largest_exploration"]' || '[
+          ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "gates", "largest_exploration"]' || '[
             "slow_tests properties released_programs record_release",
             "docs packages peers artefacts presets runners other_platforms",
             "instructions expectations reports profiles browser shards harms bounces",

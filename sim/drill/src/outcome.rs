@@ -473,6 +473,7 @@ mod tests {
             behaviour: plan.behaviour,
             plan: plan.into(),
             intent: FailoverIntent {
+                needs_used_sentinel: false,
                 moves_primary: false,
                 is_custom: false,
                 arbitrary_length: Some(Duration::secs(10)),

@@ -15,12 +15,12 @@
 //   Fails: planned, slow-hand-over, failback
 // Limit (dns, standalone, sentinel, timeout, subscriber): No option makes Lettuce leave a
 //   frozen server promptly, because its host still answers, and a command timeout keeps the
-//   connection. Kill the frozen process. Or lower that timeout from 60 s, and reconnect
+//   connection. Kill the frozen process. Or keep that timeout short, and reconnect
 //   when it expires.
 //   Fails: frozen-primary
 // Limit (cluster, timeout, topology, subscriber): No option makes Lettuce leave a frozen
-//   node before its next periodic refresh. Kill the frozen process. Or lower the command
-//   timeout from 60 s, and call refreshPartitionsAsync() on the RedisClusterClient when it
+//   node before its next periodic refresh. Kill the frozen process. Or keep the command
+//   timeout short, and call refreshPartitionsAsync() on the RedisClusterClient when it
 //   expires.
 //   Fails: frozen-primary
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes

@@ -15,16 +15,16 @@
 //   Fails: planned, slow-hand-over, failback
 // Limit (dns, standalone, sentinel, timeout, subscriber): No setting makes Lettuce leave a
 //   frozen server promptly: even spring.data.redis.timeout keeps the connection. Kill the
-//   frozen process. Or lower that timeout from 60 s, and call the factory's
+//   frozen process. Or keep that timeout short, and call the factory's
 //   resetConnection() when it expires.
 //   Fails: frozen-primary
 // Limit (cluster, timeout, topology, subscriber): No setting makes Lettuce leave a frozen
-//   node before its next periodic refresh. Kill the frozen process. Or lower the command
-//   timeout from 60 s, and call refreshPartitionsAsync() on the factory's
+//   node before its next periodic refresh. Kill the frozen process. Or keep the command
+//   timeout short, and call refreshPartitionsAsync() on the factory's
 //   getNativeClient(), a RedisClusterClient, when it expires.
 //   Fails: frozen-primary
 // Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
-//   connection by the command timeout of 60 s. Lower that if all your calls are shorter.
+//   connection by the command timeout. Keep that as short as your calls allow.
 // Limit (sentinel, connect): Without a pool, each pipeline and blocking call opens a
 //   connection, and asks the Sentinels in order. While the first one's host is lost, each
 //   such call waits for the connect timeout, and no option changes that order.

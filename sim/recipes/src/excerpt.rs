@@ -118,8 +118,18 @@ impl FittedRecipe {
 
     /// Returns the sentences about what no option does for `cause`.
     pub fn limits_for(&self, cause: RecipeTag) -> impl Iterator<Item = &str> {
+        self.limits_in_fault(cause, true)
+    }
+
+    /// Returns those of them that apply to a fault, which may have frozen a process.
+    pub fn limits_in_fault(
+        &self,
+        cause: RecipeTag,
+        has_freeze: bool,
+    ) -> impl Iterator<Item = &str> {
         let limits = self.recipe.header.limits.iter();
         limits
+            .filter(move |limit| has_freeze || !limit.is_about_freeze)
             .filter(|limit| limit.scope.has_mode(&self.usage.mode))
             .filter(move |limit| limit.scope.tags.contains(&cause))
             .map(|limit| limit.text.as_str())

@@ -39,6 +39,8 @@ pub struct TrialFacts {
     pub is_at_start: bool,
     /// The kinds of request that the program sends regularly, but neglected after the fault.
     pub silences: Vec<(String, RequestSilence)>,
+    /// The outages of those of them that never resumed.
+    pub stopped_work_outages: Vec<MeasuredOutage>,
     /// The signs that a client was unserved for longer than the figures show.
     pub hidden_outages: Vec<HiddenOutage>,
     /// The messages that the fault has added to a program's output, if it also ran without one.
@@ -291,6 +293,22 @@ impl TrialFacts {
         } else {
             &[]
         }
+    }
+
+    /// Returns the figures that a row shows. A regular request that never resumes has an outage to
+    /// the end, although the program's other requests are served again.
+    pub fn reported_figures(&self) -> FailoverFigures {
+        let mut figures = self.figures;
+        // A supervisor restarts a program that cannot start.
+        if self.is_at_start || self.neglected_work().is_empty() {
+            return figures;
+        }
+
+        for outage in &self.stopped_work_outages {
+            figures.include(outage);
+            figures.client_outage_ns = None;
+        }
+        figures
     }
 
     /// Returns whether the program was free to end before the recovery, as a test is.

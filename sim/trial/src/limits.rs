@@ -158,7 +158,7 @@ impl HarmLimits {
 }
 
 fn check_outage(limit: Duration, facts: &TrialFacts) -> Option<LimitEvidence> {
-    let outage = facts.figures.outage();
+    let outage = facts.reported_figures().outage();
 
     // An outage that lasts as long as its fault has no length, and a real fault outlasts any limit.
     if outage.known_ns().is_none_or(|nanos| nanos > limit.0) {
@@ -194,7 +194,10 @@ fn check_errors(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
     };
 
     let count = output.harmful_count();
-    (count > limit).then_some(LimitEvidence::HighCount(count))
+    if count > limit {
+        return Some(LimitEvidence::HighCount(count));
+    }
+    output.is_partial.then_some(LimitEvidence::UnknownCount)
 }
 
 fn check_lost_writes(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {

@@ -73,6 +73,14 @@ impl RequestLog {
         RequestRhythm::new(trigger.pattern, times)
     }
 
+    /// Returns whether any request of this kind can change the data.
+    pub(crate) fn may_write(&self, pattern: &str) -> bool {
+        self.0.iter().any(|request| {
+            request.risk < RequestRisk::Reads
+                && RequestTrigger::matches_label(pattern, &request.label(&request.key))
+        })
+    }
+
     /// Returns the rhythm of each command and key that occurs more than once.
     fn by_key(&self) -> impl Iterator<Item = RequestRhythm> {
         let mut times = BTreeMap::<_, Vec<_>>::new();

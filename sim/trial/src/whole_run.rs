@@ -57,6 +57,7 @@ impl MeasuredTrial {
             program,
             is_at_start: habits.is_at_start,
             silences: self.silences.clone(),
+            stopped_work_outages: self.stopped_work_outages(),
             hidden_outages,
             output: self.output.clone(),
             wait_until_fault_end: Duration::default(),
@@ -86,6 +87,31 @@ impl MeasuredTrial {
 
         let has_felt_fault = self.figures.outage_ns > 0 || first.exits_during_outage();
         has_felt_fault && (facts.has_stuck_client() || facts.has_unexcused_exit())
+    }
+
+    /// Returns the outage of each regular request that never resumed. It has no phases.
+    fn stopped_work_outages(&self) -> Vec<MeasuredOutage> {
+        let run = &self.runs[0];
+        let mut outages = Vec::new();
+        for (request, silence) in &self.silences {
+            let RequestSilence::Stopped(last) = *silence else {
+                continue;
+            };
+
+            let observed_ns = run.plan.limits.load_until.since(last.max(run.began_at())).0;
+            outages.push(MeasuredOutage {
+                client: request.clone(),
+                of_writes: RequestLog::of(&run.plan).may_write(request),
+                of_probe: false,
+                has_ended: false,
+                observed_ns,
+                length: OutageLength::NeverEnds,
+                client_ns: 0,
+                unexplained_ns: observed_ns,
+                main_obstacle: None,
+            });
+        }
+        outages
     }
 
     /// A client that recovers without contacting the disabled Sentinel has met only a crash.

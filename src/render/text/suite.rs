@@ -183,11 +183,14 @@ pub fn best_change(report: &TestReport) -> Option<String> {
 
 /// Counts the results that are not "ok".
 pub fn headline(report: &TestReport) -> String {
-    let headline = trial::headline(report.results().map(|(_, row)| row.result()), "failover");
-    match report.results().filter(|(_, row)| row.is_excused()).count() {
-        0 => headline,
-        excused => format!("{headline} ({excused} not counted)"),
+    let mut headline = trial::headline(report.results().map(|(_, row)| row.result()), "failover");
+    if let excused @ 1.. = report.results().filter(|(_, row)| row.is_excused()).count() {
+        headline += &format!(" ({excused} not counted)");
     }
+    if report.programs.iter().any(|program| program.lacks_output) {
+        headline += ", but --max-errors had nothing to judge";
+    }
+    headline
 }
 
 /// Returns the verdict whose colour the headline has. Harm is never green.
@@ -492,10 +495,21 @@ fn skipped_note(report: &TestReport) -> Option<String> {
     Some(sentences.join(" ")).filter(|note| !note.is_empty())
 }
 
-/// Says why some rows have no count of failed calls or of duplicates.
+/// Says why errors, failed calls or duplicates could not be counted.
 fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
     let figures = || report.results().filter_map(|(_, result)| result.worst);
     let mut notes = Vec::new();
+    for program in report
+        .programs
+        .iter()
+        .filter(|program| program.lacks_output)
+    {
+        notes.push(format!(
+            "{} printed nothing and appended no text to a file, so --max-errors cannot pass. Let it \
+             log its errors and a line at its start, or omit the limit.",
+            program.name
+        ));
+    }
     if figures().any(|worst| worst.failed_calls.is_none()) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }

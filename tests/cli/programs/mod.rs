@@ -26,6 +26,7 @@ pub mod on_request;
 pub mod one_judge;
 mod owners;
 mod paths;
+pub mod replacements;
 mod replays;
 pub mod resends;
 pub mod routing;

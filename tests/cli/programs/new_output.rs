@@ -138,3 +138,22 @@ fn the_report_has_one_screen_and_the_evidence_is_verbose() {
     let verbose = lab.shell(&format!("{test} --verbose {program}")).stdout;
     assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
 }
+
+#[test]
+fn a_log_file_is_output_and_a_limit_without_output_does_not_pass() {
+    let lab = lab();
+    let test = |redirection: &str| {
+        let program = format!("sh -c 'exec {PROGRAM} sticky {redirection} 2>&1'");
+        format!("{TEST} --mode sentinel --failover crash --max-errors 0 -- {program}")
+    };
+
+    let errors = |redirection| {
+        let tested = report(&lab, &test(redirection));
+        assert_eq!(tested["verdict"], "flagged", "{tested}");
+        tested["programs"][0]["failovers"][0]["new_output"][0]["count"].as_u64()
+    };
+    assert_eq!(errors(">> app.log"), errors(""));
+
+    let silent = output(&lab, &test("> /dev/null"), 3);
+    assert!(silent.contains("had nothing to judge"), "{silent}");
+}

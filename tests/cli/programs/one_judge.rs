@@ -97,12 +97,9 @@ fn same_harm(lab: &Lab, options: &str, failover: &str) -> Value {
 /// and `routing` tests the failovers that need host names or replica reads.
 pub fn check_every_failover(servers: &str, step: usize) {
     let lab = lab();
-    let left_out = [
-        FailoverKind::Drill,
-        FailoverKind::MovedName,
-        FailoverKind::ReplicaLoss,
-    ];
-    let all = FailoverKind::all_of(TrialCommand::Test).filter(|kind| !left_out.contains(kind));
+    let left_out = [FailoverKind::MovedName, FailoverKind::ReplicaLoss];
+    let all = FailoverKind::all_of(TrialCommand::Test)
+        .filter(|kind| kind.properties().is_on_request && !left_out.contains(kind));
 
     for failover in one_in(step, all.map(FailoverKind::name)) {
         let mode = match failover {

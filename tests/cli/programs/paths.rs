@@ -141,3 +141,33 @@ fn a_stall_does_not_make_the_next_broadcast_look_like_a_resend() {
     let [.., failed] = counts(&run);
     assert_eq!(failed, 1, "{run}");
 }
+
+/// Reports each `DBSIZE` at all primaries as one call, of which two fail before their last part.
+const REPORTS_BROADCASTS: &str = r#"
+import json, os, socket, time
+calls = open(os.environ["REBOUND_CALLS"], "ab", 0)
+nodes = [node.split(":") for node in os.environ["REBOUND_NODES"].split(",")[1:3]]
+links = [socket.create_connection((host, int(port))) for host, port in nodes]
+for number in range(24):
+    calls.write(json.dumps({"call": number, "kind": "read"}).encode() + b"\n")
+    fails = number in (9, 10)
+    for link in links[:1] if fails else links:
+        link.sendall(b"DBSIZE\r\n")
+        link.recv(99)
+    end = {"call": number, "error": "refused"} if fails else {"call": number, "ok": True}
+    calls.write(json.dumps(end).encode() + b"\n")
+    time.sleep(0.2)
+"#;
+
+#[test]
+fn a_successful_broadcast_ends_the_failures_of_earlier_ones() {
+    let lab = lab();
+    lab.write("app.py", REPORTS_BROADCASTS);
+    let run = report(&lab, "run s.json --no-advice -- python3 -S app.py");
+
+    assert_eq!(run["calls"]["failed"], 2, "{run}");
+    assert!(
+        !run["findings"].to_string().contains("stuck-client"),
+        "{run}"
+    );
+}

@@ -261,3 +261,30 @@ fn shared_memory_behaves_as_on_linux() {
         json!([on_linux.trim()])
     );
 }
+
+/// It drops its orders for good after one error, and goes on with its heartbeat.
+const DROPS_ORDERS: &str = r#"
+import os, socket, time
+end, number, takes_orders = time.monotonic() + float(os.environ["REBOUND_SECONDS"]), 0, True
+while time.monotonic() < end:
+    number += 1
+    try:
+        with socket.create_connection(("localhost", 6379), 1) as link:
+            for key in [b"order", b"beat"] if takes_orders else [b"beat"]:
+                link.sendall(b"SET %s:%d v\r\n" % (key, number))
+                if not link.recv(99):
+                    raise OSError
+    except OSError:
+        takes_orders = False
+    time.sleep(0.3)
+"#;
+
+#[test]
+fn a_regular_request_that_never_resumes_is_an_outage_to_the_end() {
+    let lab = lab();
+    lab.write("app.py", DROPS_ORDERS);
+    let options = "--failover crash --max-time 0 --max-outage 1h --accept crash:stopped-early";
+
+    let text = output(&lab, &format!("{TEST} {options} -- python3 -S app.py"), 1);
+    assert_in_order(&text, &["to the end", "FAILED: --max-outage"]);
+}

@@ -183,6 +183,15 @@ fn failovers_on_request_can_be_repeated_and_their_losses_are_counted() {
 }
 
 #[test]
+#[ignore = "slow: needs REBOUND_SERVERS"]
+fn a_correct_program_survives_the_replacement_of_all_real_servers() {
+    let servers = format!("--server '{}'", super::server("9.1.0").display());
+    for mode in ["dns", "standalone", "sentinel", "cluster"] {
+        crate::programs::replacements::check_correct_program(&servers, mode);
+    }
+}
+
+#[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn managed_services_have_the_outages_that_a_program_measures() {
     let servers = format!("--server '{}'", super::server("9.1.0").display());

@@ -202,6 +202,7 @@ impl TestOptions {
                 failovers: results,
                 skipped,
                 pops: pops.map(|kind| kind.pattern.clone()).collect(),
+                lacks_output: self.limits.errors.is_some() && used.printed.is_empty(),
                 blind_spots: Some(blind_spots::find(&case.plan)),
                 replay_options: Some(TestReplayOptions {
                     folder: self.folder.to_string_lossy().into_owned(),

@@ -80,6 +80,10 @@ pub struct TestedProgram {
     /// does not show whether the program handled an element that it received.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pops: Vec<String>,
+    /// True if `--max-errors` had nothing to judge, because the program wrote no text in any run.
+    /// The test is then inconclusive.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_output: bool,
     /// The effects that its traffic cannot show. Releases up to `cbbd54e` wrote only `pops`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) blind_spots: Option<Vec<BlindSpot>>,
@@ -328,10 +332,13 @@ impl TestReport {
     pub fn verdict_without_failures(&self) -> Verdict {
         // Another shard may judge a failover that this one has not.
         let counts = |row: &FailoverResult| !self.is_finished_shard || !row.doubts.is_empty();
-        if self
+        let has_open_row = self
             .results()
-            .any(|(_, row)| row.verdict == Verdict::Inconclusive && counts(row))
-        {
+            .any(|(_, row)| row.verdict == Verdict::Inconclusive && counts(row));
+        let has_empty_limit =
+            !self.is_finished_shard && self.programs.iter().any(|program| program.lacks_output);
+
+        if has_open_row || has_empty_limit {
             Verdict::Inconclusive
         } else {
             Verdict::Clean

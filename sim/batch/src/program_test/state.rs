@@ -77,6 +77,7 @@ impl TestCheckpointState {
 
             let mut profile = ClientProfile::new(report.mode.name());
             let trials = self.trials.iter().filter(|trial| trial.program == index);
+            program.lacks_output &= trials.clone().all(|trial| trial.new_output.is_empty());
             for seen in trials.filter_map(|trial| trial.profile.as_ref()) {
                 profile.include(seen);
             }

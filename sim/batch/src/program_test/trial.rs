@@ -280,6 +280,9 @@ impl Combination<'_> {
 
         // The first control was shorter, so the program may have done the same without a fault.
         let control = RequestLog::of(&self.long_control(options, plan)?.plan);
+        // A row names the first, so that is the request on which the program depends most.
+        suspects.sort_by_key(|suspect| Reverse(control.rhythm(&suspect.pattern).count));
+
         let mut silences = Vec::new();
         for suspect in suspects {
             // Work that went on under a new key, as after a change of leader, was not neglected.
@@ -481,7 +484,7 @@ impl Combination<'_> {
         // The figures of a miss would pass for those of a harmless failover.
         let is_harmed = !result.failures.is_empty() || measured.figures.shows_harm();
         if is_harmed || result.not_judged.is_none() {
-            result.figures = Some(measured.figures);
+            result.figures = Some(facts.reported_figures());
         }
         Ok(())
     }
@@ -526,6 +529,7 @@ impl Combination<'_> {
             profile: &profile,
             placed_at: Some(self.kind.example.risk),
         };
+        let hang = adviser.describe_hang(reason);
         let mut remedies = adviser.remedies(remark);
         if remedies.is_empty() && reason.kind() == ReasonKind::Outage && is_prompt(measured.figures)
         {
@@ -540,6 +544,12 @@ impl Combination<'_> {
             combined.include(&profile);
         }
 
+        let trace = Some(SavedTrace::of(run, options));
+        let mut finding = self.finding(remark, options, &run.plan.written, trace)?;
+        if let Some(hang) = hang {
+            finding.why = format!("{} {hang}", finding.why);
+        }
+
         list.push(TestFinding {
             remedies: remedies
                 .iter()
@@ -547,12 +557,7 @@ impl Combination<'_> {
                 .collect(),
             subject,
             diagnosis: Some(diagnose(run, reason, followed_for)),
-            ..self.finding(
-                remark,
-                options,
-                &run.plan.written,
-                Some(SavedTrace::of(run, options)),
-            )?
+            ..finding
         });
         Ok(())
     }

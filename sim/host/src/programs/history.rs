@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::ProcessChange;
@@ -11,6 +11,7 @@ use rebound_sim::scenario::programs::{
 };
 use rebound_sim::text::{mask_secret_bytes, mask_secrets, shell_word, truncate};
 
+use super::log_files::LogFiles;
 use super::output_lines::{is_quotable, reports_test_failure, states_error, without_colours};
 
 const TAIL_LINES: usize = 20;
@@ -30,6 +31,7 @@ pub(super) struct ProgramHistory {
     output: String,
     /// The time of each line of `output`.
     line_times: Vec<Time>,
+    logs: LogFiles,
     /// The time of the machine's latest turn.
     now: Time,
     /// The command and the last message of each living process.
@@ -86,6 +88,10 @@ impl ProgramHistory {
             self.messages.insert(pid, message);
         }
         line
+    }
+
+    pub(super) fn on_append(&mut self, path: PathBuf, bytes: &[u8]) {
+        self.logs.append(self.now, path, bytes);
     }
 
     /// Records a child that has failed. `is_foreground` says that the parent is a shell which waits
@@ -164,19 +170,24 @@ impl ProgramHistory {
     }
 
     pub(super) fn summarize(&self) -> ProgramExecution {
-        let printed: Vec<PrintedLine> = (self.output.lines().zip(&self.line_times))
+        let mut printed: Vec<PrintedLine> = (self.output.lines().zip(&self.line_times))
             .map(|(line, &at)| PrintedLine {
                 at,
                 text: without_colours(line),
             })
             .collect();
         let last_error = printed.iter().rfind(|line| states_error(&line.text));
+        let last_error = last_error.map(|line| truncate(&line.text, MAX_LINE_CHARS));
+
+        printed.extend_from_slice(&self.logs.lines);
+        printed.sort_by_key(|line| line.at);
 
         ProgramExecution {
-            last_error: last_error.map(|line| truncate(&line.text, MAX_LINE_CHARS)),
+            last_error,
             last_message: self.last_message(),
             dependencies: ProgramDependencies {
                 printed: printed.into(),
+                has_unread_log: self.logs.is_cut(),
                 ..ProgramDependencies::default()
             },
             output_lines: self.output.lines().count() as u64,

@@ -297,6 +297,7 @@ impl ProgramMachine {
                 TracedOutput::Appended { process, bytes } => {
                     outputs.push(ProgramActivity::CallLine { process, bytes })
                 }
+                TracedOutput::Logged { path, bytes } => self.history.on_append(path, &bytes),
                 TracedOutput::Substitute(..) => {}
                 TracedOutput::Process(pid, change) => self.history.on_change(pid, change),
                 TracedOutput::InterceptedExec(arguments) => {

@@ -9,6 +9,7 @@ mod export;
 #[cfg(virtual_time)]
 mod history;
 mod listener;
+mod log_files;
 #[cfg_attr(not(virtual_time), path = "unavailable.rs")]
 mod machine;
 #[cfg(virtual_time)]

@@ -32,6 +32,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::net::Ipv4Addr;
 use std::path::Path;
+use std::path::PathBuf;
 
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpTimeLimits;
@@ -40,6 +41,7 @@ use self::credentials::Credentials;
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;
 use self::filesystem::followed::FollowedFile;
+use self::filesystem::log_files::PendingAppend;
 pub use self::filesystem::{
     FilePolicy, HOME_DIRECTORY, RealDirectories, TEMPORARY_DIRECTORY, WORKING_DIRECTORY,
 };
@@ -109,6 +111,11 @@ pub enum TracedOutput {
         process: u32,
         bytes: Vec<u8>,
     },
+    /// A process has appended bytes to any other file.
+    Logged {
+        path: PathBuf,
+        bytes: Vec<u8>,
+    },
     Process(u32, ProcessChange),
     InterceptedExec(Vec<String>),
     Substitute(u32, SubstituteEvent),
@@ -163,6 +170,7 @@ pub struct TracedKernel {
     is_isolated: bool,
     standard_output: StandardOutputReader,
     followed: FollowedFile,
+    pending_append: Option<PendingAppend>,
     segments: SharedSegments,
     entropy: SeededEntropy,
     schedule: ScheduleVariation,
@@ -238,6 +246,7 @@ impl TracedKernel {
             deferred_connects: Vec::new(),
             is_isolated: options.is_isolated,
             followed: FollowedFile::default(),
+            pending_append: None,
             segments: SharedSegments::default(),
             standard_output,
             schedule,

@@ -113,6 +113,7 @@ impl TracedKernel {
             self.run_thread(end)?;
         }
         self.report_appended_lines();
+        self.report_pending_append();
         Ok(std::mem::take(&mut self.output))
     }
 

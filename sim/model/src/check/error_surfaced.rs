@@ -256,6 +256,10 @@ impl ErrorSurfacedCheck {
         let clients = self.plan.visit.as_ref();
         if clients.is_some_and(|clients| clients.is_broadcast_part(client, number)) {
             format!("the client got {what}{from}, and did not send the request to that shard again")
+        } else if clients.is_some_and(|clients| clients.is_followed_by_identical(client, number)) {
+            format!(
+                "the client got {what}{from}. Its next identical request may be a resend or a new command"
+            )
         } else if hops.is_empty() {
             format!("the client got {what}{from}, and did not send the request again")
         } else {

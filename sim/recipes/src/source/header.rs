@@ -24,6 +24,8 @@ pub(crate) struct RecipeHeader {
 pub(crate) struct RecipeRemark {
     pub scope: RecipeScope,
     pub text: String,
+    /// True if the scorecard shows it only with a frozen server.
+    pub is_about_freeze: bool,
 }
 
 impl RecipeHeader {
@@ -63,6 +65,7 @@ impl RecipeHeader {
             "Price" => self.prices.push(RecipeRemark {
                 scope,
                 text: value.to_owned(),
+                is_about_freeze: false,
             }),
             "Limit" => self.limits.push(read_limit(scope, value)),
             "Subscription" => self.subscription = Some(read_limit(scope, value)),
@@ -83,10 +86,11 @@ fn read_limit(mut scope: RecipeScope, value: &str) -> RecipeRemark {
         scope.tags = modes.filter_map(|mode| mode.parse().ok()).collect();
     }
 
-    let (text, _failovers) = value.split_once(" Fails: ").unwrap_or((value, ""));
+    let (text, failovers) = value.split_once(" Fails: ").unwrap_or((value, ""));
     RecipeRemark {
         scope,
         text: text.to_owned(),
+        is_about_freeze: failovers == "frozen-primary",
     }
 }
 

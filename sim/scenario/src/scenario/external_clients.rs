@@ -291,6 +291,12 @@ pub trait RecordedClients: Debug + Send + Sync {
         false
     }
 
+    /// Returns whether a client sent the same bytes after a command, as what seems a new one.
+    #[doc(hidden)]
+    fn is_followed_by_identical(&self, _client: ClientId, _command: u32) -> bool {
+        false
+    }
+
     /// Returns the slot of a client's command, which its trace events do not show. A part of a
     /// broadcast has the first slot of its shard.
     #[doc(hidden)]

@@ -99,6 +99,10 @@ impl AttemptExecution {
         self.parts.len() > 1 || self.has_script()
     }
 
+    pub(crate) fn observed_write_count(&self) -> Option<u64> {
+        Some(self.observed_writes.as_ref()?.len() as u64)
+    }
+
     /// Returns its writes, as far as they are known.
     pub(crate) fn writes(&self) -> &[KeyWrite] {
         self.observed_writes

@@ -133,9 +133,11 @@ impl<'a> CallJudge<'a> {
             for index in callers.take(MAX_CANDIDATES) {
                 let matched = &mut self.calls[*index];
                 // A call is named after the request that failed it, not after a later one.
+                let has_failure = matched.attempts.iter().any(|other| other.has_failed());
                 if matched.call.has_succeeded()
                     || !matched.has_unserved
-                    || matched.is_unserved(attempt)
+                    || attempt.has_failed()
+                    || (matched.is_unserved(attempt) && !has_failure)
                 {
                     matched.example = command;
                     matched.shard = shard_of(self.plan, attempt);
@@ -157,6 +159,8 @@ impl<'a> CallJudge<'a> {
                 (Some(cluster), Some(key)) if has_wire_keys => {
                     cluster.initial_owner(HashSlot::of(key.as_bytes()))
                 }
+                // A broadcast can fail at a shard that it never reached.
+                (Some(_), None) if matched.has_failed_elsewhere() => None,
                 (Some(_), _) => matched.shard,
             };
 
@@ -280,6 +284,19 @@ impl<'a> CallJudge<'a> {
         ShardDemand(calls).is_idle(period.since, pause)
     }
 
+    /// Returns the shards that a successful call shows to work, with `None` for an unknown one. A
+    /// call without a key, such as a broadcast or a pipeline, can have several.
+    fn served_shards(&self, matched: &MatchedCall<'_>) -> BTreeSet<Option<NodeId>> {
+        let mut shards = BTreeSet::from([matched.shard, None]);
+        if matched.call.key.is_none() {
+            let served = matched.attempts.iter().filter(|attempt| {
+                attempt.is_served() && ReadOrWrite::of(attempt.kind) == matched.call.kind
+            });
+            shards.extend(served.map(|attempt| shard_of(self.plan, attempt)));
+        }
+        shards
+    }
+
     /// Returns the outages, each with its stall if it never ended or nothing on the wire shows it.
     pub(super) fn outages(&self) -> Vec<(ClientOutage, Option<ClientStall>)> {
         let all = self.all;
@@ -306,11 +323,12 @@ impl<'a> CallJudge<'a> {
             let scope = |shard| (all.owner_of(example), call.kind as usize, shard);
 
             if call.has_succeeded() {
-                // A success ends the failures of its shard, and those whose shard is unknown.
-                let failing = [matched.shard, None].map(|shard| ongoing.remove(&scope(shard)));
+                // A success ends the failures of its shards, and those whose shard is unknown.
+                let shards = self.served_shards(matched).into_iter();
+                let failing = shards.filter_map(|shard| ongoing.remove(&scope(shard)));
                 let is_slow = is_late_by(all.facts.healthy_latency(example.connection));
                 let slow = is_slow.then_some(period_since(call.started));
-                let periods = failing.into_iter().chain([slow]).flatten();
+                let periods = failing.chain(slow);
                 let Some(period) = periods.min_by_key(|period| period.since) else {
                     continue;
                 };
@@ -434,6 +452,13 @@ impl<'a> CallJudge<'a> {
 impl MatchedCall<'_> {
     fn is_unserved(&self, attempt: &RequestAttempt) -> bool {
         attempt.has_failed() || attempt.ended > self.call.ended
+    }
+
+    /// Returns whether it is a failed broadcast, although each part that it sent was served.
+    fn has_failed_elsewhere(&self) -> bool {
+        let mut attempts = self.attempts.iter();
+        let is_broadcast = attempts.any(|attempt| attempt.broadcast_slot.is_some());
+        is_broadcast && self.call.error.is_some() && !self.has_unserved
     }
 
     /// Returns whether a healthy server may hold it.

@@ -19,6 +19,7 @@ use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot, NodeId, Writ
 use super::commands::ClientCommands;
 use super::duplicates::JudgedResends;
 use super::history::SessionOperationHistory;
+use super::resends::MAX_RESEND_DELAY;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
@@ -301,6 +302,19 @@ impl RecordedClients for JudgedRecording {
     fn is_broadcast_part(&self, client: ClientId, command: u32) -> bool {
         self.last_attempt(client, command)
             .is_some_and(|attempt| attempt.broadcast_slot.is_some())
+    }
+
+    fn is_followed_by_identical(&self, client: ClientId, command: u32) -> bool {
+        let all = &self.commands;
+        let Some(last) = self.last_attempt(client, command) else {
+            return false;
+        };
+
+        all.facts.attempts.iter().any(|later| {
+            later.fingerprint == last.fingerprint
+                && all.owner_of(later) == all.owner_of(last)
+                && (last.ended..last.ended + MAX_RESEND_DELAY).contains(&later.begun)
+        })
     }
 
     fn command_slot(&self, client: ClientId, command: u32) -> Option<HashSlot> {

@@ -10,8 +10,9 @@ use super::{FailoverScript, ScriptOrMisfit, in_seconds};
 use crate::site::{DEMOTION_TIME, FailoverSite, failover_time};
 use crate::steps::{after, command, once, restart, terminate, then};
 
-/// The time for which a replaced server is down. The built-in deployments do not fail over in it.
-const REPLACEMENT_TIME: Duration = Duration::secs(1);
+/// The time for which a stopped server's address refuses connections. It then goes silent, as that
+/// of a deleted pod does, and the replacement starts.
+const REPLACEMENT_TIME: Duration = Duration::millis(200);
 
 /// The time between two replacements, in which the peers and the clients can learn the new address.
 const ROLLOUT_PAUSE: Duration = Duration::secs(3);

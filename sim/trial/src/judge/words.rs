@@ -51,7 +51,7 @@ impl TrialReason {
                 request,
                 redirect,
             } => format!(
-                "The client did not follow {}: {request} got \"{redirect}\", and was not sent again.",
+                "The client did not follow {}: {request} got \"{redirect}\", and no resend was recognized.",
                 words::count(*count, "redirect")
             ),
             Self::DialStorm(dials) => format!(

@@ -65,7 +65,7 @@ impl RequestRemark {
             && let Some(request) = &fact.request
         {
             let time = Time(fact.finding.at_ns);
-            why = format!("The first lost write was {request}, acknowledged at {time}. {why}");
+            why = format!("The write {request} was acknowledged at {time}, and then lost. {why}");
         }
 
         RequestRemark {

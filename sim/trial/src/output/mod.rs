@@ -67,6 +67,8 @@ pub enum MessageHarm {
 #[derive(Clone, Debug, Default)]
 pub struct NewOutput {
     pub messages: Vec<NewMessage>,
+    /// True if a part of the output was not read, so that there may be more.
+    pub is_partial: bool,
 }
 
 impl NewOutput {
@@ -74,7 +76,12 @@ impl NewOutput {
     pub fn of_run(run: &TrialRun, ordinary: &OrdinaryOutput) -> NewOutput {
         let executions = run.executions();
         let lines = executions.flat_map(|execution| execution.dependencies.printed.iter());
-        NewOutput::compare(lines, ordinary, FailoverCourse::of(run))
+        NewOutput {
+            is_partial: run
+                .executions()
+                .any(|execution| execution.dependencies.has_unread_log),
+            ..NewOutput::compare(lines, ordinary, FailoverCourse::of(run))
+        }
     }
 
     fn compare<'a>(
@@ -98,7 +105,10 @@ impl NewOutput {
             .map(|occurrences| summarize(occurrences, &ordinary, course))
             .collect();
         messages.sort_by_key(|message| Reverse((message.harm, message.kind, message.count)));
-        NewOutput { messages }
+        NewOutput {
+            messages,
+            is_partial: false,
+        }
     }
 
     /// Returns the messages that are harm, the most serious first.

@@ -304,6 +304,10 @@ impl Describe for CommandOutcome {
         match self {
             CommandOutcome::Served => append!(text, "is served"),
             CommandOutcome::Error(kind) => append!(text, "fails: ", kind.text()),
+            // The wire does not show what a real library tells its caller.
+            CommandOutcome::Redirect if text.names.visit().is_some() => {
+                append!(text, "ends with the redirect: no resend is recognized")
+            }
             CommandOutcome::Redirect => {
                 append!(text, "fails: the redirect reaches the application")
             }

@@ -54,7 +54,7 @@ impl ProgramRemedy {
         let limits_for = |cause| {
             recipes
                 .iter()
-                .flat_map(move |recipe| recipe.limits_for(cause))
+                .flat_map(move |recipe| recipe.limits_in_fault(cause, profile.has_met_freeze))
         };
         let has_option_for = |cause| recipes.iter().any(|recipe| recipe.has_option_for(cause));
 
@@ -82,6 +82,13 @@ impl ProgramRemedy {
             sentences.push(fill_in_timeouts(sentence, profile));
         }
 
+        if self.is_about_routing()
+            && let Some(library) = profile.routing_library()
+        {
+            sentences.push(format!(
+                "If {library} chooses the nodes, Rebound knows no option of it that changes this."
+            ));
+        }
         if *self == Self::Diagnosed(ClientRemedy::ResolveAgain) && profile.is_jvm {
             sentences.push(JVM_DNS_CACHE.to_owned());
         }

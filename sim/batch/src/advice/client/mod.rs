@@ -9,11 +9,12 @@ mod timeouts;
 use std::cmp::Reverse;
 
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhaseCause};
+use rebound_diagnosis::words::short_span;
 use rebound_engine::{Duration, Time};
 use rebound_recipes::RecipeTag;
 use rebound_sim::results::{Cause, CheckId, Owner};
-use rebound_sim::scenario::programs::ConnectionStall;
 use rebound_sim::scenario::programs::requests::RequestRisk;
+use rebound_sim::scenario::programs::{ConnectionStall, StallKind};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{NodeId, behaviour_named};
 use rebound_trial::figures::FailoverFigures;
@@ -56,6 +57,10 @@ impl ClientAdviser<'_> {
         let reason = &remark.reason;
         let mut remedies = Vec::new();
 
+        if self.is_harmless_bounce_of_library(remark) {
+            return vec![ProgramRemedy::LibraryRoutes];
+        }
+
         let is_about_time = matches!(
             reason.kind(),
             ReasonKind::Check(CheckId::StuckClient)
@@ -94,7 +99,11 @@ impl ClientAdviser<'_> {
         if remedies.is_empty() && is_about_time && self.has_waited_for_timeouts() {
             remedies.push(ProgramRemedy::TimeoutsInPlace);
         }
-        if let Some(remedy) = self.of_rule(remark) {
+        // Work that hangs in a wait has met no error that it could catch.
+        let has_hung = reason.kind() == ReasonKind::StoppedEarly && !remedies.is_empty();
+        if let Some(remedy) = self.of_rule(remark)
+            && !(has_hung && remedy == ProgramRemedy::CatchInLoop)
+        {
             remedies.push(remedy);
         }
         if self.is_price_of_timeout(reason) {
@@ -108,6 +117,37 @@ impl ClientAdviser<'_> {
         }
 
         remedies
+    }
+
+    /// Returns the sentence about a wait that outlasted every advised timeout, if `reason` is work
+    /// that has stopped.
+    pub fn describe_hang(&self, reason: &TrialReason) -> Option<String> {
+        let stalls = self.stalls();
+        if reason.kind() != ReasonKind::StoppedEarly
+            || !timeouts::has_overdue_wait(&stalls, &self.profile.usage)
+        {
+            return None;
+        }
+
+        let longest = stalls.into_iter().max_by_key(|stall| stall.length())?;
+        let awaited = match longest.kind {
+            StallKind::Dial => "a node to accept a connection",
+            StallKind::Reply | StallKind::QueuedReplies | StallKind::EndlessBlock => "a reply",
+            StallKind::Sentinel => "a Sentinel",
+        };
+        Some(format!(
+            "From {}, it waited {} for {awaited}.",
+            short_span(longest.period.start.0),
+            short_span(longest.length().0)
+        ))
+    }
+
+    /// Returns whether a remark is a bounce that fails nothing, of a library that has a recipe. No
+    /// recipe has an option for the route of a command.
+    fn is_harmless_bounce_of_library(&self, remark: &TrialRemark) -> bool {
+        remark.reason.kind() == ReasonKind::Check(CheckId::Bounce)
+            && remark.result == TrialResult::Harm
+            && self.profile.routing_library().is_some()
     }
 
     /// Returns whether the harm followed from a timeout that was shorter than a brief stall.

@@ -6,9 +6,9 @@ use rebound_engine::Time;
 use rebound_recipes::{
     DetectedLibraries, FittedRecipe, LibraryEvidence, RecipeExcerpt, RecipeTag, RecipeUse,
 };
-use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_sim::scenario::programs::{ProgramDependencies, StallKind};
+use rebound_sim::scenario::{ActionKind, Plan};
 use rebound_trial::observation::TrialRun;
 use serde::{Deserialize, Serialize};
 
@@ -20,6 +20,9 @@ pub struct ClientProfile {
     libraries: DetectedLibraries,
     pub(super) usage: RecipeUse,
     pub(super) is_jvm: bool,
+    /// True if the fault of its latest run froze a process.
+    #[serde(skip)]
+    pub(super) has_met_freeze: bool,
 }
 
 impl ClientProfile {
@@ -38,6 +41,9 @@ impl ClientProfile {
 
     /// Adds what a run with a failover shows.
     pub fn add_run(&mut self, run: &TrialRun) {
+        let mut actions = run.plan.actions();
+        self.has_met_freeze = actions.any(|action| action.kind() == ActionKind::Pause);
+
         for execution in run.executions() {
             self.observe(&run.plan, &execution.dependencies, run.began_at());
             self.usage.in_place = settings_in_place(
@@ -108,6 +114,13 @@ impl ClientProfile {
             causes,
             ..self.usage.clone()
         })
+    }
+
+    /// Returns the name of a library that can choose the nodes of a cluster for the program.
+    pub(super) fn routing_library(&self) -> Option<String> {
+        let recipes = self.libraries.recipes(&self.usage);
+        let recipe = recipes.first().filter(|_| self.usage.mode == "cluster")?;
+        Some(recipe.name().to_owned())
     }
 
     /// Returns whether one of its recipes states that its options do not always cure `cause`.

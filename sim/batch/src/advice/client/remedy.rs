@@ -31,6 +31,8 @@ pub enum ProgramRemedy {
     /// A test ended at its first error. The retry may need a further change.
     RetryInTest(Option<ClientRemedy>),
     PauseBetweenRedirects,
+    /// A library has bounced a command, and that fails no row.
+    LibraryRoutes,
     KeepJobs,
     MakeRequestsUnique,
     CatchInLoop,
@@ -61,6 +63,18 @@ impl ProgramRemedy {
                     is_read_exhausted: true,
                     ..
                 })
+        )
+    }
+
+    /// Returns whether it concerns the choice of a node, which a cluster's library makes itself.
+    pub(super) fn is_about_routing(&self) -> bool {
+        matches!(
+            self,
+            Self::LibraryRoutes
+                | Self::PauseBetweenRedirects
+                | Self::Diagnosed(
+                    ClientRemedy::FollowRedirects | ClientRemedy::ReconnectOnSelfRedirect
+                )
         )
     }
 
@@ -102,6 +116,7 @@ impl ProgramRemedy {
                  ask for the primary or the slot map again. The nodes agree after the failover.",
                 &[],
             ),
+            Self::LibraryRoutes => ("This bounce does not fail the test.", &[]),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),

@@ -65,7 +65,14 @@ impl TracedKernel {
         if file.is_private && file.is_writable {
             let path = file.path.clone();
             let inode = file.inode;
+            // A shell's `>` sends a standard stream to a file without `O_APPEND`.
+            let is_log =
+                file.is_appending || matches!(fd, libc::STDOUT_FILENO | libc::STDERR_FILENO);
+
             self.filesystem.count_written_bytes(count as u64)?;
+            if is_log {
+                self.before_append(&path, count);
+            }
             self.before_write(&path);
             self.on_file_changed(&path, inode, libc::IN_MODIFY);
         }

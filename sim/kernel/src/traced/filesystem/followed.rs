@@ -22,9 +22,13 @@ impl TracedKernel {
         path.clone_into(&mut self.followed.path);
     }
 
+    pub(super) fn is_followed(&self, path: &Path) -> bool {
+        path == self.followed.path
+    }
+
     /// Notes a write that Linux is about to execute.
     pub(super) fn before_write(&mut self, path: &Path) {
-        if path == self.followed.path {
+        if self.is_followed(path) {
             self.report_appended_lines();
             self.followed.writer = Some(self.current_pid);
         }
@@ -47,7 +51,7 @@ impl TracedKernel {
 
     /// Starts at the beginning again, if `path` is the followed file.
     pub(super) fn before_truncation(&mut self, path: &Path) {
-        if path == self.followed.path {
+        if self.is_followed(path) {
             self.report_appended_lines();
             self.followed.offset = 0;
         }

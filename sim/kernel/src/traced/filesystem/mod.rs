@@ -12,6 +12,7 @@ mod export;
 pub(super) mod followed;
 mod inodes;
 mod locks;
+pub(super) mod log_files;
 mod machine_files;
 mod metadata;
 mod names;

@@ -47,6 +47,7 @@ pub(in crate::traced) struct OpenRealFile {
     pub(super) path: PathBuf,
     pub(super) is_private: bool,
     pub(super) is_writable: bool,
+    pub(super) is_appending: bool,
     pub(super) inode: u64,
     /// Shared by the copies that `dup` and `fork` make.
     pub(super) description: Arc<()>,
@@ -61,6 +62,7 @@ impl OpenRealFile {
             inode,
             is_private,
             is_writable: flags & libc::O_ACCMODE != libc::O_RDONLY,
+            is_appending: flags & libc::O_APPEND != 0,
             description: Arc::default(),
             unread_entries: None,
         }

@@ -53,9 +53,11 @@ pub struct ProgramDependencies {
     /// The same for a login.
     pub login_obstacle: Option<String>,
     pub printed: Arc<[PrintedLine]>,
+    /// True if it appended more text to files than `printed` has.
+    pub has_unread_log: bool,
 }
 
-/// A line of standard output or standard error, without secrets or colour codes.
+/// A line of standard output, standard error or a log file, without secrets or colour codes.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PrintedLine {

@@ -215,13 +215,12 @@ impl<'a> RepeatedCommand<'a> {
     /// BullMQ does for a known job ID, and no comparison can tell a log from the work itself.
     ///
     /// The reply must identify the work: the same for both, and for no other request. That alone
-    /// could be an echo of an argument, so the repeat must also do under half of the usual changes.
+    /// could be an echo of an argument, so the repeat must also do under half of the usual work.
     fn is_recognized(&self) -> bool {
         let facts = &self.all.facts;
         let first = self.written[0];
         let reply_of =
             |id: AttemptId| Some(self.execution(id)?.parts.first()?.reply.as_ref()?.digest);
-        let changes_of = |id: AttemptId| self.execution(id)?.changes;
         let Some(script) = facts.attempt(first).script() else {
             return false;
         };
@@ -231,15 +230,21 @@ impl<'a> RepeatedCommand<'a> {
                 && reply_of(*id).is_some()
                 && !self.all.resends.contains_key(id)
         });
-        let usual_changes = ordinary.clone().filter_map(changes_of).min();
-        let mut others = ordinary.filter(|id| *id != first).peekable();
+        let does_little = |id: AttemptId, measure: fn(&AttemptExecution) -> Option<u64>| {
+            let work_of = |id: AttemptId| measure(self.execution(id)?);
+            let usual = ordinary.clone().filter_map(work_of).min();
+            work_of(id).is_some_and(|work| Some(2 * work) < usual)
+        };
+        let mut others = ordinary.clone().filter(|id| *id != first).peekable();
         let is_reply_unique =
             others.peek().is_some() && others.all(|id| reply_of(id) != reply_of(first));
 
         is_reply_unique
             && self.written[1..].iter().all(|id| {
-                reply_of(*id) == reply_of(first)
-                    && changes_of(*id).is_some_and(|changes| Some(2 * changes) < usual_changes)
+                // The change count includes the rest of a pipeline, and the stream needs a replica.
+                let has_skipped_work = does_little(*id, |execution| execution.changes)
+                    || does_little(*id, AttemptExecution::observed_write_count);
+                reply_of(*id) == reply_of(first) && has_skipped_work
             })
     }
 

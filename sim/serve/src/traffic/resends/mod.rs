@@ -407,7 +407,8 @@ impl<'a> ResendFinder<'a> {
         let is_resend = if let AttemptOutcome::Redirected(index) = earlier.outcome {
             // A goroutine changes its thread, so only the request shows that its loop has gone on.
             let is_superseded = self.last_sendings.get(&later.fingerprint) > Some(&earlier.ended);
-            if is_superseded && !is_prompt {
+            let is_sequential = !is_concurrent && earlier.thread == later.thread;
+            if is_superseded && (!is_prompt || is_sequential) {
                 return None;
             }
 

@@ -72,6 +72,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
     let intent = FailoverIntent {
         moves_primary: true,
         is_custom: false,
+        needs_used_sentinel: false,
         arbitrary_length: Some(Duration::secs(8)),
     };
     let trial = Trial {
@@ -97,7 +98,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
             dials: Vec::new(),
             idle_periods: Vec::new(),
             timeouts: Vec::new(),
-            has_frozen_unused_sentinel: false,
+            has_struck_unused_sentinel: false,
             has_leftover_pause: false,
             roles: Vec::new(),
         };

@@ -1,0 +1,105 @@
+//! The failovers that `--failover all` shows without counting them, and the aim of a fault at the
+//! Sentinel in use. The counts of `router.py` are the truth.
+
+use serde_json::Value;
+
+use super::{assert_in_order, output, report};
+use crate::program::Lab;
+use crate::sampling::each_in_ci;
+
+const MODEL: &str = "--version 9.1";
+const TEST: &str = "test --max-time 0 --duration 5s";
+const ROUTER: &str = "-- python3 -S router.py";
+
+fn lab() -> Lab {
+    let lab = Lab::empty();
+    lab.write("router.py", include_str!("router.py"));
+    lab
+}
+
+fn row<'a>(report: &'a Value, failover: &str) -> &'a Value {
+    let mut rows = report["programs"][0]["failovers"]
+        .as_array()
+        .unwrap()
+        .iter();
+    rows.find(|row| row["failover"] == failover).unwrap()
+}
+
+/// The program must feel each failover, and survive it.
+pub fn check_correct_program(servers: &str, mode: &str) {
+    let mut failovers = vec!["rolling-restart", "all-pods-restart"];
+    if mode == "cluster" {
+        failovers.push("crash-in-migration");
+    }
+
+    let options = format!("{servers} --mode {mode} --failover {}", failovers.join(","));
+    let tested = report(&lab(), &format!("{TEST} {options} {ROUTER}"));
+    assert_eq!(tested["verdict"], "clean", "{tested}");
+    for failover in failovers {
+        let truth = row(&tested, failover)["execution"]["last_message"]
+            .as_str()
+            .unwrap();
+        assert!(
+            !truth.starts_with("truth: 0 "),
+            "{mode}, {failover}: {truth}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "large: runs two or three long failovers in each mode"]
+fn a_correct_program_survives_the_replacement_of_all_servers() {
+    for mode in each_in_ci(2, ["dns", "sentinel", "standalone", "cluster"]) {
+        check_correct_program(MODEL, mode);
+    }
+}
+
+/// A program that survives every failover but one that moves its primary to another subnet.
+const GIVES_UP_AT_NEW_ADDRESS: &str = r#"
+import os, socket, sys, time
+first = socket.gethostbyname(os.environ["REBOUND_HOST"])
+end, number = time.monotonic() + float(os.environ["REBOUND_SECONDS"]), 0
+while time.monotonic() < end:
+    number += 1
+    try:
+        address = socket.gethostbyname(os.environ["REBOUND_HOST"])
+        if address.split(".")[:2] != first.split(".")[:2]:
+            sys.exit("unknown subnet")
+        with socket.create_connection((address, 6379), 1) as link:
+            link.sendall(b"SET k:%d v\r\n" % number)
+            link.recv(99)
+    except OSError:
+        pass
+    time.sleep(0.3)
+"#;
+
+#[test]
+#[ignore = "large: runs every failover"]
+fn a_newer_failover_changes_the_exit_code_only_if_it_is_named() {
+    let lab = lab();
+    lab.write("app.py", GIVES_UP_AT_NEW_ADDRESS);
+    let test = |failovers| format!("{TEST} {MODEL} --failover {failovers} -- python3 -S app.py");
+
+    let parts = [
+        "(1 not counted)",
+        "rolling-restart",
+        "FAILED",
+        "not counted unless named",
+        "--failover all,rolling-restart",
+    ];
+    assert_in_order(&output(&lab, &test("all --junit all.xml"), 0), &parts);
+    assert!(!lab.read("all.xml").contains("<failure"));
+
+    let named = output(&lab, &test("rolling-restart"), 1);
+    assert!(!named.contains("not counted"), "{named}");
+}
+
+#[test]
+#[ignore = "large: tries each Sentinel in turn"]
+fn a_lost_sentinel_is_one_that_the_program_uses() {
+    let options = format!("{MODEL} --mode sentinel --failover silent-host-and-sentinel");
+    let text = output(&lab(), &format!("{TEST} {options} {ROUTER} knows=2"), 1);
+    assert_in_order(&text, &["FAILED", "sentinel/2"]);
+
+    output(&lab(), &format!("{TEST} {options} {ROUTER} first=2"), 0);
+}
