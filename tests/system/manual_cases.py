@@ -1,0 +1,534 @@
+"""The states in which each procedure of docs/procedures.md is followed.
+
+A case sets up a state, and says whether the reader must get through the procedure or be stopped.
+The verdict on the data and on the next failover is the deployment's, and not the page's.
+"""
+
+import shutil
+import signal
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Literal
+
+from manual_clients import SLOT, HandOverRelay
+from manual_deployment import Deployment, info, require, restart, start
+from manual_page import Procedures
+from manual_reader import Reader, StopError, has_version
+from plain_servers import HOST, PlainProcess, wait_until
+
+PASSWORD = "secret"
+
+
+class UnsupportedError(Exception):
+    """The state does not exist on this release."""
+
+
+@dataclass
+class Trial:
+    """One procedure, and the deployment of one case."""
+
+    title: str
+    procedures: Procedures
+    tools: Path
+    deployment: Deployment
+
+    def reader(self, primary: PlainProcess, target: PlainProcess) -> Reader:
+        return Reader(self.procedures, self.tools, self.deployment, primary, target)
+
+    def succeeds(self, primary: PlainProcess, target: PlainProcess) -> None:
+        """Follows the procedure to its end, and judges the deployment."""
+        self.reader(primary, target).follow(self.title)
+        self.deployment.verify()
+
+    def stops(self, reader: Reader, place: str) -> None:
+        """Requires that the page stops the reader, with a reason that contains `place`."""
+        try:
+            reader.follow(self.title)
+        except StopError as stop:
+            require(place in str(stop), f"expected a stop at {place}, found {stop}")
+            return
+        self.deployment.verify()
+        raise AssertionError(f"the page did not stop the reader at {place}")
+
+    def needs_valkey(self, server: PlainProcess, version: str) -> None:
+        if not has_version(server, version):
+            raise UnsupportedError
+
+
+CaseFunction = Callable[[Trial], None]
+CASES: list[tuple[str, CaseFunction]] = []
+
+
+def case(title: str) -> Callable[[CaseFunction], CaseFunction]:
+    """Registers a case for the procedure with this title."""
+
+    def register(function: CaseFunction) -> CaseFunction:
+        CASES.append((title, function))
+        return function
+
+    return register
+
+
+def send_signal(process: PlainProcess, number: signal.Signals) -> None:
+    if process.process:
+        process.process.send_signal(number)
+
+
+def load_snapshot(deployment: Deployment, snapshot: Path) -> PlainProcess:
+    """Starts a separate server on a copy of the snapshot."""
+    server = deployment.create("node")
+    server.configure({}, [])
+    shutil.copy(snapshot, server.folder / "dump.rdb")
+    start(server)
+    return server
+
+
+@case("Save the data")
+def primary_is_down(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_replication(2, {"node": ["appendonly no"]})
+    deployment.fill(primary)
+    deployment.wait_for_replicas(primary)
+    primary.kill()
+    trial.reader(primary, replica).follow(trial.title)
+
+    # The primary returns empty, and erases its replica.
+    for snapshot in primary.folder.glob("*.rdb"):
+        snapshot.unlink()
+    start(primary)
+    wait_until(lambda: deployment.writer.count_missing(replica))
+    backup = replica.folder.with_suffix(".backup")
+    deployment.require_all_writes(load_snapshot(deployment, backup / "latest.rdb"))
+
+
+@case("Save the data")
+def only_the_disk_has_the_keys(trial: Trial) -> None:
+    deployment = trial.deployment
+    (server,) = deployment.start_replication(1)
+    server.ask("SAVE")
+    server.kill()
+    shutil.rmtree(server.folder / "appendonlydir")
+    start(server)
+    require(deployment.writer.count_missing(server), "the server did not ignore its snapshot")
+
+    trial.reader(server, server).follow(trial.title)
+    backup = server.folder.with_suffix(".backup")
+    deployment.require_all_writes(load_snapshot(deployment, backup / "before/0.rdb"))
+
+
+@case("Fail over without Sentinel")
+def writes_need_two_replicas(trial: Trial) -> None:
+    primary, target, _ = trial.deployment.start_replication(3, {"node": ["min-replicas-to-write 2"]})
+    trial.deployment.writer.start()
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def another_replica_is_down(trial: Trial) -> None:
+    primary, target, other = trial.deployment.start_replication(3)
+    trial.deployment.writer.start()
+    other.kill()
+    trial.stops(trial.reader(primary, target), "Check the replication, step 2")
+    start(other)
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def sentinels_watch(trial: Trial) -> None:
+    primary, target = trial.deployment.start_sentinels(2)
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "__sentinel__")
+    trial.deployment.verify()
+
+
+@case("Fail over without Sentinel")
+def target_serves_no_stale_data(trial: Trial) -> None:
+    settings = {"node": ["replica-serve-stale-data no"]}
+    primary, target = trial.deployment.start_replication(2, settings)
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 4")
+    trial.deployment.verify()
+
+
+@case("Fail over without Sentinel")
+def target_has_no_aof(trial: Trial) -> None:
+    primary, target = trial.deployment.start_replication(2, {"node-1": ["appendonly no"]})
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 3")
+    trial.deployment.verify()
+
+
+@case("Fail over without Sentinel")
+def target_freezes(trial: Trial) -> None:
+    primary, target = trial.deployment.start_replication(2)
+    trial.deployment.writer.start()
+
+    def freeze() -> None:
+        send_signal(target, signal.SIGSTOP)
+        trial.deployment.fill(primary)
+
+    reader = trial.reader(primary, target)
+    reader.accidents["CONFIG GET replica-serve-stale-data"] = freeze
+    trial.stops(reader, "Fail over without Sentinel, step 3")
+    send_signal(target, signal.SIGCONT)
+    trial.succeeds(primary, target)
+
+
+@case("Fail over with Sentinel")
+def healthy_sentinels(trial: Trial) -> None:
+    primary, replica, _ = trial.deployment.start_sentinels(3)
+    trial.deployment.writer.start()
+    if has_version(primary, r"9\.|\d\d"):
+        trial.succeeds(primary, replica)
+    else:
+        trial.stops(trial.reader(primary, replica), "Fail over with Sentinel, step 2")
+        trial.deployment.verify()
+
+
+@case("Fail over with Sentinel")
+def primary_lacks_the_password(trial: Trial) -> None:
+    trial.deployment.password = PASSWORD
+    settings = {"node": [f"requirepass {PASSWORD}"], "node-1": [f"masterauth {PASSWORD}"]}
+    primary, replica = trial.deployment.start_sentinels(2, settings)
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, replica), "Prepare a planned failover, step 2")
+    trial.deployment.verify()
+
+
+@case("Fail over with Sentinel")
+def leader_restarts(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_sentinels(2)
+    trial.needs_valkey(primary, r"9\.|\d\d")
+    deployment.writer.start()
+
+    def restart_leader() -> None:
+        wait_until(lambda: info(replica, "role") == "master")
+        deployment.sentinels[0].kill()
+        start(deployment.sentinels[0])
+
+    reader = trial.reader(primary, replica)
+    reader.accidents["SENTINEL FAILOVER"] = restart_leader
+    reader.follow(trial.title)
+    deployment.verify()
+
+
+@case("Fail over with Sentinel")
+def promoted_target_dies(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_sentinels(2)
+    trial.needs_valkey(primary, r"9\.|\d\d")
+
+    def kill_target() -> None:
+        wait_until(lambda: info(replica, "role") == "master")
+        replica.kill()
+
+    # There is no writer, because a crash may always lose the last writes of a primary.
+    reader = trial.reader(primary, replica)
+    reader.accidents["SENTINEL FAILOVER"] = kill_target
+    trial.stops(reader, "Fail over with Sentinel, step 3")
+    deployment.require_all_writes(primary)
+
+
+@case("Fail over in a cluster")
+def two_replicas(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    target = deployment.join(primary, [])
+    deployment.join(primary, [])
+    deployment.writer.start()
+    trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def first_sync_has_not_ended(trial: Trial) -> None:
+    # The hazard needs an idle primary without an AOF.
+    primary = trial.deployment.start_cluster(["appendonly no", "repl-diskless-sync-delay 25"])
+    target = trial.deployment.join(primary, ["appendonly no"])
+    require(info(target, "master_link_status") == "down", "the first sync has ended")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def attempt_times_out(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    target = deployment.join(primary, [])
+    deployment.writer.start()
+
+    def delay_replication() -> None:
+        target.ask("CLIENT PAUSE 15000 WRITE")
+        deployment.fill(primary)
+
+    reader = trial.reader(primary, target)
+    reader.accidents["CONFIG GET appendonly"] = delay_replication
+    trial.stops(reader, "Fail over in a cluster, step 3")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def slots_are_being_imported(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster(["enable-debug-command local"])
+    trial.needs_valkey(primary, r"9\.|\d\d")
+    target = deployment.join(primary, [])
+    deployment.wait_for_replicas(primary)
+    deployment.writer.start()
+
+    source = deployment.other_shards[0]
+    source.ask("DEBUG SLOTMIGRATION PREVENT-PAUSE 1")
+    source.ask(f"CLUSTER MIGRATESLOTS SLOTSRANGE 9000 9000 NODE {primary.ask('CLUSTER MYID')}")
+    wait_until(lambda: "import" in (primary.folder / "log").read_text().lower())
+    trial.stops(trial.reader(primary, target), "Fail over in a cluster, step 2")
+    source.ask("CLUSTER CANCELSLOTMIGRATIONS")
+    wait_until(lambda: "cancel" in (source.folder / "log").read_text().lower())
+    trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def target_applies_nothing(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    target = deployment.join(primary, [])
+    deployment.wait_for_replicas(primary)
+    target.ask("CLIENT PAUSE 300000 WRITE")
+    # The link must outlast the reader's wait.
+    for server in (primary, target):
+        server.ask("CONFIG SET repl-timeout 300")
+    deployment.fill(primary)
+    deployment.writer.start()
+
+    trial.stops(trial.reader(primary, target), "Check the replication, step 3")
+    target.ask("CLIENT UNPAUSE")
+    trial.succeeds(primary, target)
+
+
+def stall_hand_over(trial: Trial, drops: Literal["request", "reply"]) -> list[PlainProcess]:
+    """Returns a primary whose FAILOVER stays in progress, its target, and another replica."""
+    deployment = trial.deployment
+    servers = deployment.start_replication(3, {"node": ["repl-timeout 600", "appendfsync always"]})
+    primary, target, _ = servers
+    relay = HandOverRelay(target.port, drops, deployment.cleanup)
+    deployment.announced_ports[target] = relay.port
+    target.ask(f"CONFIG SET replica-announce-port {relay.port}")
+    target.ask("CLIENT KILL TYPE master")
+    wait_until(lambda: f"port={relay.port},state=online" in primary.ask("INFO replication"))
+
+    deployment.writer.start()
+    primary.ask(f"FAILOVER TO {HOST} {relay.port} TIMEOUT 60000")
+    wait_until(relay.has_dropped.is_set)
+    if drops == "reply":
+        deployment.fill(target)
+    return servers
+
+
+@case("Complete a stalled failover")
+def target_has_new_writes(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "reply")
+    trial.succeeds(primary, target)
+
+
+@case("Complete a stalled failover")
+def target_has_restarted_empty(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "request")
+    trial.deployment.writer.stop()
+    target.kill()
+    shutil.rmtree(target.folder / "appendonlydir")
+    target.configure({}, ["logfile log"])
+    start(target)
+    trial.stops(trial.reader(primary, target), "master_replid2")
+    require(info(primary, "db0"), "the primary has lost its keys")
+
+
+@case("Abort a stalled failover")
+def request_is_lost(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "request")
+    trial.succeeds(primary, target)
+
+
+@case("Abort a stalled failover")
+def target_is_down(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "request")
+    target.kill()
+    trial.succeeds(primary, target)
+
+
+@case("Abort a stalled failover")
+def target_is_promoted(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "reply")
+    trial.stops(trial.reader(primary, target), "Abort a stalled failover, step 2")
+    trial.deployment.writer.stop()
+    trial.deployment.require_all_writes(target)
+
+
+@case("Abort a stalled failover")
+def promoted_target_has_restarted(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "reply")
+    restart(target)
+    trial.stops(trial.reader(primary, target), "Abort a stalled failover, step 4")
+    trial.deployment.require_all_writes(target)
+
+
+@case("Abort a stalled failover")
+def stale_data_deadlock(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, target = deployment.start_replication(2, {"node": ["replica-serve-stale-data no"]})
+    deployment.writer.start()
+    send_signal(target, signal.SIGSTOP)
+    primary.ask(f"FAILOVER TO {HOST} {target.port} TIMEOUT 100 FORCE")
+    wait_until(lambda: info(primary, "master_failover_state") == "failover-in-progress")
+    primary.ask("CLIENT KILL TYPE replica")
+    send_signal(target, signal.SIGCONT)
+    wait_until(lambda: "MASTERDOWN" in (primary.folder / "log").read_text())
+    trial.succeeds(primary, target)
+
+
+@case("Reconnect a replica")
+def replica_follows_a_replica(trial: Trial) -> None:
+    primary, replica, other = trial.deployment.start_replication(3)
+    replica.ask(f"REPLICAOF {HOST} {other.port}")
+    trial.deployment.writer.start()
+    trial.succeeds(primary, replica)
+
+
+@case("Reconnect a replica")
+def former_primary_lacks_the_password(trial: Trial) -> None:
+    deployment = trial.deployment
+    deployment.password = PASSWORD
+    settings = {"node": [f"requirepass {PASSWORD}"], "node-1": [f"masterauth {PASSWORD}"]}
+    former, primary = deployment.start_sentinels(2, settings)
+    former.kill()
+    wait_until(lambda: info(primary, "role") == "master")
+    start(former)
+    wait_until(lambda: "NOAUTH" in (former.folder / "log").read_text())
+    deployment.writer.start()
+    trial.succeeds(primary, former)
+
+
+@case("Reconnect a replica")
+def primary_has_restarted_empty(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_replication(2)
+    deployment.wait_for_replicas(primary)
+    primary.kill()
+    shutil.rmtree(primary.folder / "appendonlydir")
+    deployment.password = PASSWORD
+    primary.configure({}, [f"requirepass {PASSWORD}"])
+    start(primary)
+    trial.stops(trial.reader(primary, replica), "more keys")
+    deployment.require_all_writes(replica)
+
+
+@case("Reconnect a replica")
+def resync_uses_two_channels(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_replication(2)
+    trial.needs_valkey(primary, r"9\.1\.")
+    for server in (primary, replica):
+        server.ask("CONFIG SET dual-channel-replication-enabled yes")
+    primary.ask("CONFIG SET rdb-key-save-delay 20000")
+    # A new replication ID forces a full resync.
+    replica.ask("REPLICAOF NO ONE")
+    replica.ask(f"REPLICAOF {HOST} {replica.bus_port}")
+    deployment.writer.start()
+    trial.reader(primary, replica).follow(trial.title)
+
+    deployment.writer.stop()
+    deployment.fill(primary)
+    deployment.wait_for_replicas(primary)
+    primary.kill()
+    restart(replica)
+    deployment.require_all_writes(replica)
+
+
+def replace_sentinel(deployment: Deployment, primary: PlainProcess) -> None:
+    """Replaces the oldest Sentinel by one with a new ID and address."""
+    deployment.sentinels.pop(0).kill()
+    deployment.add_sentinel(primary)
+
+
+@case("Forget replaced Sentinels")
+def majority_is_gone(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_sentinels(2)
+    survivor = deployment.sentinels.pop()
+    for _ in range(3):
+        deployment.sentinels.append(survivor)
+        replace_sentinel(deployment, primary)
+        deployment.sentinels.remove(survivor)
+    deployment.sentinels.append(survivor)
+    wait_until(lambda: "sentinels=6" in survivor.ask("INFO sentinel"))
+    deployment.writer.start()
+    trial.succeeds(primary, replica)
+
+
+@case("Forget replaced Sentinels")
+def former_primary_is_down(trial: Trial) -> None:
+    deployment = trial.deployment
+    former, primary = deployment.start_sentinels(2)
+    replace_sentinel(deployment, former)
+    former.kill()
+    address = f"status=ok,address={HOST}:{primary.port}"
+    wait_until(lambda: all(address in each.ask("INFO sentinel") for each in deployment.sentinels))
+
+    trial.stops(trial.reader(primary, former), "Check the replication, step 2")
+    start(former)
+    wait_until(lambda: info(former, "role") == "slave")
+    deployment.writer.start()
+    trial.succeeds(primary, former)
+
+
+def open_slot(trial: Trial) -> tuple[PlainProcess, PlainProcess, PlainProcess]:
+    """Returns the source and the target of a half-done migration, and the target's replica."""
+    deployment = trial.deployment
+    source = deployment.start_cluster([])
+    target = deployment.other_shards[0]
+    deployment.join(source, [])
+    replica = deployment.join(target, [])
+    deployment.wait_for_replicas(source)
+    wait_until(lambda: info(replica, "master_link_status") == "up")
+
+    target.ask(f"CLUSTER SETSLOT {SLOT} IMPORTING {source.ask('CLUSTER MYID')}")
+    source.ask(f"CLUSTER SETSLOT {SLOT} MIGRATING {target.ask('CLUSTER MYID')}")
+    keys = " ".join(deployment.writer.acknowledged[:20])
+    source.ask(f'MIGRATE {HOST} {target.port} "" 0 10000 KEYS {keys}')
+    return source, target, replica
+
+
+def finish_migration(trial: Trial, nodes: tuple[PlainProcess, PlainProcess, PlainProcess]) -> None:
+    """Follows the procedure, and judges the shard that then has the keys."""
+    deployment = trial.deployment
+    source, target, replica = nodes
+    deployment.writer.start()
+    trial.reader(source, source).follow(trial.title)
+
+    deployment.writer.stop()
+    if deployment.owner_of_keys() is target:
+        deployment.servers[:] = [target, replica]
+    deployment.verify()
+
+
+@case("Finish a slot migration")
+def half_of_the_keys_have_moved(trial: Trial) -> None:
+    finish_migration(trial, open_slot(trial))
+
+
+@case("Finish a slot migration")
+def target_is_not_importing(trial: Trial) -> None:
+    nodes = open_slot(trial)
+    nodes[1].ask(f"CLUSTER SETSLOT {SLOT} STABLE")
+    finish_migration(trial, nodes)
+
+
+@case("Finish a slot migration")
+def a_primary_is_down(trial: Trial) -> None:
+    nodes = open_slot(trial)
+    third = trial.deployment.other_shards[1]
+    third.kill()
+    trial.stops(trial.reader(nodes[0], nodes[0]), "Finish a slot migration, step 1")
+    start(third)
+    primaries = [*nodes[:2], third]
+    wait_until(lambda: all("slots_ok:16384" in node.ask("CLUSTER INFO") for node in primaries))
+    wait_until(lambda: all("state:ok" in node.ask("CLUSTER INFO") for node in primaries))
+    finish_migration(trial, nodes)

@@ -1,0 +1,79 @@
+#!/usr/bin/env python3
+"""Follows each procedure of docs/procedures.md as printed, on plain servers in real time.
+
+    tests/system/manual_procedures.py SERVER [--tools FOLDER] [--only REGEX] [--page FILE]
+
+It needs valkey-cli and valkey-check-rdb, by default in the server's folder. It fails if a case
+loses an acknowledged write or cannot fail over afterwards, or if no case has followed some step.
+"""
+
+import argparse
+import re
+import sys
+import tempfile
+import traceback
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+
+from manual_cases import CASES, CaseFunction, Trial, UnsupportedError
+from manual_deployment import Deployment
+from manual_page import PAGE, read_procedures
+from manual_reader import FOLLOWED_STEPS, StopError
+
+
+def parse_options() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(description=__doc__)
+    add = parser.add_argument
+    add("server", type=Path)
+    add("--tools", type=Path, help="the folder of valkey-cli")
+    add("--only", default="", metavar="REGEX", help="select by 'PROCEDURE: case'")
+    add("--page", type=Path, default=PAGE, help="follow another text")
+    add("--jobs", type=int, default=6)
+    return parser.parse_args()
+
+
+def run_case(options: argparse.Namespace, case: tuple[str, CaseFunction]) -> str:
+    """Prints and returns the outcome: `ok`, `skipped` or `FAILED`."""
+    title, function = case
+    server = options.server.absolute()
+    tools = (options.tools or server.parent).absolute()
+    outcome, details = "ok", ""
+
+    with ExitStack() as cleanup:
+        temporary = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
+        deployment = Deployment(server, Path(cleanup.enter_context(temporary)), cleanup)
+        try:
+            function(Trial(title, read_procedures(options.page), tools, deployment))
+        except UnsupportedError:
+            outcome = "skipped"
+        except (AssertionError, OSError, RuntimeError, StopError):
+            outcome, details = "FAILED", "\n" + traceback.format_exc(chain=False)
+
+    print(f"{outcome:8}{title}: {function.__name__}{details}", flush=True)
+    return outcome
+
+
+def main() -> int:
+    options = parse_options()
+    cases = [case for case in CASES if re.search(options.only, f"{case[0]}: {case[1].__name__}")]
+    if not cases:
+        sys.exit(f"--only {options.only} matches no case")
+    with ThreadPoolExecutor(options.jobs) as pool:
+        outcomes = list(pool.map(partial(run_case, options), cases))
+
+    untested = []
+    if not options.only and "skipped" not in outcomes:
+        for title, steps in read_procedures(options.page).items():
+            numbers = [step.number for step in steps if (title, step.number) not in FOLLOWED_STEPS]
+            untested += [f"{title}, step {number}" for number in numbers]
+    for step in untested:
+        print(f"FAILED  no case has followed {step}")
+
+    print(f"{outcomes.count('ok')} of {len(cases)} cases passed")
+    return 1 if untested or "FAILED" in outcomes else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
