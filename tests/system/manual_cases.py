@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
-from manual_clients import SLOT, HandOverRelay
+from manual_clients import HandOverRelay
 from manual_deployment import Deployment, info, require, restart, start
 from manual_page import Procedures
 from manual_reader import Reader, StopError, has_version
@@ -161,7 +161,8 @@ def target_has_no_aof(trial: Trial) -> None:
 
 @case("Fail over without Sentinel")
 def target_freezes(trial: Trial) -> None:
-    primary, target = trial.deployment.start_replication(2)
+    # The link must outlast the reader's wait.
+    primary, target = trial.deployment.start_replication(2, {"node": ["repl-timeout 300"]})
     trial.deployment.writer.start()
 
     def freeze() -> None:
@@ -171,6 +172,7 @@ def target_freezes(trial: Trial) -> None:
     reader = trial.reader(primary, target)
     reader.accidents["CONFIG GET replica-serve-stale-data"] = freeze
     trial.stops(reader, "Fail over without Sentinel, step 3")
+    trial.deployment.fill(primary)
     send_signal(target, signal.SIGCONT)
     trial.succeeds(primary, target)
 
@@ -302,6 +304,28 @@ def target_applies_nothing(trial: Trial) -> None:
     trial.stops(trial.reader(primary, target), "Check the replication, step 3")
     target.ask("CLIENT UNPAUSE")
     trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def slot_is_open(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary = deployment.start_cluster([])
+    target = deployment.join(primary, [])
+    deployment.wait_for_replicas(primary)
+    deployment.writer.start()
+
+    primary.ask(f"CLUSTER SETSLOT 0 MIGRATING {deployment.other_shards[0].ask('CLUSTER MYID')}")
+    trial.stops(trial.reader(primary, target), "slots are open")
+    deployment.verify()
+
+
+@case("Fail over in a cluster")
+def primary_could_not_rejoin(trial: Trial) -> None:
+    primary = trial.deployment.start_cluster(["masterauth wrong"])
+    target = trial.deployment.join(primary, [])
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 2")
+    trial.deployment.verify()
 
 
 def stall_hand_over(trial: Trial, drops: Literal["request", "reply"]) -> list[PlainProcess]:
@@ -442,23 +466,15 @@ def resync_uses_two_channels(trial: Trial) -> None:
     deployment.require_all_writes(replica)
 
 
-def replace_sentinel(deployment: Deployment, primary: PlainProcess) -> None:
-    """Replaces the oldest Sentinel by one with a new ID and address."""
-    deployment.sentinels.pop(0).kill()
-    deployment.add_sentinel(primary)
-
-
 @case("Forget replaced Sentinels")
 def majority_is_gone(trial: Trial) -> None:
     deployment = trial.deployment
     primary, replica = deployment.start_sentinels(2)
-    survivor = deployment.sentinels.pop()
     for _ in range(3):
-        deployment.sentinels.append(survivor)
-        replace_sentinel(deployment, primary)
-        deployment.sentinels.remove(survivor)
-    deployment.sentinels.append(survivor)
-    wait_until(lambda: "sentinels=6" in survivor.ask("INFO sentinel"))
+        deployment.add_sentinel(primary)
+    for _ in range(3):
+        deployment.sentinels.pop(0).kill()
+    wait_until(lambda: all("sentinels=6" in each.ask("INFO") for each in deployment.sentinels))
     deployment.writer.start()
     trial.succeeds(primary, replica)
 
@@ -467,7 +483,8 @@ def majority_is_gone(trial: Trial) -> None:
 def former_primary_is_down(trial: Trial) -> None:
     deployment = trial.deployment
     former, primary = deployment.start_sentinels(2)
-    replace_sentinel(deployment, former)
+    deployment.add_sentinel(former)
+    deployment.sentinels.pop(0).kill()
     former.kill()
     address = f"status=ok,address={HOST}:{primary.port}"
     wait_until(lambda: all(address in each.ask("INFO sentinel") for each in deployment.sentinels))
@@ -477,58 +494,3 @@ def former_primary_is_down(trial: Trial) -> None:
     wait_until(lambda: info(former, "role") == "slave")
     deployment.writer.start()
     trial.succeeds(primary, former)
-
-
-def open_slot(trial: Trial) -> tuple[PlainProcess, PlainProcess, PlainProcess]:
-    """Returns the source and the target of a half-done migration, and the target's replica."""
-    deployment = trial.deployment
-    source = deployment.start_cluster([])
-    target = deployment.other_shards[0]
-    deployment.join(source, [])
-    replica = deployment.join(target, [])
-    deployment.wait_for_replicas(source)
-    wait_until(lambda: info(replica, "master_link_status") == "up")
-
-    target.ask(f"CLUSTER SETSLOT {SLOT} IMPORTING {source.ask('CLUSTER MYID')}")
-    source.ask(f"CLUSTER SETSLOT {SLOT} MIGRATING {target.ask('CLUSTER MYID')}")
-    keys = " ".join(deployment.writer.acknowledged[:20])
-    source.ask(f'MIGRATE {HOST} {target.port} "" 0 10000 KEYS {keys}')
-    return source, target, replica
-
-
-def finish_migration(trial: Trial, nodes: tuple[PlainProcess, PlainProcess, PlainProcess]) -> None:
-    """Follows the procedure, and judges the shard that then has the keys."""
-    deployment = trial.deployment
-    source, target, replica = nodes
-    deployment.writer.start()
-    trial.reader(source, source).follow(trial.title)
-
-    deployment.writer.stop()
-    if deployment.owner_of_keys() is target:
-        deployment.servers[:] = [target, replica]
-    deployment.verify()
-
-
-@case("Finish a slot migration")
-def half_of_the_keys_have_moved(trial: Trial) -> None:
-    finish_migration(trial, open_slot(trial))
-
-
-@case("Finish a slot migration")
-def target_is_not_importing(trial: Trial) -> None:
-    nodes = open_slot(trial)
-    nodes[1].ask(f"CLUSTER SETSLOT {SLOT} STABLE")
-    finish_migration(trial, nodes)
-
-
-@case("Finish a slot migration")
-def a_primary_is_down(trial: Trial) -> None:
-    nodes = open_slot(trial)
-    third = trial.deployment.other_shards[1]
-    third.kill()
-    trial.stops(trial.reader(nodes[0], nodes[0]), "Finish a slot migration, step 1")
-    start(third)
-    primaries = [*nodes[:2], third]
-    wait_until(lambda: all("slots_ok:16384" in node.ask("CLUSTER INFO") for node in primaries))
-    wait_until(lambda: all("state:ok" in node.ask("CLUSTER INFO") for node in primaries))
-    finish_migration(trial, nodes)

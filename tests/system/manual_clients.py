@@ -10,7 +10,6 @@ from plain_servers import HOST, PlainProcess
 
 # The hash tag of all keys. Its slot belongs to the first primary of a cluster.
 TAG = "{b}"
-SLOT = 3300
 
 
 class Writer:
@@ -33,13 +32,15 @@ class Writer:
         self.stopped.set()
 
     def write(self, server: PlainProcess) -> None:
-        """Offers one key, and follows an ASK."""
+        """Offers one key."""
         key = f"{TAG}{next(self.numbers)}"
-        reply = self._send(server.port, [f"SET {key} 1"])
-        if reply.startswith("-ASK"):
-            reply = self._send(int(reply.rpartition(":")[2]), ["ASKING", f"SET {key} 1"])
-        if reply.startswith("+OK"):
-            self.acknowledged.append(key)
+        # There is no timeout, because a paused write counts once it is acknowledged.
+        with socket.create_connection((HOST, server.port)) as connection:
+            connection.sendall(f"AUTH probe probe\r\nSET {key} 1\r\n".encode())
+            with connection.makefile("rb") as replies:
+                replies.readline()
+                if replies.readline().startswith(b"+OK"):
+                    self.acknowledged.append(key)
 
     def count_missing(self, server: PlainProcess) -> int:
         """Returns the number of acknowledged keys that the server lacks."""
@@ -52,15 +53,6 @@ class Writer:
         while not stopped.wait(0.1):
             with suppress(OSError):
                 self.write(server)
-
-    @staticmethod
-    def _send(port: int, commands: list[str]) -> str:
-        # There is no timeout, because a paused write counts once it is acknowledged.
-        lines = ["AUTH probe probe", *commands]
-        with socket.create_connection((HOST, port)) as connection:
-            connection.sendall("".join(f"{line}\r\n" for line in lines).encode())
-            with connection.makefile("rb") as replies:
-                return [replies.readline().decode() for _ in lines][-1]
 
 
 class HandOverRelay:

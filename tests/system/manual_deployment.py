@@ -4,7 +4,7 @@ import re
 from contextlib import ExitStack
 from pathlib import Path
 
-from manual_clients import SLOT, Writer
+from manual_clients import Writer
 from plain_servers import HOST, Case, PlainProcess, wait_until
 
 NAME = "shop"
@@ -140,8 +140,7 @@ class Deployment:
 
         entry = rf"{node.ask('CLUSTER MYID')} \S+ slave"
         wait_until(lambda: all(re.search(entry, peer.ask("CLUSTER NODES")) for peer in peers))
-        if primary in self.servers:
-            self.servers.append(node)
+        self.servers.append(node)
         return node
 
     def fill(self, primary: PlainProcess) -> None:
@@ -201,12 +200,6 @@ class Deployment:
             self.fill(successor)
         self.require_all_writes(successor)
 
-    def owner_of_keys(self) -> PlainProcess:
-        """Returns the primary of a cluster that has the most keys of the writer."""
-        count = f"CLUSTER COUNTKEYSINSLOT {SLOT}"
-        nodes = [*self.primaries(), *self.other_shards]
-        return max(nodes, key=lambda node: int(node.ask(count).removeprefix(":")))
-
     def _restart_from_files(self, primary: PlainProcess) -> None:
         # Nothing else saves the roles of such a deployment.
         for server in self.servers:
@@ -217,7 +210,12 @@ class Deployment:
 
 def restart(server: PlainProcess) -> None:
     """Shuts the server down cleanly, and starts it from its files."""
-    if server.process:
-        server.process.terminate()
-        server.process.wait()
+
+    def has_ended() -> bool:
+        # A server can ignore a signal that arrives during a resync.
+        if server.process:
+            server.process.terminate()
+        return not is_running(server)
+
+    wait_until(has_ended)
     start(server)

@@ -19,6 +19,8 @@ from plain_servers import HOST, PlainProcess
 
 # The page says to stop if a wait takes over a minute.
 WAIT_SECONDS = 60
+# A person needs time between two steps, in which the clients go on writing.
+STEP_SECONDS = 0.5
 # The steps that some case has carried out, by title and number.
 FOLLOWED_STEPS: set[tuple[str, int]] = set()
 
@@ -73,6 +75,7 @@ class Reader:
                 self._take(title, step)
             except StopError as stop:
                 raise StopError(f"{title}, step {step.number}: {stop}") from stop
+            time.sleep(STEP_SECONDS)
 
     def _take(self, title: str, step: Step) -> None:
         if called := step.called_procedure:
