@@ -265,11 +265,14 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
         .try_get_matches_from(&escaped)
         .err()
         .unwrap_or(error);
-    crate::hints::improve(&mut error, &program, &escaped);
-    let text = render_error(&error);
 
     if error.use_stderr() {
-        print_usage_error(&text);
+        if let Some(answer) = crate::hints::for_rejected_log(&error) {
+            crate::output::print_multiline(&answer.text);
+        } else {
+            crate::hints::improve(&mut error, &program, &escaped);
+            print_usage_error(&render_error(&error));
+        }
         return if words().contains(&"--git-bisect") {
             Exit::Usage.for_git_bisect()
         } else {
@@ -277,6 +280,7 @@ fn print_help_or_error(error: clap::Error) -> ExitCode {
         };
     }
 
+    let text = render_error(&error);
     let mut stdout = stdout();
     let printed = if color.applies(stdout.is_terminal()) {
         write!(stdout, "{}", text.ansi())

@@ -15,6 +15,7 @@ mod render;
 mod saved_runs;
 mod writer;
 
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use cli::CliCommand;
@@ -52,12 +53,7 @@ fn main() -> ExitCode {
     let exit = match outcome.and_then(|exit| flushed.map(|()| exit)) {
         Ok(exit) => exit,
         Err(failure) => {
-            print_failure(&failure);
-            if failure.exit == Exit::Usage {
-                for hint in inputs.iter().filter_map(|input| hints::for_log(input)) {
-                    output::print_multiline(&hint);
-                }
-            }
+            explain_failure(&failure, &inputs);
             failure.exit
         }
     };
@@ -65,6 +61,20 @@ fn main() -> ExitCode {
         exit.for_git_bisect()
     } else {
         exit.into()
+    }
+}
+
+/// Prints the failure, or the answer to a log in place of a parser's complaint about that log.
+fn explain_failure(failure: &Failure, inputs: &[PathBuf]) {
+    let refused = inputs.iter().filter(|_| failure.exit == Exit::Usage);
+    let answers: Vec<_> = refused.filter_map(|input| hints::for_log(input)).collect();
+    for answer in &answers {
+        output::print_multiline(&answer.text);
+    }
+
+    let is_about_log = |answer: &hints::LogAnswer| failure.message.contains(&answer.name);
+    if !answers.iter().any(is_about_log) {
+        print_failure(failure);
     }
 }
 

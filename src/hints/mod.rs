@@ -14,7 +14,14 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use crate::arguments::setting_hints::correct_typo;
 use line::RejectedLine;
-pub use logs::for_log;
+pub use logs::{LogAnswer, for_log};
+
+/// Returns the answer if the word that clap has rejected names a log.
+pub fn for_rejected_log(error: &clap::Error) -> Option<LogAnswer> {
+    let subcommand = error.get(ContextKind::InvalidSubcommand);
+    let word = line::unknown_argument(error).or_else(|| subcommand.map(ToString::to_string))?;
+    for_log(word.as_ref())
+}
 
 /// Replaces clap's suggestions in `error`. `words` is the command line, with the program's name.
 pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
@@ -30,7 +37,6 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
                 .or_else(|| options::for_unknown(&line, &unknown))
                 .or_else(|| values::for_bare_value(&line))
                 .or_else(|| values::for_configuration(&line, &unknown))
-                .or_else(|| for_log(unknown.as_ref()))
         })
     } else if error.kind() == ErrorKind::InvalidSubcommand {
         let word = error
@@ -38,9 +44,7 @@ pub fn improve(error: &mut clap::Error, program: &Command, words: &[String]) {
             .map(ToString::to_string);
         error.remove(ContextKind::SuggestedSubcommand);
         word.and_then(|word| {
-            for_log(word.as_ref())
-                .or_else(|| values::for_missing_command(&word))
-                .or_else(|| for_misspelt_command(program, &word))
+            values::for_missing_command(&word).or_else(|| for_misspelt_command(program, &word))
         })
     } else if error.kind() == ErrorKind::MissingRequiredArgument {
         line.and_then(|line| values::for_swallowed_input(&line))

@@ -21,8 +21,12 @@ const JSON_LOG: &str = r#"{"name": "web", "msg": "Socket closed unexpectedly"}
 fn entries(lab: &Lab, line: &str) -> Vec<String> {
     let ended = lab.shell(line);
     assert_eq!(ended.code, 2, "{line}: {}", ended.stderr);
+    let messages = ended.stderr.lines();
+    let messages: Vec<&str> = messages
+        .filter(|line| line.starts_with("rebound: "))
+        .collect();
     assert!(
-        ended.stderr.contains("looks like a log"),
+        matches!(messages[..], [answer] if answer.contains("looks like a log")),
         "{line}: {}",
         ended.stderr
     );
@@ -30,7 +34,7 @@ fn entries(lab: &Lab, line: &str) -> Vec<String> {
 
     let lines = ended.stderr.lines();
     lines
-        .filter_map(|line| line.trim().strip_prefix("docs/symptoms.md#"))
+        .filter_map(|line| line.strip_prefix("  docs/symptoms.md#"))
         .map(str::to_owned)
         .collect()
 }
@@ -53,6 +57,97 @@ fn a_log_leads_to_the_entries_of_its_messages() {
         lab.write(file, log);
         assert_eq!(entries(&lab, &format!("rebound drill {file}")), expected);
     }
+}
+
+/// Lines of logs, with the entries that each must lead to. The entries are model-labelled.
+const LINES: &[(&str, &[&str])] = &[
+    (
+        "Error 111 connecting to db:6379. Connection refused.",
+        &[CLOSED],
+    ),
+    (
+        "dial tcp 10.0.0.7:6379: connect: connection refused",
+        &[CLOSED],
+    ),
+    ("ConnectionRefusedError: [Errno 111]", &[CLOSED]),
+    (
+        "JedisConnectionException: Failed to connect to 10.0.0.7:6379.",
+        &[CLOSED],
+    ),
+    ("could not save the cart: EOF", &[CLOSED]),
+    ("RedisException: Redis server db:6379 went away", &[CLOSED]),
+    (
+        "RedisTimeoutException: Timeout awaiting response",
+        &["timeouts"],
+    ),
+    (
+        "RequestError: ReadOnly: You can't write against a read only replica.",
+        &["readonly"],
+    ),
+    (
+        "ClusterAllFailedError: Failed to refresh slots cache.",
+        &["no-cluster-node-answers"],
+    ),
+    (
+        "MOVED redirection loop detected. Node //10.0.0.9:6001",
+        &["redirected-to-the-same-node"],
+    ),
+    (
+        "SlotNotCoveredError: Slot 1234 not covered by the cluster.",
+        &["slot-not-covered"],
+    ),
+    (
+        "ReplyError: NOAUTH Authentication required.",
+        &["wrong-or-missing-password"],
+    ),
+    (
+        "# Unexpected reply to PSYNC from primary: -NOAUTH Authentication required.",
+        &["noauth-between-servers"],
+    ),
+    (
+        "# Can't load module from /lib/bloom.so: server aborting",
+        &["a-module-is-loaded-twice"],
+    ),
+    (
+        "# Manual failover timed out.",
+        &["manual-failover-timed-out"],
+    ),
+    (
+        "* receiving streamed RDB from primary with EOF to disk",
+        &[],
+    ),
+    ("starting with socket_timeout=5", &[]),
+    ("    raise Error(timeout)", &[]),
+    ("error: moved 3 files at 10:05", &[]),
+];
+const CLOSED: &str = "connection-closed-or-refused";
+
+#[test]
+fn a_line_leads_to_its_entry_in_any_wording() {
+    let lab = Lab::empty();
+    for (line, expected) in LINES {
+        lab.write("app.log", line);
+        assert_eq!(entries(&lab, "rebound drill app.log"), *expected, "{line}");
+    }
+}
+
+#[test]
+fn the_answer_has_the_causes_in_order() {
+    let lab = Lab::empty();
+    lab.write("app.log", CLIENT_LOG);
+    let answer = lab.run(&["drill", "app.log"]).stderr;
+    assert!(
+        answer.contains("1. `MOVED` names a node that is down"),
+        "{answer}"
+    );
+}
+
+#[test]
+fn an_error_about_another_input_stays() {
+    let lab = Lab::empty();
+    lab.write("app.log", CLIENT_LOG);
+    let error = lab.run(&["drill", "absent.conf", "app.log"]).stderr;
+    assert!(error.contains("absent.conf"), "{error}");
 }
 
 #[test]

@@ -62,7 +62,7 @@ def reporting_errors(workload: str, *numbers: int) -> Iterator[None]:
         yield
     except Exception as error:  # noqa: BLE001 - Every error is a result.
         for number in numbers:
-            report(workload, "error", number, repr(error)[:200])
+            report(workload, "error", number, f"{type(error).__name__}: {error}"[:300])
 
 
 def call(workload: str, number: int, command: Callable[..., object], *arguments: object) -> None:
