@@ -41,13 +41,17 @@ class Trial:
         self.reader(primary, target).follow(self.title)
         self.deployment.verify()
 
-    def stops(self, reader: Reader, place: str) -> None:
+    def stops(self, reader: Reader, place: str, heal: Callable[[], object] = lambda: None) -> None:
         """Requires that the page stops the reader, with a reason that contains `place`."""
         try:
             reader.follow(self.title)
         except StopError as stop:
             require(place in str(stop), f"expected a stop at {place}, found {stop}")
+            heal()
             return
+
+        # Report the harm, if going on has done any.
+        heal()
         self.deployment.verify()
         raise AssertionError(f"the page did not stop the reader at {place}")
 
@@ -119,7 +123,8 @@ def only_the_disk_has_the_keys(trial: Trial) -> None:
 
 @case("Fail over without Sentinel")
 def writes_need_two_replicas(trial: Trial) -> None:
-    primary, target, _ = trial.deployment.start_replication(3, {"node": ["min-replicas-to-write 2"]})
+    settings = {"node": ["min-replicas-to-write 2"]}
+    primary, target, _ = trial.deployment.start_replication(3, settings)
     trial.deployment.writer.start()
     trial.succeeds(primary, target)
 
@@ -489,8 +494,13 @@ def former_primary_is_down(trial: Trial) -> None:
     address = f"status=ok,address={HOST}:{primary.port}"
     wait_until(lambda: all(address in each.ask("INFO sentinel") for each in deployment.sentinels))
 
-    trial.stops(trial.reader(primary, former), "Check the replication, step 2")
-    start(former)
-    wait_until(lambda: info(former, "role") == "slave")
+    def is_demoted() -> bool:
+        return info(former, "role") == "slave"
+
+    def return_as_replica() -> None:
+        start(former)
+        wait_until(is_demoted)
+
+    trial.stops(trial.reader(primary, former), "Check the replication, step 2", return_as_replica)
     deployment.writer.start()
     trial.succeeds(primary, former)

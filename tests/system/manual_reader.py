@@ -45,7 +45,7 @@ def count_keys(reply: str) -> int:
 
 def setting(server: PlainProcess, name: str) -> str:
     """Returns the last value of a setting in the server's file."""
-    values = re.findall(rf'^{name} "?([^"\n]*)', (server.folder / "own.conf").read_text(), re.M)
+    values = re.findall(rf'(?m)^{name} "?([^"\n]*)', (server.folder / "own.conf").read_text())
     return values[-1] if values else ""
 
 
@@ -132,7 +132,7 @@ class Reader:
             "Each replica": replicas,
             "Each replica, outside a cluster": only_if(not is_cluster, *replicas),
             "Each server": servers,
-            "Each server's host": servers,
+            "Each server's host that you can reach": servers,
             "Each server but the target": [server for server in servers if server is not target],
             "Each server that runs": running,
             "The host of each server that runs": running,
