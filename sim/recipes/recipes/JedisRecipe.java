@@ -61,7 +61,7 @@ final class JedisRecipe {
         var refreshPeriod = Duration.ofSeconds(30);
         int attempts = JedisCluster.DEFAULT_MAX_ATTEMPTS;
         var retryFor = Duration.ofMillis(attempts * config.getSocketTimeoutMillis());
-        return new JedisCluster(
+        return new JedisCluster( // This needs Jedis 5.1 or later.
             seeds, config, new ConnectionPoolConfig(), refreshPeriod, attempts, retryFor);
     }
     // --- all

@@ -15,13 +15,11 @@
 //   Fails: planned, slow-hand-over, failback
 // Limit (dns, standalone, sentinel, timeout, subscriber): No option makes Lettuce leave a
 //   frozen server promptly, because its host still answers, and a command timeout keeps the
-//   connection. Kill the frozen process. Or lower that timeout from 60 s, and reconnect
-//   when it expires.
+//   connection. Lower that timeout from 60 s, and reconnect when it expires.
 //   Fails: frozen-primary
 // Limit (cluster, timeout, topology, subscriber): No option makes Lettuce leave a frozen
-//   node before its next periodic refresh. Kill the frozen process. Or lower the command
-//   timeout from 60 s, and call refreshPartitionsAsync() on the RedisClusterClient when it
-//   expires.
+//   node before its next periodic refresh. Lower the command timeout from 60 s, and call
+//   refreshPartitionsAsync() on the RedisClusterClient when it expires.
 //   Fails: frozen-primary
 // Limit (cluster, resend): Lettuce repeats a command whose reply is lost, so make writes
 //   idempotent. Do not set REJECT_COMMANDS here: it also fails a connection's first call to
@@ -50,6 +48,11 @@ import io.lettuce.core.resource.Delay;
 import java.util.concurrent.TimeUnit;
 // --- connect, dead-connection, reconnect, topology
 import java.time.Duration;
+// --- whole-file
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.Properties;
 // --- all
 
 final class LettuceRecipe {
@@ -70,8 +73,8 @@ final class LettuceRecipe {
         if (EpollProvider.isAvailable()) {
             socket.keepAlive(SocketOptions.KeepAliveOptions.builder().enable().count(3)
                 .idle(Duration.ofSeconds(4)).interval(Duration.ofSeconds(1)).build());
-            socket.tcpUserTimeout(SocketOptions.TcpUserTimeoutOptions.builder().enable()
-                .tcpUserTimeout(Duration.ofSeconds(7)).build());
+            socket.tcpUserTimeout(SocketOptions.TcpUserTimeoutOptions // Needs Lettuce 6.2.7.
+                .builder().enable().tcpUserTimeout(Duration.ofSeconds(7)).build());
         }
 
         return socket.build();
@@ -79,6 +82,11 @@ final class LettuceRecipe {
 
     // --- dns, standalone, sentinel
     static RedisClient client(RedisURI uri, ClientOptions.Builder options) {
+        // --- whole-file
+        if (isLettuceOlderThan(6, 7, 1)) {
+            throw new IllegalStateException("This recipe needs Lettuce 6.7.1 or later");
+        }
+
         // --- dns
         // [dns] Lettuce 6 uses the JVM's cache of 30 s. Set this before the first lookup.
         java.security.Security.setProperty("networkaddress.cache.ttl", "5");
@@ -110,6 +118,24 @@ final class LettuceRecipe {
         var client = RedisClusterClient.create(RESOURCES, seeds);
         client.setOptions(options.socketOptions(socketOptions()).build());
         return client;
+    }
+    // --- whole-file
+
+    /** Reads the jar's own record of its version. An unknown version counts as new. */
+    private static boolean isLettuceOlderThan(int... needed) {
+        var jar = new Properties();
+        var path = "/META-INF/maven/io.lettuce/lettuce-core/pom.properties";
+        try (var file = RedisClient.class.getResourceAsStream(path)) {
+            if (file == null) {
+                return false;
+            }
+            jar.load(file);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+
+        var parts = Arrays.stream(jar.getProperty("version").split("\\D+"));
+        return Arrays.compare(parts.mapToInt(Integer::parseInt).toArray(), needed) < 0;
     }
     // --- all
 }

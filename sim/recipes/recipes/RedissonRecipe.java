@@ -13,7 +13,7 @@
 import org.redisson.config.BaseConfig;
 // --- reconnect
 import java.time.Duration;
-import org.redisson.config.EqualJitterDelay;
+import org.redisson.config.EqualJitterDelay; // This needs Redisson 3.48 or later.
 // --- all
 
 final class RedissonRecipe {

@@ -14,14 +14,13 @@
 //   CLIENT KILL TYPE normal on the old primary, as Sentinel does.
 //   Fails: planned, slow-hand-over, failback
 // Limit (dns, standalone, sentinel, timeout, subscriber): No setting makes Lettuce leave a
-//   frozen server promptly: even spring.data.redis.timeout keeps the connection. Kill the
-//   frozen process. Or lower that timeout from 60 s, and call the factory's
-//   resetConnection() when it expires.
+//   frozen server promptly: even spring.data.redis.timeout keeps the connection. Lower that
+//   timeout from 60 s, and call the factory's resetConnection() when it expires.
 //   Fails: frozen-primary
 // Limit (cluster, timeout, topology, subscriber): No setting makes Lettuce leave a frozen
-//   node before its next periodic refresh. Kill the frozen process. Or lower the command
-//   timeout from 60 s, and call refreshPartitionsAsync() on the factory's
-//   getNativeClient(), a RedisClusterClient, when it expires.
+//   node before its next periodic refresh. Lower the command timeout from 60 s, and call
+//   refreshPartitionsAsync() on the factory's getNativeClient(), a RedisClusterClient, when
+//   it expires.
 //   Fails: frozen-primary
 // Limit (sentinel): Sentinels have no timeout of their own, so a frozen one delays each new
 //   connection by the command timeout of 60 s. Lower that if all your calls are shorter.
@@ -53,6 +52,11 @@ import io.lettuce.core.resource.Delay;
 import java.util.concurrent.TimeUnit;
 // --- dead-connection, reconnect, topology
 import java.time.Duration;
+// --- whole-file
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.Arrays;
+import java.util.Properties;
 // --- dead-connection, resend, topology
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 // --- all
@@ -82,7 +86,8 @@ class SpringBootRecipe implements BeanPostProcessor {
         }
 
         // --- dead-connection, resend, topology
-        if (bean instanceof LettuceConnectionFactory factory && factory.isRunning()) {
+        if (bean instanceof LettuceConnectionFactory factory
+                && factory.isRunning()) { // Needs Boot 3.2.
             // --- dns, standalone, sentinel, dead-connection, resend
             if (factory.getNativeClient() instanceof RedisClient client) {
                 configure(client);
@@ -108,6 +113,12 @@ class SpringBootRecipe implements BeanPostProcessor {
         options.socketOptions(withTimeouts(own.getSocketOptions()));
         // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.
         options.disconnectedBehavior(DisconnectedBehavior.REJECT_COMMANDS);
+        // --- whole-file
+        if (isLettuceOlderThan(6, 7, 1)) {
+            // Boot 3 has such a version, so it keeps its own behaviour.
+            options.disconnectedBehavior(own.getDisconnectedBehavior());
+        }
+        // --- dns, standalone, sentinel, dead-connection, resend
 
         client.setOptions(options.build());
     }
@@ -151,6 +162,24 @@ class SpringBootRecipe implements BeanPostProcessor {
             socket.connectTimeout(Duration.ofSeconds(2)); // This does not include TLS.
         }
         return socket.build();
+    }
+    // --- whole-file
+
+    /** Reads the jar's own record of its version. An unknown version counts as new. */
+    private static boolean isLettuceOlderThan(int... needed) {
+        var jar = new Properties();
+        var path = "/META-INF/maven/io.lettuce/lettuce-core/pom.properties";
+        try (var file = RedisClient.class.getResourceAsStream(path)) {
+            if (file == null) {
+                return false;
+            }
+            jar.load(file);
+        } catch (IOException error) {
+            throw new UncheckedIOException(error);
+        }
+
+        var parts = Arrays.stream(jar.getProperty("version").split("\\D+"));
+        return Arrays.compare(parts.mapToInt(Integer::parseInt).toArray(), needed) < 0;
     }
     // --- all
 }

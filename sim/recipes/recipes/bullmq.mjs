@@ -21,6 +21,16 @@
 // --- cluster
 import { Cluster } from "ioredis";
 
+// --- whole-file
+import { createRequire } from "node:module";
+
+// An older version ignores or mishandles the options whose `since` is later.
+// A bundle has no package.json, so pin the version there, and remove this check.
+const { version } = createRequire(import.meta.url)("ioredis/package.json");
+if (version.localeCompare("6.2", "en", { numeric: true }) < 0) {
+  throw new Error(`This recipe needs ioredis 6.2 or later, not ${version}`);
+}
+
 // --- timeout
 // This must be 5 s more than drainDelay, blockingTimeout and BullMQ's own block of 10 s.
 const READ_TIMEOUT_SECONDS = 15;

@@ -8,7 +8,7 @@
 #   that moves.
 # Limit (timeout, subscriber): No setting helps a worker at a frozen server. Celery 5.7
 #   leaves it after up to a minute, and can then lose a task; older versions have no such
-#   check. A shorter health_check_interval also loses the task. Kill a frozen server.
+#   check. A shorter health_check_interval also loses the task.
 #   Fails: frozen-primary
 # Limit (job): No setting helps, not even task_acks_late. A worker pops a task before it
 #   records it, so a broken connection can lose the task. Keep your own record of important
@@ -21,6 +21,9 @@
 # --- dead-connection
 import socket
 import sys
+
+# --- dns, standalone, readonly
+import redis
 
 # --- all
 # Put this below the lines that create and configure `app` (with Django, in celery.py).
@@ -47,9 +50,10 @@ app.conf.broker_channel_error_retry = True
 # --- dns, standalone
 # [readonly, since 8.2] The result backend leaves a demoted primary, and retries any failed
 # call once. If you set the URL as CELERY_RESULT_BACKEND, add the parameter there.
-# The version is that of redis-py.
+# The version is that of redis-py. An older one would raise TypeError in an outage.
 url = str(app.conf.result_backend)
-if url.startswith(("redis://", "rediss://")) and "retry_on_error" not in url:
+is_supported = redis.VERSION >= (8, 2) and url.startswith(("redis://", "rediss://"))
+if is_supported and "retry_on_error" not in url:
     separator = "&" if "?" in url else "?"
     app.conf.result_backend = f"{url}{separator}retry_on_error=ReadOnlyError"
 # --- sentinel

@@ -1,4 +1,5 @@
 # Recipe: Django 5.2.20
+# Requires: 4.2
 # Modes: dns, standalone
 # Recovery: 10 s
 # Price: A call that waits for over 5 s raises an error, as by default since redis-py 8.
@@ -10,10 +11,17 @@
 # Limit (reconnect): No setting makes Django's cache ignore errors. Catch redis.RedisError;
 #   the next call connects again.
 
+# --- whole-file
+import redis
+
 # --- readonly
 from redis import ReadOnlyError
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+
+# --- whole-file
+if redis.VERSION < (4, 2):
+    raise ImportError(f"This recipe needs redis-py 4.2 or later, not {redis.__version__}")
 
 # --- all
 # Put this in your settings, below CACHES. Values that you set there take precedence.

@@ -1,4 +1,5 @@
 # Recipe: django-redis 7.0.0
+# Requires: 4.2
 # Modes: dns, standalone, sentinel
 # Recovery: 10 s
 # Price: A call that exceeds the read timeout raises an error, as by default since
@@ -18,10 +19,17 @@
 import socket
 import sys
 
+# --- whole-file
+import redis
+
 # --- readonly
 from redis import ReadOnlyError
 from redis.backoff import NoBackoff
 from redis.retry import Retry
+
+# --- whole-file
+if redis.VERSION < (4, 2):
+    raise ImportError(f"This recipe needs redis-py 4.2 or later, not {redis.__version__}")
 
 # --- timeout
 # This must be 5 s more than the longest time for which a call blocks or runs.

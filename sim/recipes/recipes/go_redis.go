@@ -35,6 +35,12 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
+// --- whole-file
+// With an older version, the compiler's first error names this type.
+type needsGoRedis_9_18_OrLater redis.ClusterOptions
+
+var _ = needsGoRedis_9_18_OrLater{ClusterStateReloadInterval: 0}
+
 // --- dns, standalone
 func connect(options *redis.Options) *redis.Client {
 	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.

@@ -21,6 +21,16 @@
 // --- all
 import * as redis from "redis";
 
+// --- whole-file
+import { createRequire } from "node:module";
+
+// An older version ignores or mishandles the options whose `since` is later.
+// A bundle has no package.json, so pin the version there, and remove this check.
+const { version } = createRequire(import.meta.url)("redis/package.json");
+if (version.localeCompare("6.0", "en", { numeric: true }) < 0) {
+  throw new Error(`This recipe needs node-redis 6.0 or later, not ${version}`);
+}
+
 // --- timeout, subscriber
 // This must be 5 s more than the longest time for which a call blocks or runs.
 const READ_TIMEOUT_SECONDS = 7;

@@ -35,6 +35,10 @@ import redis
 from redis.backoff import default_backoff
 from redis.retry import Retry  # With asyncio, import it from redis.asyncio.retry.
 
+# --- whole-file
+if redis.VERSION < (5, 0):
+    raise ImportError(f"This recipe needs redis-py 5.0 or later, not {redis.__version__}")
+
 # --- timeout
 # This must be 5 s more than the longest time for which a call blocks or runs.
 READ_TIMEOUT_SECONDS = 7
@@ -94,5 +98,10 @@ def connect_sentinel(sentinels: list[tuple[str, int]], service: str, **extra: An
 
 # --- cluster
 def connect_cluster(seeds: list[tuple[str, int]], **extra: Any) -> redis.RedisCluster:
+    # --- whole-file
+    if redis.VERSION < (6, 0):
+        raise RuntimeError(f"This recipe needs redis-py 6.0 or later, not {redis.__version__}")
+
+    # --- cluster
     nodes = [redis.cluster.ClusterNode(host, port) for host, port in seeds]
     return redis.RedisCluster(startup_nodes=nodes, **(OPTIONS | extra))

@@ -30,6 +30,13 @@ import (
 	"github.com/valkey-io/valkey-go"
 )
 
+// --- whole-file
+// With an older version, the compiler's first error names this type.
+type needsValkeyGo_1_0_67_OrLater valkey.StandaloneOption
+
+var _ = needsValkeyGo_1_0_67_OrLater{EnableRedirect: true}
+
+// --- all
 func connect(option valkey.ClientOption) (valkey.Client, error) {
 	// [dead-connection] Notices a lost host after 10 s in a blocking call. It needs Go 1.23.
 	option.Dialer.KeepAliveConfig = net.KeepAliveConfig{

@@ -88,7 +88,7 @@ impl ClientRecipe<'_> {
         for section in self.sections_in(&usage.mode) {
             let scope = &section.scope;
             let is_needed = scope.tags.is_empty() || scope.has_any(&printed_tags);
-            if !is_needed || usage.predates(scope.since) {
+            if !is_needed || scope.is_only_in_whole_file || usage.predates(scope.since) {
                 continue;
             }
 

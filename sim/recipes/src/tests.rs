@@ -134,6 +134,14 @@ fn each_file_has_an_entry() {
     }
 }
 
+#[test]
+fn no_excerpt_has_a_section_of_the_whole_file() {
+    let recipe = format!("{SAMPLE}# --- whole-file\ncheck_version()\n");
+    let program = usage("dns", &[Resend]);
+    let excerpt = ClientRecipe::parse(&recipe).unwrap().code_for(&program);
+    assert_eq!(excerpt, code(&program));
+}
+
 /// An option in a section for other causes would be named by a remedy, and missing below it.
 #[test]
 fn each_option_is_printed_for_each_of_its_causes() {

@@ -20,6 +20,7 @@
 //! | `If a call blocks without a limit: CODE` | As an option's last comment, its code for such a program |
 //! | `If a call blocks without a limit, omit this.` | Such a program does not get the option |
 //! | `--- cluster, resend` | A section for these modes, if an option with one of these causes is printed. `all` has no condition. |
+//! | `--- whole-file` | A section that no excerpt has. It checks the installed version, as a report does for an excerpt. |
 //!
 //! An excerpt gives the constant `READ_TIMEOUT_SECONDS` the program's value. Every subset of the
 //! options must be valid code.
@@ -83,6 +84,7 @@ pub(crate) struct RecipeScope {
     modes: Vec<&'static str>,
     pub tags: BTreeSet<RecipeTag>,
     pub since: Option<LibraryVersion>,
+    pub is_only_in_whole_file: bool,
 }
 
 impl RecipeScope {
@@ -94,6 +96,8 @@ impl RecipeScope {
                 scope.since = Some(parse_version(version)?);
             } else if let Some(mode) = MODES.into_iter().find(|mode| *mode == word) {
                 scope.modes.push(mode);
+            } else if word == "whole-file" {
+                scope.is_only_in_whole_file = true;
             } else if word != "all" {
                 let tag = word
                     .parse()
