@@ -136,10 +136,10 @@ fn each_file_has_an_entry() {
 
 #[test]
 fn no_excerpt_has_a_section_of_the_whole_file() {
-    let recipe = format!("{SAMPLE}# --- whole-file\ncheck_version()\n");
+    let recipe = format!("{SAMPLE}\n# --- whole-file\ncheck_version()\n");
     let program = usage("dns", &[Resend]);
-    let excerpt = ClientRecipe::parse(&recipe).unwrap().code_for(&program);
-    assert_eq!(excerpt, code(&program));
+    let excerpt = |text: &str| ClientRecipe::parse(text).unwrap().code_for(&program);
+    assert_eq!(excerpt(&recipe), excerpt(SAMPLE));
 }
 
 /// An option in a section for other causes would be named by a remedy, and missing below it.

@@ -125,8 +125,8 @@ mod tests {
     #[test]
     fn a_link_keeps_its_target() {
         assert_eq!(
-            without_links("See [`A`](#a), [b](b.md) or [c](https://c.org)."),
-            "See `A` (docs/symptoms.md#a), b (docs/b.md) or c (https://c.org)."
+            without_links("See [`A`](#tilt), [b](procedures.md) or [c](https://c.org)."),
+            "See `A` (docs/symptoms.md#tilt), b (docs/procedures.md) or c (https://c.org)."
         );
     }
 }
