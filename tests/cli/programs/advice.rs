@@ -103,9 +103,18 @@ fn a_framework_gets_its_own_settings_and_a_timeout_above_its_longest_block() {
 
 #[test]
 fn a_cause_without_an_option_gets_the_limit_of_the_library() {
-    let text = advice("library=Lettuce", 1);
+    let command = "test --version 9.1 --max-time 0 --failover frozen-primary \
+                   -- python3 -S patient.py library=Lettuce";
+    let text = output(&lab(), command, 1);
     assert_in_order(&text, &["No option makes Lettuce leave a frozen server"]);
     assert!(!text.contains("whose reply takes"), "{text}");
+}
+
+#[test]
+fn a_lost_host_gets_no_advice_about_a_frozen_server() {
+    let text = advice("library=Lettuce", 1);
+    assert_in_order(&text, &["silent-host", "In Lettuce, set the options"]);
+    assert!(!text.contains("frozen"), "{text}");
 }
 
 #[test]
