@@ -114,7 +114,8 @@ fn a_cause_without_an_option_gets_the_limit_of_the_library() {
 fn a_lost_host_gets_no_advice_about_a_frozen_server() {
     let text = advice("library=Lettuce", 1);
     assert_in_order(&text, &["silent-host", "In Lettuce, set the options"]);
-    assert!(!text.contains("frozen"), "{text}");
+    assert!(!text.contains("frozen server"), "{text}");
+    assert!(!text.contains("whose reply takes"), "{text}");
 }
 
 #[test]

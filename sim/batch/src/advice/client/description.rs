@@ -73,7 +73,9 @@ impl ProgramRemedy {
                 let is_replaced = if has_option_for(cause) {
                     recipes.iter().all(FittedRecipe::is_of_framework)
                 } else {
-                    !own_limits.is_empty()
+                    // A limit about another fault still shows that the library lacks the option.
+                    let has_other_options = recipes.iter().filter_map(point_to_options).count() > 0;
+                    !own_limits.is_empty() || (has_other_options && profile.has_limit_for(cause))
                 };
                 if is_replaced {
                     continue;
