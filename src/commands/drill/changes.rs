@@ -6,10 +6,12 @@ use itertools::Itertools;
 use rebound_batch::advice::server::{Runbook, RunbookAction};
 use rebound_batch::files;
 use rebound_drill::advice::{
-    ChangeInstructions, DrillAdvice, RecommendedChange, distinct_changes, recipe_excerpts,
+    ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
 };
 use rebound_drill::settings::DrillCommand;
 
+use super::InitReport;
+use super::fixed_drills::FixTable;
 use crate::exit::Failure;
 use crate::output::{Output, print_message};
 use crate::render::ci::{self, markdown};
@@ -21,17 +23,117 @@ use crate::writer::{self, FileContent};
 
 pub const IN_ORDER: &str = "Each builds on the earlier ones.";
 
+const ORDER: &str = "Follow the sections in this order. Each change was measured on top of the earlier \
+    ones, and may do harm without them. Run the commands for files in the folder in which Rebound ran.";
+
+const OPTIONAL: &str = "This is a trade-off, so weigh its costs. No plain fix needs it. If you skip it, \
+    also skip the later changes, and go on with any last section.";
+
+/// A change, or the rollout that follows all changes.
+struct StepsSection<'a> {
+    name: String,
+    title: String,
+    facts: Vec<(&'static str, String)>,
+    runbook: Option<&'a Runbook>,
+}
+
+impl<'a> StepsSection<'a> {
+    fn all(report: &'a InitReport) -> Vec<Self> {
+        let Some(procedure) = &report.procedure else {
+            return Vec::new();
+        };
+
+        let changes = procedure.changes.iter();
+        let mut sections = changes
+            .map(|change| Self::of_change(change, report))
+            .collect_vec();
+        if let Some(rollout) = &procedure.rollout {
+            sections.push(Self::of_rollout(rollout));
+        }
+        sections
+    }
+
+    fn of_change(change: &'a RecommendedChange, report: &InitReport) -> Self {
+        let mut title = change.with.clone();
+        let mut facts = change.account(&report.advice);
+        if change.is_optional {
+            title += " (optional)";
+            facts.insert(0, ("optional", OPTIONAL.to_owned()));
+        }
+
+        let drills = report.procedure.iter().flat_map(|own| &own.drills);
+        let helped = drills
+            .filter(|fixed| fixed.helped_by.contains(&change.number))
+            .map(|fixed| &fixed.drill)
+            .join(", ");
+        if !helped.is_empty() {
+            facts.insert(0, ("helps", helped));
+        }
+
+        StepsSection {
+            name: format!("Change {}", change.number),
+            title,
+            facts,
+            runbook: match &change.instructions {
+                ChangeInstructions::Runbook(runbook) => Some(runbook),
+                ChangeInstructions::ClientRecipe(_) => None,
+            },
+        }
+    }
+
+    fn of_rollout(rollout: &'a Runbook) -> Self {
+        let mut facts = vec![("price", rollout.price.clone())];
+        for precondition in &rollout.preconditions {
+            facts.push(("needs", precondition.clone()));
+        }
+
+        StepsSection {
+            name: "Last".to_owned(),
+            title: "finish and check".to_owned(),
+            facts,
+            runbook: Some(rollout),
+        }
+    }
+
+    /// Returns the commands that edit the owner's files, without their last line break.
+    fn diff_command(&self) -> Option<&'a str> {
+        let command = self.runbook?.diff_command.as_deref()?;
+        Some(command.trim_end_matches('\n'))
+    }
+
+    /// Returns a row that the formats render as they do an explanation.
+    fn row(&self) -> TrialRow {
+        let facts = self.facts.iter();
+        let mut evidence = facts
+            .map(|(label, text)| RowFact::prose(label, text))
+            .collect_vec();
+        if let Some(runbook) = self.runbook {
+            evidence.extend(step_facts(runbook));
+        }
+
+        TrialRow {
+            name: self.name.clone(),
+            explanations: vec![RowExplanation {
+                title: self.title.clone(),
+                evidence,
+                ..RowExplanation::default()
+            }],
+            ..TrialRow::default()
+        }
+    }
+}
+
 /// Writes `changes.md`, and returns its path if it has a change. The drills need no writable folder.
-pub fn save(command: DrillCommand, advice: &[DrillAdvice]) -> Option<String> {
+pub fn save(command: DrillCommand, report: &InitReport) -> Option<String> {
     let folder = Path::new(command.folder());
     let path = folder.join("changes.md");
     let existing = writer::recognise(&path);
-    let has_changes = distinct_changes(advice).next().is_some();
+    let has_changes = report.procedure.is_some();
 
     let body = if has_changes {
         format!(
-            "Make the changes in this order. Each was measured on top of the earlier ones, and may do harm without them.\n{}",
-            markdown(advice, markdown::readable_paragraph)
+            "{ORDER}\n{}",
+            markdown(report, markdown::readable_paragraph)
         )
     } else if existing == FileContent::Report {
         // The steps of an earlier report must not pass for those of this one.
@@ -58,55 +160,49 @@ pub fn save(command: DrillCommand, advice: &[DrillAdvice]) -> Option<String> {
     has_changes.then(|| path.display().to_string())
 }
 
-/// Returns a section for each change and each recipe. `prose` escapes a sentence.
-pub fn markdown(advice: &[DrillAdvice], prose: fn(&str) -> String) -> String {
-    let mut text = String::new();
-    for change in distinct_changes(advice) {
-        text += &format!(
-            "\n### Change {}: {}\n\n",
-            change.number,
-            prose(&change.with)
-        );
-        if let Some(runbook) = runbook(change) {
+/// Returns the table of fixes, and a section for each change and each recipe. `prose` escapes a sentence.
+pub fn markdown(report: &InitReport, prose: fn(&str) -> String) -> String {
+    let mut text = FixTable::of(report).map_or(String::new(), |table| table.markdown());
+    for section in StepsSection::all(report) {
+        text += &format!("\n### {}: {}\n\n", section.name, prose(&section.title));
+        if let Some(runbook) = section.runbook {
             text += &format!("{}\n\n", prose(&runbook.purpose));
         }
-        for (label, fact) in change.account(advice) {
-            text += &format!("- **{label}:** {}\n", prose(&fact));
+        for (label, fact) in &section.facts {
+            text += &format!("- **{label}:** {}\n", prose(fact));
         }
 
-        let Some(runbook) = runbook(change) else {
-            continue;
-        };
-        for (number, step) in (1..).zip(&runbook.steps) {
+        let steps = section.runbook.iter().flat_map(|runbook| &runbook.steps);
+        for (number, step) in (1..).zip(steps) {
             text += &format!("\n{number}. {}:\n", prose(&step.on.to_string()));
             for action in &step.actions {
                 text += &format!("    - {}\n", prose(&action.to_string()));
             }
         }
-        if let Some(diff) = diff(change) {
-            text += &format!("\n{}", markdown::fenced("diff", diff));
+        if let Some(command) = section.diff_command() {
+            text += &format!("\n{}", markdown::fenced("sh", command));
         }
     }
-    text + &ci::trial::recipes(recipe_excerpts(advice))
+    text + &ci::trial::recipes(recipe_excerpts(&report.advice))
 }
 
-pub fn text(advice: &[DrillAdvice], out: &Output) -> String {
-    let mut text = String::new();
-    for change in distinct_changes(advice) {
-        text += &SharedExplanation::text_of(&[row(change, advice)], out);
-        if let Some(diff) = diff(change) {
-            text += &format!("\n{diff}\n");
+pub fn text(report: &InitReport, out: &Output) -> String {
+    let mut text = FixTable::of(report).map_or(String::new(), |table| table.text());
+    for section in StepsSection::all(report) {
+        text += &SharedExplanation::text_of(&[section.row()], out);
+        if let Some(command) = section.diff_command() {
+            text += &format!("\n{command}\n");
         }
     }
-    text + &recipe::text(out, recipe_excerpts(advice))
+    text + &recipe::text(out, recipe_excerpts(&report.advice))
 }
 
-pub fn html(advice: &[DrillAdvice]) -> Markup {
-    let mut html = Markup::default();
-    for change in distinct_changes(advice) {
-        html.push(report::trial::explanations(&[row(change, advice)]));
-        if let Some(diff) = diff(change) {
-            let lines = diff.lines().map(|line| {
+pub fn html(report: &InitReport) -> Markup {
+    let mut html = FixTable::of(report).map_or(Markup::default(), |table| table.html());
+    for section in StepsSection::all(report) {
+        html.push(report::trial::explanations(&[section.row()]));
+        if let Some(command) = section.diff_command() {
+            let lines = command.lines().map(|line| {
                 let parts = line.split('\t').map(|part| markup!("{}", part));
                 Markup::joined(&parts.collect_vec(), "\t")
             });
@@ -119,55 +215,23 @@ pub fn html(advice: &[DrillAdvice]) -> Markup {
     html
 }
 
-/// Returns the changes for one drill and those before them, for a case that stands alone.
-pub fn details_for(drill: &str, advice: &[DrillAdvice]) -> Vec<(&'static str, String)> {
-    let of_drill = distinct_changes(advice.iter().filter(|advice| advice.drill == drill));
-    let last = of_drill.last().map_or(0, |change| change.number);
+/// Returns the whole procedure if a change is for `drill`, for a case that stands alone.
+pub fn details_for(drill: &str, report: &InitReport) -> Vec<(&'static str, String)> {
+    let of_drill = report.advice.iter().filter(|advice| advice.drill == drill);
+    if distinct_changes(of_drill).next().is_none() {
+        return Vec::new();
+    }
 
     let mut details = Vec::new();
-    for change in distinct_changes(advice).take(last) {
-        let row = row(change, advice);
-        details.push(("change", format!("{}: {}", row.name, change.with)));
+    for section in StepsSection::all(report) {
+        details.push(("change", format!("{}: {}", section.name, section.title)));
+        let row = section.row();
         details.extend(row.facts().into_iter().map(|fact| (fact.label, fact.text)));
-        if let Some(diff) = diff(change) {
-            details.extend(diff.lines().map(|line| ("diff", line.to_owned())));
+        if let Some(command) = section.diff_command() {
+            details.extend(command.lines().map(|line| ("diff", line.to_owned())));
         }
     }
     details
-}
-
-fn runbook(change: &RecommendedChange) -> Option<&Runbook> {
-    match &change.instructions {
-        ChangeInstructions::Runbook(runbook) => Some(runbook),
-        ChangeInstructions::ClientRecipe(_) => None,
-    }
-}
-
-/// Returns the edit of the owner's files, without its last line break.
-fn diff(change: &RecommendedChange) -> Option<&str> {
-    let diff = runbook(change)?.diff.as_deref()?;
-    Some(diff.trim_end_matches('\n'))
-}
-
-/// Returns a row that the formats render as they do an explanation.
-fn row(change: &RecommendedChange, advice: &[DrillAdvice]) -> TrialRow {
-    let account = change.account(advice).into_iter();
-    let mut evidence = account
-        .map(|(label, text)| RowFact::prose(label, &text))
-        .collect_vec();
-    if let Some(runbook) = runbook(change) {
-        evidence.extend(step_facts(runbook));
-    }
-
-    TrialRow {
-        name: format!("Change {}", change.number),
-        explanations: vec![RowExplanation {
-            title: change.with.clone(),
-            evidence,
-            ..RowExplanation::default()
-        }],
-        ..TrialRow::default()
-    }
 }
 
 fn step_facts(runbook: &Runbook) -> Vec<RowFact> {

@@ -5,7 +5,7 @@ use rebound_drill::advice::recipe_excerpts;
 use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::settings::DrillCommand;
 
-use super::report::ONLY_FLAGGED;
+use super::report::{INTERRUPTED_SEARCH, ONLY_FLAGGED};
 use super::{InitReport, changes};
 use crate::render::ci::markdown::paragraph;
 use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
@@ -20,7 +20,7 @@ impl InitReport {
         ci_report.table = table.cells();
         ci_report.recipes = recipe_excerpts(&self.advice).cloned().collect();
         ci_report.explanations = [
-            changes::markdown(&self.advice, paragraph),
+            changes::markdown(self, paragraph),
             ci::trial::explanations(&table.rows),
             ci::trial::list("Warnings", self.warnings.clone()),
             ci::trial::list("Notes", chain!(self.conclusion(), self.caveats())),
@@ -85,7 +85,10 @@ impl InitReport {
         };
 
         case.details
-            .extend(changes::details_for(&drill.drill, &self.advice));
+            .extend(changes::details_for(&drill.drill, self));
+        if self.is_search_interrupted {
+            case.details.push(("note", INTERRUPTED_SEARCH.to_owned()));
+        }
         if let Some(assumptions) = &self.main_assumptions {
             case.details.push(("note", assumptions.clone()));
         }

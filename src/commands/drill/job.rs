@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use rebound_batch::Error;
-use rebound_drill::advice::RemedySearch;
+use rebound_drill::advice::ReportSearch;
 use rebound_drill::preparation::{DrillPreparation, DrillSelection};
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::{DrillCommand, RehearsalSettings};
@@ -195,12 +195,37 @@ impl DrillJob<'_> {
         }
 
         let resume = self.arguments.resume.as_deref();
-        let (drills, mut ended) = progress::trials("drills", out, |listener| {
+        let (drills, ended) = progress::trials("drills", out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
         report.risks = risk::rank(&drills, &prepared.notes.problems, &prepared.plan);
         report.drills = drills;
         print_now(&report.opening_text(out), out)?;
+
+        let ended = self.find_fixes(rehearsal, report, ended, out)?;
+        print_now(&report.table_text(out), out)?;
+
+        // The steps of an unfinished search must not replace those of a finished one.
+        if !self.arguments.no_advice {
+            report.is_search_interrupted = matches!(ended, Err(Error::Stopped));
+            if ended.is_ok() {
+                report.changes_file = changes::save(self.command, report);
+            }
+        }
+        Ok(ended)
+    }
+
+    /// Prints each risk, and adds its fix to `report` unless the drills have `ended` early.
+    fn find_fixes(
+        &self,
+        rehearsal: &Rehearsal<'_>,
+        report: &mut InitReport,
+        mut ended: DrillEnding,
+        out: &mut Output,
+    ) -> Result<DrillEnding, Failure> {
+        let is_wanted = !self.arguments.no_advice && ended.is_ok() && !report.risks.is_empty();
+        let mut search =
+            is_wanted.then(|| ReportSearch::new(rehearsal, &report.drills, &report.risks));
 
         // A fix takes seconds to find, so a terminal shows the later risks meanwhile.
         let titles: Vec<String> = (1..)
@@ -208,23 +233,27 @@ impl DrillJob<'_> {
             .map(|(number, risk)| format!("{number}. {}", risk.title))
             .collect();
 
-        let mut search = None;
-        for (number, risk) in (1..).zip(&mut report.risks) {
-            print_now(&text::risk(number, risk, out), out)?;
-            if self.arguments.no_advice || ended.is_err() {
-                continue;
+        for (index, risk) in report.risks.iter_mut().enumerate() {
+            print_now(&text::risk(index + 1, risk, out), out)?;
+            if let Some(search) = &mut search
+                && ended.is_ok()
+            {
+                let later = &titles[index + 1..];
+                let advice =
+                    out.with_preview("trying changes", later, || search.treat(index, risk));
+                ended = advice.map(|advice| report.advice.extend(advice));
+                print_now(&text::fix(risk), out)?;
             }
-
-            let search = search.get_or_insert_with(|| RemedySearch::new(rehearsal, &report.drills));
-            let advice =
-                out.with_preview("trying changes", &titles[number..], || search.treat(risk));
-            ended = advice.map(|advice| report.advice.extend(advice));
-            print_now(&text::fix(risk), out)?;
         }
-        print_now(&report.table_text(out), out)?;
 
-        if !self.arguments.no_advice {
-            report.changes_file = changes::save(self.command, &report.advice);
+        let Some(search) = search else {
+            return Ok(ended);
+        };
+        report.procedure = search.procedure(&report.advice);
+        if let Some(procedure) = &mut report.procedure
+            && ended.is_ok()
+        {
+            ended = out.with_spinner("measuring the fixes", || search.compare_drills(procedure));
         }
         Ok(ended)
     }

@@ -5,6 +5,7 @@
 
 mod changes;
 mod ci;
+mod fixed_drills;
 mod inputs;
 mod job;
 mod opening;

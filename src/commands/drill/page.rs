@@ -27,7 +27,7 @@ impl InitReport {
             risks(&self.risks),
             paragraphs(self.conclusion()),
             table(&self.table(false), details),
-            changes::html(&self.advice),
+            changes::html(self),
             recipes(recipe_excerpts(&self.advice)),
             section("Warnings", &self.warnings),
             section("Caveats", &self.caveats()),

@@ -4,7 +4,7 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use itertools::{Itertools, chain};
-use rebound_drill::advice::DrillAdvice;
+use rebound_drill::advice::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{self, DrillOutcome};
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
@@ -31,6 +31,9 @@ use crate::render::text::trial;
 
 pub const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
     --max-lost-writes, only a limit that is exceeded gives that code.";
+
+pub const INTERRUPTED_SEARCH: &str = "The search for fixes was interrupted, so fixes may be missing. Any \
+    earlier changes.md stays as it is.";
 
 /// A deployment's scenario, drills and risks: the JSON output of `rebound drill` and `rebound init`.
 #[derive(Clone, Serialize, JsonSchema)]
@@ -66,6 +69,12 @@ pub struct InitReport {
     /// The best remedy for each drill of each risk, in the order of the risks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) advice: Vec<DrillAdvice>,
+    /// The changes of `advice` as one procedure, in which each process restarts at most once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) procedure: Option<ChangeProcedure>,
+    /// True if a signal ended the command before its search for fixes had finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_search_interrupted: bool,
     /// The file with the steps of the changes, if one was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) changes_file: Option<String>,
@@ -110,6 +119,8 @@ impl InitReport {
             left_out: prepared.left_out.clone(),
             varied: Vec::new(),
             advice: Vec::new(),
+            procedure: None,
+            is_search_interrupted: false,
             changes_file: None,
             plan: Arc::clone(&prepared.plan),
             notes: notes.clone(),
@@ -269,6 +280,9 @@ impl InitReport {
         let counts_findings = self.settings.command == DrillCommand::Init && !limits.is_given();
         if counts_findings && self.verdict() == Verdict::Flagged && self.risks.is_empty() {
             sentences.push(ONLY_FLAGGED.to_owned());
+        }
+        if self.is_search_interrupted {
+            sentences.push(INTERRUPTED_SEARCH.to_owned());
         }
         sentences
     }

@@ -6,6 +6,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_drill::advice::DrillAdvice;
 use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
+use rebound_drill::harm::DrillHarm;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
 use rebound_drill::risk::{DrillRisk, RiskKind};
 use rebound_sim::results::{CheckId, Verdict};
@@ -88,16 +89,10 @@ impl InitReport {
     /// A count follows from the load, so it appears only if a limit is on it.
     fn loss_cell(&self, figures: &DrillFigures) -> String {
         let harm = figures.harm;
-        let amount = match harm.loss() {
-            Some(0) if harm.measured.writes_at_risk > 0 => return "at risk".to_owned(),
-            Some(0) if figures.is_complete => return "none".to_owned(),
-            Some(0) | None => return "unknown".to_owned(),
-            Some(_) if harm.measured.loses_old_data => "old data".to_owned(),
-            Some(_) => match harm.lost_time() {
-                Some(time) if figures.is_complete => time,
-                Some(_) | None => "some".to_owned(),
-            },
-        };
+        let amount = loss_cell(harm, figures.is_complete);
+        if harm.loss().is_none_or(|lost| lost == 0) {
+            return amount;
+        }
 
         match harm.measured.settled_lost_writes() {
             Some(lost) if self.settings.limits.lost_writes > Some(0) => {
@@ -167,7 +162,20 @@ impl InitReport {
     }
 }
 
-fn outage_cell(outage: OutageLength) -> String {
+pub(super) fn loss_cell(harm: DrillHarm, is_complete: bool) -> String {
+    match harm.loss() {
+        Some(0) if harm.measured.writes_at_risk > 0 => "at risk".to_owned(),
+        Some(0) if is_complete => "none".to_owned(),
+        Some(0) | None => "unknown".to_owned(),
+        Some(_) if harm.measured.loses_old_data => "old data".to_owned(),
+        Some(_) => match harm.lost_time() {
+            Some(time) if is_complete => time,
+            Some(_) | None => "some".to_owned(),
+        },
+    }
+}
+
+pub(super) fn outage_cell(outage: OutageLength) -> String {
     match outage {
         OutageLength::Ns(0) => "none".to_owned(),
         OutageLength::AtLeastNs(0) => "unknown".to_owned(),

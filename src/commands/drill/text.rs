@@ -96,7 +96,7 @@ impl InitReport {
 
         // A fix is safe only with its steps, so they are printed if they could not be saved.
         if out.verbose() || self.changes_file.is_none() {
-            text += &changes::text(&self.advice, out);
+            text += &changes::text(self, out);
         }
         if out.verbose() {
             text += &self.details(out);

@@ -112,6 +112,10 @@ impl DrillChange {
         match self {
             // It is no candidate against a loss, but it does leave a replica that has the writes.
             DrillChange::Server(ServerChange::Topology(TopologyChange::SeparateHosts)) => true,
+            // A primary that is cut off takes writes until it, or its clients, notice that.
+            DrillChange::Server(ServerChange::Setting(
+                SettingChange::NodeTimeout { .. } | SettingChange::DownAfter { .. },
+            )) if symptoms.loses_in_failover => true,
             DrillChange::Server(change) => change.addresses(symptoms),
             DrillChange::Client(_) => !symptoms.loses_in_restart,
         }
@@ -136,6 +140,17 @@ impl DrillChange {
                 ServerChange::Setting(SettingChange::AppendOnly)
                     | ServerChange::Topology(TopologyChange::PersistentVolume)
             )
+        )
+    }
+
+    /// Returns whether the running processes lack it until they are replaced.
+    pub fn waits_for_restart(&self) -> bool {
+        use TopologyChange::{PersistentVolume, ReadinessProbe, SavedRoles, SeparateHosts};
+        matches!(
+            self,
+            DrillChange::Server(ServerChange::Topology(
+                PersistentVolume | ReadinessProbe | SavedRoles | SeparateHosts
+            ))
         )
     }
 

@@ -13,6 +13,15 @@ use super::safety::{RemedyObjection, SafetyCheck, SafetyFindings};
 use super::screening::HarmScreening;
 use super::{AdviceObstacle, AdviceTarget};
 
+/// The changes that an experiment may recommend.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum AdmittedChanges {
+    Plain,
+    All,
+    /// The report has a trade-off, on which no plain fix must rest.
+    TradeOffs,
+}
+
 pub(super) struct DrillExperiment<'a> {
     pub runs: &'a AdviceRuns<'a>,
     pub safety: &'a SafetyCheck,
@@ -23,6 +32,11 @@ pub(super) struct DrillExperiment<'a> {
     /// The drill's scenario.
     pub plan: &'a Plan,
     pub candidates: Vec<DrillChange>,
+    pub admitted: AdmittedChanges,
+    /// The number of changes that the report has room for.
+    pub room: usize,
+    /// True if a change was left out only because it is a trade-off.
+    pub has_deferred: bool,
     /// The reason why the most promising change was not accepted, or not tried.
     pub obstacle: Option<AdviceObstacle>,
 }
@@ -86,6 +100,12 @@ impl DrillExperiment<'_> {
             .map(DrillChange::Server)
     }
 
+    fn defers(&mut self, assessment: ChangeAssessment) -> bool {
+        let is_deferred = self.admitted == AdmittedChanges::Plain && assessment.has_price;
+        self.has_deferred |= is_deferred;
+        is_deferred
+    }
+
     fn check_safety(&self, changes: &[DrillChange]) -> Result<SafetyFindings, Error> {
         let AdviceTarget { kind, harm, .. } = self.target;
         let safety = self.safety;
@@ -126,9 +146,7 @@ impl ChangeExperiment for DrillExperiment<'_> {
             .iter()
             .map(|change| change.phrase(self.plan))
             .join(" and ");
-        if self.runs.earlier.len() + changes.len()
-            > self.runs.rehearsal.settings.command.max_changes()
-        {
+        if changes.len() > self.room {
             self.obstacle.get_or_insert(AdviceObstacle::NoRoom { with });
             return Ok(None);
         }
@@ -143,14 +161,26 @@ impl ChangeExperiment for DrillExperiment<'_> {
             return Ok(Some(assessment));
         }
 
+        assessment.has_price |= changes.iter().any(DrillChange::is_trade_off);
+        if self.defers(assessment) {
+            return Ok(None);
+        }
+
         let findings = self.check_safety(changes)?;
         if let Some(objection) = findings.objection {
             self.obstacle
                 .get_or_insert(AdviceObstacle::Unsafe { with, objection });
             return Ok(None);
         }
-        assessment.has_price |=
-            findings.is_trade_off || changes.iter().any(DrillChange::is_trade_off);
+        assessment.has_price |= findings.is_trade_off;
+        if self.defers(assessment) {
+            return Ok(None);
+        }
+        if self.admitted == AdmittedChanges::TradeOffs && !assessment.has_price {
+            self.obstacle.get_or_insert(AdviceObstacle::NoRoom { with });
+            return Ok(None);
+        }
+
         self.checked.push((changes.clone(), findings));
         Ok(Some(assessment))
     }

@@ -33,6 +33,9 @@ pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
             .filter(|(_, own)| numbers(*own) == numbers(other));
         let drills = alike.map(|(drill, _)| drill).join(", ");
         sentences.push(match other {
+            Some(other) if other.is_trade_off => {
+                format!("Trade-off for {drills}: {}.", name_changes(other))
+            }
             Some(other) => format!("For {drills}: {}.", name_changes(other)),
             None => format!("No fix was found for {drills}."),
         });

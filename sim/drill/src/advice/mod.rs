@@ -6,22 +6,26 @@ mod change;
 mod client;
 mod experiment;
 mod fix;
+mod procedure;
 mod runs;
 mod safety;
 mod screening;
 mod search;
+mod stages;
 mod words;
 
 use rebound_batch::advice::client::RecipeAdvice;
 use rebound_batch::advice::rule::HarmKind;
 use rebound_batch::advice::server::Runbook;
+use rebound_trial::catalogue::FailoverKind;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
+pub use procedure::{ChangeProcedure, FixedDrill};
 use safety::RemedyObjection;
-pub use search::RemedySearch;
+pub use stages::ReportSearch;
 pub use words::{distinct_changes, recipe_excerpts};
 
 /// A harm and its remedy.
@@ -145,10 +149,15 @@ pub struct RecommendedChange {
     pub with: String,
     /// The guess on which it depends, as sentences. Null if the inputs show that it applies.
     condition: Option<String>,
+    /// True if it is a trade-off, or part of one. Such changes come last.
+    pub is_optional: bool,
     #[serde(flatten)]
     pub instructions: ChangeInstructions,
     #[serde(skip)]
     needs_order: bool,
+    /// The drill for which it was found.
+    #[serde(skip)]
+    drill: FailoverKind,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]

@@ -88,12 +88,21 @@ impl<'a> AdviceRuns<'a> {
     pub fn trial(
         &self,
         drill: FailoverKind,
-        mut variations: Vec<Variation>,
+        variations: Vec<Variation>,
         changes: &[DrillChange],
     ) -> Option<Trial> {
-        let all = self.after_earlier(changes);
-        variations.extend(self.variations(drill, &all));
-        edit(drill, self.rehearsal.vary(drill, &variations)?, &all)
+        self.trial_with_only(drill, variations, &self.after_earlier(changes))
+    }
+
+    /// Returns the drill with exactly these changes, if it fits.
+    pub fn trial_with_only(
+        &self,
+        drill: FailoverKind,
+        mut variations: Vec<Variation>,
+        all: &[DrillChange],
+    ) -> Option<Trial> {
+        variations.extend(self.variations(drill, all));
+        edit(drill, self.rehearsal.vary(drill, &variations)?, all)
     }
 
     /// Returns the changed drill under a light load, if the model can run it.

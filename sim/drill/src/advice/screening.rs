@@ -2,7 +2,7 @@
 
 use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeAssessment, ChangeEffect, HarmAmounts, HarmKind};
-use rebound_batch::advice::server::{HarmSymptoms, ServerChange};
+use rebound_batch::advice::server::{HarmSymptoms, ServerChange, SettingChange};
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::Trial;
@@ -76,10 +76,20 @@ impl<'a> HarmScreening<'a> {
             changed.is_some_and(|trial| trial.plan.hash != self.unchanged.plan.hash)
         };
 
+        // A cluster's primary that is cut off takes writes for the node timeout.
+        let limits_loss = |change: &ServerChange| {
+            let is_timeout = matches!(
+                change,
+                ServerChange::Setting(SettingChange::NodeTimeout { .. })
+            );
+            is_timeout && symptoms.loses_in_failover && !change.risks_data()
+        };
+
         // The deployment's version decides, even if another one stands in for it.
         ServerChange::applicable(&drill.plan, drill.plan.behaviour)
             .into_iter()
-            .filter(|change| change.suits_deployments() && change.addresses(&symptoms))
+            .filter(|change| change.suits_deployments())
+            .filter(|change| change.addresses(&symptoms) || limits_loss(change))
             .map(DrillChange::Server)
             .filter(alters_drill)
             .collect()

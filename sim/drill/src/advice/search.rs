@@ -1,4 +1,4 @@
-//! Chooses a remedy for one risk after another. Each is measured on top of the earlier ones.
+//! Chooses a remedy for one harm after another. Each is measured on top of the earlier ones.
 
 use itertools::Itertools;
 use rebound_batch::Error;
@@ -8,22 +8,30 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 
 use super::change::DrillChange;
-use super::experiment::{DrillExperiment, in_order};
+use super::experiment::{AdmittedChanges, DrillExperiment, in_order};
 use super::runs::AdviceRuns;
 use super::safety::{SafetyCheck, SafetyFindings};
 use super::screening::{HarmScreening, symptoms};
 use super::{
     AdviceObstacle, AdviceTarget, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost, client,
-    fix,
 };
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
-use crate::risk::{DrillRisk, RiskKind};
 
-/// The search for the changes of one report.
-pub struct RemedySearch<'a> {
-    table: &'a [DrillOutcome],
-    runs: AdviceRuns<'a>,
+/// The kinds of remedy that a search looks for.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum SearchStage {
+    PlainFixes,
+    /// Only the changes that other harms have added to the report.
+    Credit,
+    TradeOffs,
+}
+
+/// The changes that have been chosen, and the runs that choose the next.
+pub(super) struct RemedySearch<'a> {
+    pub runs: AdviceRuns<'a>,
+    /// True if a harm waits for a trade-off, so that the plain fixes of lesser ones must leave room.
+    keeps_room: bool,
     safety: SafetyCheck,
     /// The remedies that have added the recommended changes, in order.
     remedies: Vec<DrillRemedy>,
@@ -40,40 +48,19 @@ impl<'a> RemedySearch<'a> {
         let runs = AdviceRuns::new(rehearsal, table);
 
         RemedySearch {
-            table,
+            keeps_room: false,
             safety: SafetyCheck::new(&runs, &drills, rehearsal.settings.threads),
             runs,
             remedies: Vec::new(),
         }
     }
 
-    /// Gives `risk` its fix, and returns the advice for each of its drills. A report has room for few
-    /// changes, so the worst risk must come first.
-    pub fn treat(&mut self, risk: &mut DrillRisk) -> Result<Vec<DrillAdvice>, Error> {
-        let kind = match risk.kind {
-            RiskKind::OldDataLost | RiskKind::RecentWritesLost => Some(HarmKind::Loss),
-            RiskKind::NoRecovery | RiskKind::LongOutage => Some(HarmKind::Outage),
-            // These have no figure by which a change could be measured.
-            RiskKind::NoFailover | RiskKind::RepeatedFailovers => None,
-            RiskKind::Misconfigured => return Ok(Vec::new()),
-        };
-
-        let mut all = Vec::new();
-        for name in &risk.drills {
-            if let Some(kind) = kind
-                && let Some(row) = self.table.iter().find(|row| row.drill == *name)
-                && let Some(harm) = row.harm()
-                && kind.shows_in(harm.measured)
-            {
-                all.push(self.advise(AdviceTarget { kind, row, harm })?);
-            }
-        }
-
-        risk.fix = Some(fix::describe(risk, &all));
-        Ok(all)
-    }
-
-    fn advise(&mut self, target: AdviceTarget<'_>) -> Result<DrillAdvice, Error> {
+    /// Returns the advice for one harm. A report has room for few changes, so the worst must come first.
+    pub fn advise(
+        &mut self,
+        target: AdviceTarget<'_>,
+        stage: SearchStage,
+    ) -> Result<DrillAdvice, Error> {
         let mut advice = DrillAdvice {
             worst: target.kind,
             drill: target.row.drill.clone(),
@@ -88,7 +75,7 @@ impl<'a> RemedySearch<'a> {
 
         // Advice needs a drill that ran to its end, and whose harm is not due to a guessed library.
         if target.row.whole_harm().is_some() {
-            advice.remedy = self.find_remedy(target, &mut advice)?;
+            advice.remedy = self.find_remedy(target, stage, &mut advice)?;
         } else {
             advice.obstacle = Some(AdviceObstacle::NoFirmAnswer);
             if target.row.library_dependence.is_some() {
@@ -121,6 +108,7 @@ impl<'a> RemedySearch<'a> {
     fn find_remedy(
         &mut self,
         target: AdviceTarget<'_>,
+        stage: SearchStage,
         advice: &mut DrillAdvice,
     ) -> Result<Option<DrillRemedy>, Error> {
         let row = self
@@ -139,16 +127,16 @@ impl<'a> RemedySearch<'a> {
         } else {
             ChangeEffect::Most
         };
+        let remaining = AdviceTarget {
+            row,
+            harm,
+            ..target
+        };
         if effect >= goal {
             advice.obstacle = Some(AdviceObstacle::NotReproduced);
-        } else if let Some(remedy) = self.new_remedy(
-            AdviceTarget {
-                row,
-                harm,
-                ..target
-            },
-            advice,
-        )? {
+        } else if stage != SearchStage::Credit
+            && let Some(remedy) = self.new_remedy(remaining, stage, advice)?
+        {
             return Ok(Some(remedy));
         }
 
@@ -198,6 +186,7 @@ impl<'a> RemedySearch<'a> {
     fn new_remedy(
         &mut self,
         target: AdviceTarget<'_>,
+        stage: SearchStage,
         advice: &mut DrillAdvice,
     ) -> Result<Option<DrillRemedy>, Error> {
         let drill = self.runs.trial(target.row.failover, Vec::new(), &[]);
@@ -215,7 +204,17 @@ impl<'a> RemedySearch<'a> {
             .map(|change| change.phrase(&drill.plan))
             .collect();
 
+        let admitted = self.admitted(stage);
+        let mut has_deferred = false;
+        if admitted == AdmittedChanges::Plain {
+            has_deferred = candidates.iter().any(DrillChange::is_trade_off);
+            candidates.retain(|change| !change.is_trade_off());
+        }
+
         let mut experiment = DrillExperiment {
+            admitted,
+            has_deferred,
+            room: self.room(stage),
             runs: &self.runs,
             safety: &self.safety,
             checked: Vec::new(),
@@ -227,6 +226,7 @@ impl<'a> RemedySearch<'a> {
         };
         let Some(mut found) = experiment.find()? else {
             advice.obstacle = experiment.obstacle;
+            self.keeps_room |= experiment.has_deferred;
             return Ok(None);
         };
 
@@ -237,6 +237,23 @@ impl<'a> RemedySearch<'a> {
             .expect("they were confirmed");
         self.recommend(target.row.failover, &found, &findings, &drill.plan, advice)
             .map(Some)
+    }
+
+    fn admitted(&self, stage: SearchStage) -> AdmittedChanges {
+        if stage == SearchStage::PlainFixes {
+            AdmittedChanges::Plain
+        } else if self.remedies.iter().any(|remedy| remedy.is_trade_off) {
+            AdmittedChanges::TradeOffs
+        } else {
+            AdmittedChanges::All
+        }
+    }
+
+    /// Returns the number of changes that the report can still take in `stage`.
+    fn room(&self, stage: SearchStage) -> usize {
+        let limit = self.runs.rehearsal.settings.command.max_changes();
+        let kept = usize::from(self.keeps_room && stage == SearchStage::PlainFixes);
+        limit.saturating_sub(self.runs.earlier.len() + kept)
     }
 
     fn guesses_library(&self, target: AdviceTarget<'_>) -> bool {
@@ -291,7 +308,10 @@ impl<'a> RemedySearch<'a> {
         let mut parts = Vec::new();
         for change in &found.changes {
             set.extend(change.overrides(plan));
-            parts.push(self.instructions(drill, change, plan, advice));
+            parts.push(RecommendedChange {
+                is_optional: found.assessment.has_price,
+                ..self.instructions(drill, change, plan, advice)
+            });
             self.runs.earlier.push(change.clone());
         }
 
@@ -379,7 +399,9 @@ impl<'a> RemedySearch<'a> {
             with: change.phrase(plan),
             condition: condition.map(|condition| condition.describe()),
             instructions: change.instructions(rehearsal.deployment, &self.runs.earlier, current),
+            is_optional: false,
             needs_order: change.needs_order(),
+            drill,
         }
     }
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::LazyLock;
 
 use diffy::{DiffOptions, Line};
+use rebound_sim::scenario::shell_path;
 use regex_lite::Regex;
 
 use crate::deployment::ImportedDeployment;
@@ -92,6 +93,20 @@ impl SecretFilter {
         }
         None
     }
+}
+
+/// Returns the shell command that applies `diff` to `file`. `patch` ignores a name in the header that
+/// leaves the current folder, and refuses a symbolic link, so the command names the real file.
+pub fn patch_command(file: &str, diff: &str) -> String {
+    let path = Path::new(file);
+    let target = match path.canonicalize() {
+        Ok(real) if path.is_symlink() => real.display().to_string(),
+        Ok(_) | Err(_) => file.to_owned(),
+    };
+    format!(
+        "patch --forward {} <<'EOF'\n{diff}EOF\n",
+        shell_path(&target)
+    )
 }
 
 /// Returns the name of a file as `patch` accepts it: relative, and ended by a tab if it has spaces.

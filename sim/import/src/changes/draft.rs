@@ -1,10 +1,10 @@
 //! The owner's files with the edits so far. Nothing is written to disk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
-use super::diff::SecretFilter;
+use super::diff::{SecretFilter, patch_command};
 use crate::deployment::ImportedDeployment;
 use crate::files::InitInputs;
 use crate::files::containers::ContainerSpec;
@@ -78,6 +78,10 @@ pub struct EditedInputs {
     edited: BTreeMap<String, String>,
     /// The texts that the current change has replaced.
     replaced: BTreeMap<String, String>,
+    /// The files that the owner edits by hand in the current change, after its diff.
+    left_to_owner: BTreeSet<String>,
+    /// Those of earlier changes. Their text is unknown, so they get no further diff.
+    rewritten: BTreeSet<String>,
 }
 
 fn import(texts: GivenTexts) -> (InitInputs, usize) {
@@ -101,6 +105,8 @@ impl EditedInputs {
             doubts,
             edited: BTreeMap::new(),
             replaced: BTreeMap::new(),
+            left_to_owner: BTreeSet::new(),
+            rewritten: BTreeSet::new(),
         }
     }
 
@@ -116,19 +122,15 @@ impl EditedInputs {
     }
 
     pub fn spec_of(&self, facts: &ContainerFacts) -> Option<&ContainerSpec> {
-        let pod = self
-            .inputs
-            .pods
-            .iter()
-            .find(|pod| pod.facts.host == facts.host)?;
-        pod.containers
-            .iter()
-            .find(|spec| spec.name == facts.container)
+        facts.spec_in(&self.inputs.pods)
     }
 
     /// Returns the exact text of a file, unless a diff cannot apply to it. A pipe cannot be patched,
     /// and a report escapes control characters such as CR.
     fn text_of(&self, file: &str) -> Option<String> {
+        if self.rewritten.contains(file) {
+            return None;
+        }
         if let Some(text) = self.edited.get(file) {
             return Some(text.clone());
         }
@@ -214,19 +216,34 @@ impl EditedInputs {
     /// Makes the edits so far the base of the next diff.
     pub fn begin_change(&mut self) {
         self.replaced.clear();
+        self.rewritten.append(&mut self.left_to_owner);
+    }
+
+    /// Notes that the current change has the owner edit `file` by hand.
+    pub fn leave_to_owner(&mut self, file: &str) {
+        self.left_to_owner.insert(file.to_owned());
+    }
+
+    /// Returns the files that any change so far edits.
+    pub fn touched_files(&self) -> impl Iterator<Item = &String> {
+        let by_hand = self.rewritten.iter().chain(&self.left_to_owner);
+        self.edited.keys().chain(by_hand)
     }
 
     pub fn changed_files(&self) -> impl Iterator<Item = &str> {
         self.replaced.keys().map(String::as_str)
     }
 
-    /// Returns the diff of the current change, if it has edited a file.
-    pub fn diff(&self) -> Option<String> {
+    /// Returns the diff of the current change and the commands that apply it, if it has edited a file.
+    pub fn diff(&self) -> Option<(String, String)> {
         let mut diff = String::new();
+        let mut commands = String::new();
         for (file, old) in &self.replaced {
-            diff += &self.secrets.unified_diff(file, old, &self.edited[file])?;
+            let own = self.secrets.unified_diff(file, old, &self.edited[file])?;
+            commands += &patch_command(file, &own);
+            diff += &own;
         }
-        (!diff.is_empty()).then_some(diff)
+        (!diff.is_empty()).then_some((diff, commands))
     }
 }
 

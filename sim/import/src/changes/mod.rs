@@ -1,30 +1,34 @@
 //! Turns a recommended change into an edit of the owner's own files, and into steps that fit them.
 //!
-//! `settings`, `probe` and `proxy` propose edits of single lines. `draft` imports the edited files
-//! again, and keeps an edit only if it has the intended effect. `diff` prints the result.
+//! `settings`, `probe` and `proxy` propose edits of single lines, and `workloads` words those that the
+//! owner makes by hand. `draft` imports the edited files again, and keeps an edit only if it has the
+//! intended effect. `diff` prints the result. `platform` has the commands that deploy it.
 
 mod diff;
 mod draft;
+mod platform;
 mod probe;
 mod proxy;
 mod settings;
+mod site;
+mod workloads;
 
 use itertools::Itertools;
 use rebound_batch::advice::server::{
-    ChangeSite, RestartNeed, Runbook, ServerChange, TopologyChange, sentinel_majority,
+    ChangeSite, PendingRollout, RestartNeed, Runbook, ServerChange, SettingChange, TopologyChange,
+    sentinel_majority,
 };
 use rebound_sim::scenario::Plan;
 
 use crate::deployment::ImportedDeployment;
 use crate::files::InfoOutput;
-use crate::files::containers::path_below;
-use crate::process::{ContainerFacts, DataStorage};
+use crate::process::ContainerFacts;
 use crate::report::SettingSource;
 use draft::EditedInputs;
 use settings::WantedSetting;
 
-/// Returns the instructions for `change`. `plan` is a drill with the `earlier` changes, whose diffs
-/// the owner has applied by then.
+/// Returns the instructions for `change` alone. `plan` is a drill with the `earlier` changes, which
+/// the owner has made and deployed by then.
 pub fn runbook(
     deployment: &ImportedDeployment,
     change: ServerChange,
@@ -37,16 +41,81 @@ pub fn runbook(
 
     let mut draft = EditedInputs::new(deployment);
     for &made in earlier {
+        draft.begin_change();
         edit(&mut draft, made, plan);
     }
-    let mut site = site_of(deployment, &draft, earlier, plan);
 
+    let mut site = site::describe(deployment, &draft, earlier, plan);
+    make(deployment, &mut draft, change, plan, &mut site);
+    if let (_, Some(pending)) = change.prepare(plan, &site) {
+        site.platform = platform::steps(&draft, &site, &pending);
+    }
+    with_diff(change.runbook_at(plan, &site), &draft)
+}
+
+/// The instructions for several changes that share one rollout.
+pub struct CombinedChanges<'a> {
+    deployment: &'a ImportedDeployment,
+    draft: EditedInputs,
+    pending: Option<PendingRollout>,
+}
+
+impl<'a> CombinedChanges<'a> {
+    pub fn new(deployment: &'a ImportedDeployment) -> Self {
+        CombinedChanges {
+            deployment,
+            draft: EditedInputs::new(deployment),
+            pending: None,
+        }
+    }
+
+    /// Returns the steps of the next change up to its edit, and whether that needs restarts. `plan` is
+    /// a drill with those earlier changes that take effect without a restart.
+    pub fn add(&mut self, change: ServerChange, plan: &Plan) -> (Runbook, bool) {
+        if self.deployment.platform.is_some() {
+            return (change.runbook(plan), false);
+        }
+
+        let mut site = site::describe(self.deployment, &self.draft, &[], plan);
+        make(self.deployment, &mut self.draft, change, plan, &mut site);
+        let (runbook, pending) = change.prepare(plan, &site);
+
+        let needs_restarts = pending.as_ref().is_some_and(PendingRollout::has_restarts);
+        if let Some(pending) = pending {
+            self.pending.get_or_insert_default().merge(pending);
+        }
+        (with_diff(runbook, &self.draft), needs_restarts)
+    }
+
+    /// Returns the restarts and the last check, unless no change has steps for the servers. `skip_if`
+    /// is a clause that says when the restarts are needless.
+    pub fn rollout(&self, plan: &Plan, skip_if: Option<&str>) -> Option<Runbook> {
+        let pending = self.pending.as_ref()?;
+        let mut site = site::describe(self.deployment, &self.draft, &[], plan);
+        site.platform = platform::steps(&self.draft, &site, pending);
+        Some(pending.runbook(plan, &site, skip_if))
+    }
+}
+
+/// Makes `change` in the `draft`, and adds its edit to `site`.
+fn make(
+    deployment: &ImportedDeployment,
+    draft: &mut EditedInputs,
+    change: ServerChange,
+    plan: &Plan,
+    site: &mut ChangeSite,
+) {
     draft.begin_change();
-    let manual_edits = edit(&mut draft, change, plan);
-    site.diff = draft.diff();
-    site.restarts = restart_need(deployment, &draft, change, plan);
-    site.edit = describe_edit(&draft, change, site.restarts, &manual_edits);
-    change.runbook_at(plan, &site)
+    site.obstacle = workloads::obstacle(draft, change);
+
+    let manual_edits = edit(draft, change, plan);
+    site.restarts = restart_need(deployment, draft, change, plan);
+    site.edit = describe_edit(draft, change, site.restarts, &manual_edits);
+}
+
+fn with_diff(mut runbook: Runbook, draft: &EditedInputs) -> Runbook {
+    (runbook.diff, runbook.diff_command) = draft.diff().unzip();
+    runbook
 }
 
 /// Returns the settings of which `change` consists.
@@ -58,6 +127,8 @@ fn wanted_settings(change: ServerChange, plan: &Plan) -> Vec<WantedSetting> {
         values
             .map(|(name, value)| WantedSetting::new(name, value, service))
             .collect()
+    } else if change == ServerChange::Topology(TopologyChange::PersistentVolume) {
+        wanted_settings(ServerChange::Setting(SettingChange::AppendOnly), plan)
     } else if change == ServerChange::Topology(TopologyChange::SentinelMajority) {
         let (_, quorum) = sentinel_majority(plan);
         vec![WantedSetting::new(
@@ -75,6 +146,9 @@ fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<Stri
     use TopologyChange::*;
 
     let mut sentences = Vec::new();
+    if workloads::obstacle(draft, change).is_some() {
+        return sentences;
+    }
     for setting in wanted_settings(change, plan) {
         sentences.extend(setting.apply(draft));
     }
@@ -87,53 +161,17 @@ fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<Stri
         CloseProxySessions => proxy::close_sessions(draft),
         PromptProxyRise => proxy::lower_rise(draft),
         ReadinessProbe => probe::wait_for_replication(draft),
-        SavedRoles => name_field(draft, false, "`command`", "`command`"),
-        FirstReplica | SecondReplica => name_field(draft, false, "`spec.replicas`", "a copy"),
+        SavedRoles => workloads::name_commands(draft),
+        FirstReplica | SecondReplica => workloads::add_process(draft, false),
         SentinelMajority if plan.sentinels().count() < sentinel_majority(plan).0 => {
-            name_field(draft, true, "`spec.replicas`", "a copy")
+            workloads::add_process(draft, true)
         }
-        PersistentVolume => name_field(
-            draft,
-            false,
-            "`volumeClaimTemplates` and `volumeMounts`",
-            "`volumes`",
-        ),
-        SeparateHosts => name_field(
-            draft,
-            false,
-            "`affinity.podAntiAffinity`",
-            "`deploy.placement`",
-        ),
+        PersistentVolume => workloads::add_volumes(draft),
+        SeparateHosts => workloads::spread(draft),
         SentinelMajority | FirstSentinels | DirectReplicas | OwnAddresses => None,
     };
     sentences.extend(sentence);
     sentences
-}
-
-/// Names a field of the workloads that run the Sentinels or the servers, in Kubernetes and in Compose.
-fn name_field(
-    draft: &EditedInputs,
-    of_sentinels: bool,
-    in_pod: &str,
-    in_compose: &str,
-) -> Option<String> {
-    let workloads = draft
-        .containers(of_sentinels)
-        .unique_by(|facts| &facts.workload)
-        .collect_vec();
-    let field = if workloads.first()?.is_pod {
-        in_pod
-    } else {
-        in_compose
-    };
-
-    let mut places = workloads
-        .iter()
-        .map(|facts| format!("{} ({})", facts.workload, facts.place));
-    Some(format!(
-        "Use {field} of these for that: {}.",
-        places.join(", ")
-    ))
 }
 
 fn describe_edit(
@@ -145,7 +183,7 @@ fn describe_edit(
     let mut sentences = Vec::new();
     let files = draft.changed_files().join(", ");
     if !files.is_empty() {
-        sentences.push(format!("Apply the diff to {files}."));
+        sentences.push(format!("Apply the diff to {files} with the command below."));
     }
     sentences.extend(manual_edits.iter().unique().cloned());
     if sentences.is_empty() {
@@ -161,77 +199,6 @@ fn describe_edit(
         );
     }
     Some(sentences.join(" "))
-}
-
-/// Returns whether `path` outlives its container. An `emptyDir`, or Docker's own file system, survives
-/// the restart in a drill, but not a replacement.
-fn is_on_volume(draft: &EditedInputs, facts: &ContainerFacts, path: &str) -> bool {
-    let mounts = draft
-        .spec_of(facts)
-        .into_iter()
-        .flat_map(|spec| &spec.mounts);
-    mounts
-        .filter(|mount| path_below(path, &mount.target).is_some())
-        .max_by_key(|mount| mount.target.len())
-        .is_some_and(|mount| mount.storage == DataStorage::Persistent)
-}
-
-/// Returns the container without `replicaof`, if a replacement discards the file with a saved role.
-fn primary_after_replacement(draft: &EditedInputs) -> Option<String> {
-    let loses_file = |facts: &ContainerFacts| {
-        facts
-            .config_file
-            .as_ref()
-            .is_some_and(|path| !is_on_volume(draft, facts, path))
-    };
-    if !draft.containers(false).any(loses_file) {
-        return None;
-    }
-
-    let primaries = draft
-        .processes(false)
-        .filter(|process| !process.sets("replicaof"));
-    let facts = primaries.exactly_one().ok()?.container.as_ref()?;
-    Some(facts.host.clone())
-}
-
-/// Returns the facts that do not depend on the change itself.
-fn site_of(
-    deployment: &ImportedDeployment,
-    draft: &EditedInputs,
-    earlier: &[ServerChange],
-    plan: &Plan,
-) -> ChangeSite {
-    let has_made = |change| earlier.contains(&ServerChange::Topology(change));
-    let containers = draft.containers(false).collect_vec();
-    let mut site = ChangeSite::of(plan);
-    site.cli = probe::cli_of(deployment, draft);
-
-    if let Some(first) = containers.first() {
-        site.can_rewrite = containers.iter().any(|facts| !facts.resets_config);
-        site.keeps_data = has_made(TopologyChange::PersistentVolume)
-            || containers
-                .iter()
-                .all(|facts| is_on_volume(draft, facts, &facts.directory));
-        site.configured_primary = site.configured_primary.or(primary_after_replacement(draft));
-        site.replacement = if first.is_pod {
-            "Before any edit, set `updateStrategy: OnDelete` in each StatefulSet, or the edit starts \
-             a rollout in an unsafe order. Then restart a process with `kubectl delete pod`. A \
-             Deployment restarts when its edit is applied, so apply that only at its restart step."
-        } else {
-            "You restart one container at a time, with `docker compose up -d --no-deps --build \
-             --force-recreate SERVICE`. A plain `up` would replace all at once."
-        };
-    } else {
-        let infos = &deployment.server_infos;
-        site.can_rewrite = infos.is_empty() || !infos.iter().all(InfoOutput::lacks_config_file);
-    }
-
-    if has_made(TopologyChange::SavedRoles) {
-        site.can_rewrite = true;
-        site.configured_primary = None;
-    }
-    site
 }
 
 /// Returns the processes that get the edits of the `draft` only when they are replaced.

@@ -112,7 +112,9 @@ pub fn wait_for_replication(draft: &mut EditedInputs) -> Option<String> {
         let is_right = |before: &InitInputs, after: &InitInputs| {
             waits(&after.declared[index]) && fatal_probes(before) == fatal_probes(after)
         };
+        let file = facts.place.file.clone();
         if !draft.apply_first(edits, is_right) {
+            draft.leave_to_owner(&file);
             places.push(place);
         }
     }

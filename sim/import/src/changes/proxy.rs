@@ -65,6 +65,7 @@ fn set_option(
     if draft.apply_first(edits, is_right) {
         return None;
     }
+    draft.leave_to_owner(&place.file);
     Some(format!(
         "Set `{name} {value}` for each server of the backend at {place}."
     ))

@@ -11,6 +11,7 @@ use crate::files::InitInputs;
 use crate::files::containers::ContainerSpec;
 use crate::process::{ContainerFacts, ProcessConfig};
 use crate::report::SettingSource;
+use crate::source::InputLine;
 
 /// The lines after the start of a container or a command in which an edit is tried.
 const REACH: usize = 40;
@@ -166,6 +167,10 @@ impl WantedSetting {
             };
             if !draft.apply_first(self.edits(draft, process), is_right) {
                 sentences.push(sentence);
+                let places = original.directives.iter().map(|directive| &directive.place);
+                for place in places.chain([&original.place]) {
+                    draft.leave_to_owner(&place.file);
+                }
             }
         }
         sentences
@@ -343,22 +348,32 @@ impl WantedSetting {
         edits
     }
 
-    /// Returns the variable of Bitnami's images that sets it, and that variable's value.
-    fn variable(&self, spec: &ContainerSpec) -> (String, String) {
+    /// Returns the variable of Bitnami's images that sets it, and that variable's value. The image
+    /// for clusters has none for further options.
+    fn variable(&self, spec: &ContainerSpec) -> Option<(String, String)> {
+        let product = spec.image.product();
         let (suffix, value) = if self.is_for_sentinels() {
-            (format!("sentinel-{}", self.name), self.value.clone())
+            let mut suffix = format!("sentinel-{}", self.name);
+            if product == "valkey" {
+                suffix = suffix.replace("master", "primary");
+            }
+            (suffix, self.value.clone())
         } else if self.name == "appendonly" {
             ("aof-enabled".to_owned(), self.value.clone())
+        } else if spec.image.name.contains("cluster") {
+            return None;
         } else {
             ("extra-flags".to_owned(), format!("--{}", self.line()))
         };
-        let name = format!("{}-{suffix}", spec.image.product());
-        (name.replace('-', "_").to_ascii_uppercase(), value)
+        let name = format!("{product}-{suffix}").replace('-', "_");
+        Some((name.to_ascii_uppercase(), value))
     }
 
     /// Adds that variable above another one, in the same syntax.
     fn new_variables(&self, draft: &EditedInputs, spec: &ContainerSpec) -> Vec<LineEdit> {
-        let (name, value) = self.variable(spec);
+        let Some((name, value)) = self.variable(spec) else {
+            return Vec::new();
+        };
         let others = spec
             .variables
             .exported()
@@ -409,15 +424,26 @@ impl WantedSetting {
                 .iter()
                 .any(|directive| is_in_file(&directive))
         {
-            let (variable, value) = self.variable(spec);
-            format!(
-                "Put `{value}` in the variable {variable} of {} ({}).",
-                facts.workload, facts.place
-            )
+            let place = format!("{} ({})", facts.workload, facts.place);
+            match self.variable(spec) {
+                Some((variable, value)) => {
+                    format!("Put `{value}` in the variable {variable} of {place}.")
+                }
+                None => format!(
+                    "Put `{line}` in a file that {place} mounts as \
+                     /opt/bitnami/{}/mounted-etc/overrides.conf.",
+                    spec.image.product()
+                ),
+            }
         } else if let Some(directive) = current {
             format!("Change `{name}` to `{value}` at {}.", directive.place)
         } else if let Some(neighbour) = process.directives.iter().rfind(is_in_file) {
             format!("Add `{line}` to the configuration at {}.", neighbour.place)
+        } else if let Some(program) = container.and_then(|facts| scripted_program(draft, facts)) {
+            format!(
+                "Add `--{line}` to the server's command at {}.",
+                program.place
+            )
         } else if let Some(facts) = container.filter(|facts| !facts.is_uncertain) {
             let field = if facts.is_pod { "args" } else { "command" };
             format!(
@@ -431,6 +457,13 @@ impl WantedSetting {
             )
         }
     }
+}
+
+/// Returns the server's name in a script, which the container's own arguments do not reach.
+fn scripted_program<'f>(draft: &EditedInputs, facts: &'f ContainerFacts) -> Option<&'f InputLine> {
+    let program = facts.program.as_ref().filter(|_| !facts.is_uncertain)?;
+    let command = draft.spec_of(facts)?.command();
+    (command.first()?.text != program.text).then_some(program)
 }
 
 /// Returns the edits that may add a `field` to a container.

@@ -5,6 +5,7 @@ use rebound_trial::platform::Platform;
 
 use super::patch::ScenarioPatch;
 use super::procedure::HandOverProcedure;
+use super::rollout::PendingRollout;
 use super::runbook::{Runbook, RunbookTarget, manual};
 use super::setting::SettingChange;
 use super::site::ChangeSite;
@@ -54,13 +55,35 @@ impl ServerChange {
 
     /// Like [`runbook`](Self::runbook), for a deployment whose own configuration is known.
     pub fn runbook_at(self, plan: &Plan, site: &ChangeSite) -> Runbook {
-        let mut runbook = match self {
+        let (mut runbook, pending) = self.first_steps(plan, site);
+        if let Some(pending) = pending
+            && let Some(pause) = pending.add_steps(plan, site, None, &mut runbook)
+        {
+            runbook.require(pause);
+        }
+
+        runbook.adapt_rewrites(site);
+        runbook.require_permissions();
+        runbook
+    }
+
+    /// Returns its instructions up to the edit, and the rest, which several changes can share.
+    pub fn prepare(self, plan: &Plan, site: &ChangeSite) -> (Runbook, Option<PendingRollout>) {
+        let (mut runbook, pending) = self.first_steps(plan, site);
+        runbook.adapt_rewrites(site);
+        runbook.require_permissions();
+        (runbook, pending)
+    }
+
+    /// No rollout follows if the instructions have no steps for the servers.
+    fn first_steps(self, plan: &Plan, site: &ChangeSite) -> (Runbook, Option<PendingRollout>) {
+        let (mut runbook, pending) = match self {
             Self::Setting(setting) => setting.runbook(plan, site),
-            Self::Procedure(procedure) => procedure.runbook(plan, site),
+            Self::Procedure(procedure) => {
+                (procedure.runbook(plan, site), PendingRollout::default())
+            }
             Self::Topology(topology) => topology.runbook(plan, site),
         };
-        runbook.adapt_rewrites(site.can_rewrite);
-        runbook.diff.clone_from(&site.diff);
 
         // A service refuses CONFIG and REPLICAOF, so no test can follow its steps.
         if let Some(platform) = Platform::of(plan) {
@@ -72,10 +95,22 @@ impl ServerChange {
             runbook = Runbook::new(runbook.purpose, &runbook.price);
             runbook.require("Your tier of the service offers this change.");
             runbook.add(RunbookTarget::Configuration, [request]);
+            return (runbook, None);
+        }
+        if let Some(obstacle) = &site.obstacle {
+            runbook = Runbook::new(runbook.purpose, &runbook.price);
+            runbook.add(RunbookTarget::Configuration, [manual(obstacle)]);
+            return (runbook, None);
         }
 
-        runbook.require_permissions();
-        runbook
+        if pending.restarts_nodes || pending.restarts_sentinels {
+            runbook.require(
+                "Nothing deploys the edit before the steps with the restarts. A platform would \
+                 restart the processes in an order that can lose data.",
+            );
+        }
+        let has_steps = !runbook.steps.is_empty();
+        (runbook, has_steps.then_some(pending))
     }
 
     /// Returns the part of its [`patch`](Self::patch) that `--set` can make.

@@ -5,12 +5,14 @@
 
 mod candidates;
 mod change;
+mod checks;
 mod patch;
 mod procedure;
 mod redirect_steps;
 mod restarts;
 mod role_moves;
 mod role_steps;
+mod rollout;
 mod runbook;
 mod script;
 mod setting;
@@ -24,7 +26,8 @@ pub use candidates::HarmSymptoms;
 pub use change::ServerChange;
 pub use patch::{NodeFieldEdit, ScenarioPatch, TimelineStepEdit};
 pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
+pub use rollout::PendingRollout;
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
 pub use setting::SettingChange;
-pub use site::{ChangeSite, RestartNeed};
+pub use site::{ChangeSite, ModuleArguments, PlatformSteps, RestartNeed};
 pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};

@@ -2,11 +2,14 @@
 
 use rebound_sim::scenario::Plan;
 
+use super::checks::DeploymentCheck;
 use super::role_steps;
 use super::runbook::RunbookTarget::{
     EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel, Primary,
 };
-use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, confirm, run};
+use super::runbook::{
+    MODULE_CAVEAT, Runbook, RunbookAction, await_replication, await_reply, confirm, run,
+};
 use super::site::ChangeSite;
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
@@ -212,6 +215,15 @@ impl HandOverProcedure {
                  another node."
             ));
         }
+        if let Some(caution) = self.caution() {
+            runbook.require(caution);
+        }
+        if !self.has_steps() {
+            return runbook;
+        }
+
+        let check = DeploymentCheck::of(plan);
+        check.add_replicas(&mut runbook);
         self.add_steps(plan.sentinel_service(), &mut runbook);
 
         if matches!(
@@ -219,9 +231,57 @@ impl HandOverProcedure {
             Self::CoordinatedBeforeStop | Self::PausedBeforeStop | Self::ClusterBeforeStop
         ) {
             let how = "as usual".to_owned();
-            runbook.add(OldPrimary, [RunbookAction::Restart { how }]);
+            let restart = RunbookAction::Restart { how };
+            runbook.add(OldPrimary, [restart, await_replication()]);
+            if site.has_sidecar_sentinels == Some(true) {
+                check.add_nodes(&mut runbook);
+                check.add_reset(&mut runbook);
+            }
         }
         runbook
+    }
+
+    /// No drill tries the others, and their purpose names all of their commands.
+    fn has_steps(self) -> bool {
+        matches!(
+            self,
+            Self::Coordinated
+                | Self::CoordinatedBeforeStop
+                | Self::CoordinatedForScript
+                | Self::PausedBeforeStop
+                | Self::PauseAndDemote
+                | Self::PausedForScript
+                | Self::ClusterBeforeStop
+        )
+    }
+
+    /// Returns the check without which a procedure that has no steps can lose data.
+    fn caution(self) -> Option<&'static str> {
+        let promotes_replica = matches!(
+            self,
+            Self::Pause
+                | Self::PauseAndDisconnect
+                | Self::ClassicBeforeStop
+                | Self::StandaloneBeforeStop
+                | Self::UnforcedClusterFailover
+                | Self::ShutdownFailover
+        );
+
+        if promotes_replica {
+            Some(
+                "Each replica shows `master_link_status:up` first. A failover to one that has not \
+                 finished its first sync can erase the data.",
+            )
+        } else if self == Self::AbortFailover {
+            Some(
+                "The target's process has ended. If it answers `ROLE` with `master`, do not abort: \
+                 its writes would be lost.",
+            )
+        } else if self == Self::RewriteConfig {
+            Some(MODULE_CAVEAT)
+        } else {
+            None
+        }
     }
 
     /// Adds the steps that move the role.
@@ -240,7 +300,6 @@ impl HandOverProcedure {
                 runbook.add(OneReplica, [await_replication(), run("CLUSTER FAILOVER")]);
                 runbook.add(OldPrimary, [await_replication()]);
             }
-            // No drill tries these, and their purpose names all of their commands.
             Self::Pause
             | Self::PauseAndDisconnect
             | Self::ClassicBeforeStop
@@ -284,21 +343,15 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
 
 fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
     runbook.require(
-        "A script runs the steps from the pause on, because they must end within its 25 s. If \
-         Sentinel refuses the failover, run `CLIENT UNPAUSE`. A node that restarts during the \
-         failover itself can still lose writes.",
+        "A script runs the steps from the pause on, because they must end within its 25 s. If a \
+         replica does not catch up or Sentinel refuses, run `CLIENT UNPAUSE` and stop. A node \
+         that restarts during the failover itself can still lose writes.",
     );
     runbook.require(
         "`<run-id>` is the primary's `run_id` before the pause, which a restart would end.",
     );
 
-    // After an earlier hand-over or restart, "the old primary" would be another node.
-    let target = if runbook.steps.is_empty() {
-        OldPrimary
-    } else {
-        Primary
-    };
-    runbook.add(target, [run(PAUSE)]);
+    runbook.add_step(Primary, [run(PAUSE)]);
     runbook.add(EachReplica, [RunbookAction::AwaitCatchUp]);
     let is_paused = confirm(Primary, "INFO server", &["run_id:<run-id>"]);
     runbook.add(

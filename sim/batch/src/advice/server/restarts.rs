@@ -2,14 +2,16 @@
 
 use rebound_sim::scenario::Plan;
 
-use super::procedure::{DEMOTE, HandOverProcedure};
+use super::checks::DeploymentCheck;
+use super::procedure::{DEMOTE, DISCONNECT, HandOverProcedure};
+use super::rollout::PendingRollout;
 use super::runbook::RunbookTarget::{
     Configuration, ConfiguredPrimary, EachReplica, EachSentinel, OldPrimary, Primary,
 };
 use super::runbook::{
     Runbook, RunbookAction, await_replication, await_reply, confirm, manual, run,
 };
-use super::site::{ChangeSite, RestartNeed};
+use super::site::{ChangeSite, ModuleArguments};
 
 /// Sentinels learn of a replica and its state from `INFO`, which they send every 10 s.
 const DISCOVERY: RunbookAction = RunbookAction::Sleep { seconds: 20 };
@@ -17,155 +19,263 @@ const DISCOVERY: RunbookAction = RunbookAction::Sleep { seconds: 20 };
 /// A time that outlasts the restart of a primary, in milliseconds.
 const RESTART_MILLIS: u64 = 600_000;
 
-/// The restarts that belong to one change.
+/// The way in which the primary gets its restart.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum PrimaryRestart {
+    /// It hands over its role after the replicas have restarted.
+    Last,
+    /// It hands over its role, restarts, and takes the role back before the replicas restart.
+    First,
+    /// It keeps its role, and writes wait.
+    InPlace,
+}
+
+/// The restarts of one rollout.
 pub(super) struct RestartOrder<'a> {
     pub plan: &'a Plan,
     pub site: &'a ChangeSite,
-    /// The way in which each process starts again, as a phrase that follows "start it".
-    pub how: &'a str,
-    /// The actions that must come just before each node's restart.
-    pub guard: Vec<RunbookAction>,
-    /// The number of Sentinels after the change.
-    pub sentinels: usize,
+    pub pending: &'a PendingRollout,
+    pub check: DeploymentCheck<'a>,
 }
 
-impl<'a> RestartOrder<'a> {
-    pub fn new(plan: &'a Plan, site: &'a ChangeSite) -> Self {
-        RestartOrder {
-            plan,
-            site,
-            how: "with the edited configuration",
-            guard: Vec::new(),
-            sentinels: plan.sentinels().count(),
+impl RestartOrder<'_> {
+    /// Adds one restart for each process that needs it. Returns a sentence on how long writes stop.
+    pub fn add_all(&self, runbook: &mut Runbook) -> Option<String> {
+        let restarts_nodes = self.pending.restarts_nodes || self.pending.may_restart_nodes;
+        let primary = self.primary_restart().filter(|_| restarts_nodes);
+        if restarts_nodes && primary.is_none() {
+            let text = "Do not deploy the edits while you need the data: a replaced node loses its \
+                        directory, and no order of restarts makes up for that here.";
+            runbook.add(Configuration, [manual(text)]);
+            return None;
         }
+
+        let platform = &self.site.platform;
+        for sentence in &platform.replacement {
+            runbook.require(sentence);
+        }
+        self.check.add_nodes(runbook);
+        add_manual_steps(&platform.deployment, runbook);
+
+        if let Some(primary) = primary {
+            self.add_nodes(primary, runbook);
+        }
+        let sidecars = self.site.has_sidecar_sentinels;
+        let has_replaced_sentinels = restarts_nodes && sidecars == Some(true);
+        if self.pending.restarts_sentinels && !has_replaced_sentinels {
+            let restart = RunbookAction::Restart { how: self.how() };
+            runbook.add_step(EachSentinel, [restart, self.check.await_quorum()]);
+        }
+
+        let may_have_new_ids = self.pending.restarts_sentinels || sidecars != Some(false);
+        if self.check.sentinels > 0 && may_have_new_ids {
+            self.check.add_reset(runbook);
+        }
+
+        add_manual_steps(&platform.restoration, runbook);
+        primary.map(|primary| self.describe_pause(primary))
     }
 
-    /// Adds the restarts that the site needs after an edit.
-    pub fn add_needed(&self, runbook: &mut Runbook) {
-        match self.site.restarts {
-            RestartNeed::Nothing => {}
-            RestartNeed::Nodes => self.add_nodes(runbook),
-            RestartNeed::Sentinels => self.add_sentinels(runbook),
-            RestartNeed::Unknown => {
-                let text = "Stop here, unless the nodes must be replaced to get this edit, as \
-                            containers with a new command must.";
-                runbook.add(Configuration, [manual(text)]);
-                self.add_nodes(runbook);
-            }
-        }
-    }
+    /// Returns `None` if every order loses the data.
+    fn primary_restart(&self) -> Option<PrimaryRestart> {
+        let keeps_data = self.site.keeps_data && !self.pending.adds_volumes;
+        let has_fixed_order =
+            self.may_have_fixed_roles() || self.site.platform.first_node.is_some();
 
-    /// Restarts the replicas, and then the primary.
-    pub fn add_nodes(&self, runbook: &mut Runbook) {
-        let plan = self.plan;
-        let has_replica = plan.nodes.iter().any(|node| node.replica_of.is_some());
-        let keeps_data = self.site.keeps_data;
-
-        let hands_over = if plan.cluster.is_some() {
+        let hands_over = if self.check.replicas == 0 {
+            false
+        } else if self.plan.cluster.is_some() {
             // Without its directory, a node returns outside the cluster.
             keeps_data
         } else {
             // A failover is the greater risk if a restart would undo it.
-            plan.sentinel.is_some() && !(keeps_data && self.may_have_fixed_roles())
+            let can_stay = keeps_data && has_fixed_order && !self.pending.moves_hosts;
+            self.plan.sentinel.is_some() && !can_stay
         };
 
-        if has_replica && hands_over {
-            self.add_nodes_with_hand_over(runbook);
-        } else if keeps_data {
-            self.add_replicas(runbook);
-            self.add_primary_in_place(runbook);
+        if !hands_over {
+            keeps_data.then_some(PrimaryRestart::InPlace)
+        } else if has_fixed_order {
+            Some(PrimaryRestart::First)
         } else {
-            let text = "Do not deploy this edit while you need the data: a replaced node loses its \
-                        directory, and no order of restarts makes up for that here.";
-            runbook.add(Configuration, [manual(text)]);
+            Some(PrimaryRestart::Last)
         }
     }
 
-    /// Restarts each node while it is a replica, so that a primary always has the data.
-    pub fn add_nodes_with_hand_over(&self, runbook: &mut Runbook) {
-        self.add_replicas(runbook);
+    fn describe_pause(&self, primary: PrimaryRestart) -> String {
+        let pause = match primary {
+            // `clusterProcessPacket` (9.1) pauses for twice the 5 s of a manual failover.
+            PrimaryRestart::Last if self.plan.cluster.is_some() => {
+                "Writes to each shard stop once, for at most 10 s."
+            }
+            PrimaryRestart::Last => "Writes stop once, for a failover of at most 25 s.",
+            PrimaryRestart::First => "Writes stop twice, each time for a failover of at most 25 s.",
+            PrimaryRestart::InPlace => {
+                "Writes stop while the primary saves, restarts and loads its data, which takes as \
+                 long as a `SAVE` and the restart of a replica."
+            }
+        };
 
+        let mut sentences = vec![pause];
+        if primary == PrimaryRestart::InPlace && self.has_failback() {
+            sentences.push("A failback stops them for up to 25 s more.");
+        }
+        let mut configs = self.plan.nodes.iter().map(|node| &node.config);
+        if self.pending.requires_replicas || configs.any(|config| config.min_replicas_to_write > 0)
+        {
+            sentences.push(
+                "With `min-replicas-to-write`, they also fail until enough replicas have resynced.",
+            );
+        }
+        sentences.join(" ")
+    }
+
+    fn add_nodes(&self, primary: PrimaryRestart, runbook: &mut Runbook) {
+        if self.plan.cluster.is_some() {
+            runbook.require("You follow the steps with restarts for one shard at a time.");
+        }
+        if self.site.can_rewrite && self.site.modules == ModuleArguments::Present {
+            runbook.require(
+                "Just before a node restarts, delete from its file each `loadmodule` line for a \
+                 module that it also gets as an argument. With such a line, it does not start.",
+            );
+        }
+
+        match primary {
+            PrimaryRestart::Last => {
+                self.add_replicas(runbook);
+                self.add_hand_over(runbook);
+                runbook.add(OldPrimary, [await_replication()]);
+                runbook.add(OldPrimary, self.restart());
+                runbook.add(OldPrimary, [await_replication()]);
+            }
+            PrimaryRestart::First => {
+                self.add_configured_primary(runbook);
+                self.add_failback(runbook);
+                self.add_replicas(runbook);
+            }
+            PrimaryRestart::InPlace => {
+                if self.has_failback() {
+                    self.add_failback(runbook);
+                }
+                self.add_replicas(runbook);
+                self.add_primary_in_place(runbook);
+            }
+        }
+    }
+
+    fn may_have_fixed_roles(&self) -> bool {
+        let is_unknown = self.pending.may_restart_nodes;
+        self.plan.sentinel.is_some() && (self.site.configured_primary.is_some() || is_unknown)
+    }
+
+    /// Returns whether the replicas may restart only while the configured primary has its role.
+    fn has_failback(&self) -> bool {
+        let has_first_node = self.site.platform.first_node.is_some();
+        self.check.replicas > 0 && (self.may_have_fixed_roles() || has_first_node)
+    }
+
+    /// Returns the way in which a process starts again, as a phrase that follows "start it".
+    fn how(&self) -> String {
+        let mut how = "with the edited configuration".to_owned();
+        if self.pending.moves_hosts {
+            how += ", on its new host and with its files";
+        }
+        how
+    }
+
+    fn restart(&self) -> Vec<RunbookAction> {
+        let mut how = self.how();
+        if self.pending.adds_volumes && !self.has_failback() {
+            how += ", as a replica of the current primary";
+        }
+
+        let mut actions = self.pending.guard.clone();
+        actions.push(RunbookAction::Restart { how });
+        actions
+    }
+
+    fn add_hand_over(&self, runbook: &mut Runbook) {
         let hand_over = if self.plan.cluster.is_some() {
             HandOverProcedure::ClusterBeforeStop
         } else {
             HandOverProcedure::PauseAndDemote
         };
         hand_over.add_steps(self.plan.sentinel_service(), runbook);
-        runbook.add(OldPrimary, self.restart());
-
-        if self.may_have_fixed_roles() {
-            runbook.require(
-                "The old primary restarts as a primary. Keep any proxy or Service from using it \
-                 until it is a replica again.",
-            );
-            runbook.add(OldPrimary, [run(DEMOTE), await_replication()]);
-            self.add_failback(runbook);
-        } else {
-            runbook.add(OldPrimary, [await_replication()]);
-        }
-    }
-
-    /// Restarts the Sentinels. One that has lost its file has a new ID, and the others count its old
-    /// one towards the majority until they are reset.
-    pub fn add_sentinels(&self, runbook: &mut Runbook) {
-        let service = self.plan.sentinel_service();
-        let rejoined = await_sentinels(service, self.sentinels);
-        runbook.require(self.site.replacement);
-
-        runbook.add(EachSentinel, self.restart());
-        runbook.add(EachSentinel, [rejoined.clone()]);
-        let reset = run(format!("SENTINEL RESET {service}"));
-        runbook.add_step(EachSentinel, [reset, rejoined, DISCOVERY]);
-    }
-
-    fn may_have_fixed_roles(&self) -> bool {
-        let is_unknown = self.site.restarts == RestartNeed::Unknown;
-        self.plan.sentinel.is_some() && (self.site.configured_primary.is_some() || is_unknown)
-    }
-
-    fn restart(&self) -> Vec<RunbookAction> {
-        let mut actions = self.guard.clone();
-        actions.push(RunbookAction::Restart {
-            how: self.how.to_owned(),
-        });
-        actions
     }
 
     fn add_replicas(&self, runbook: &mut Runbook) {
-        runbook.require(self.site.replacement);
-        if self.plan.cluster.is_some() {
-            runbook.require("You follow the steps with restarts for one shard at a time.");
-        }
-        if self.plan.nodes.iter().all(|node| node.replica_of.is_none()) {
+        if self.check.replicas == 0 {
             return;
         }
 
-        if self.may_have_fixed_roles() {
-            self.add_failback(runbook);
-            runbook.add(EachReplica, [confirm_failback()]);
+        let mut actions = Vec::new();
+        if self.has_failback() {
+            actions.push(confirm_failback());
         }
-        runbook.add(EachReplica, self.restart());
-        runbook.add(EachReplica, [await_replication(), DISCOVERY]);
+        actions.extend(self.restart());
+        actions.extend([await_replication(), DISCOVERY]);
+        runbook.add_step(EachReplica, actions);
+    }
+
+    /// Restarts the configured primary while another node has the role.
+    fn add_configured_primary(&self, runbook: &mut Runbook) {
+        if self.may_have_fixed_roles() {
+            runbook.require(
+                "The configured primary restarts as a primary, and loses the writes that it gets \
+                 before `REPLICAOF`. Keep any proxy or Service from using it until then.",
+            );
+        }
+        if self.may_have_fixed_roles() && self.site.has_sidecar_sentinels == Some(true) {
+            runbook.require(
+                "Until then, the Sentinel in its pod names it as the primary. Start no client \
+                 meanwhile, and take `<new-primary-ip>` from another Sentinel.",
+            );
+        }
+
+        let first = runbook.steps.len();
+        runbook.add_step(ConfiguredPrimary, []);
+        self.add_hand_over(runbook);
+        let to_step = runbook.steps.len() + 1;
+        runbook.steps[first]
+            .actions
+            .push(RunbookAction::SkipIfReplica { to_step });
+
+        // The clients must have moved before it returns as a primary.
+        let is_replica = confirm(ConfiguredPrimary, "INFO replication", &["role:slave"]);
+        runbook.add_step(
+            ConfiguredPrimary,
+            [await_replication(), DISCOVERY, is_replica],
+        );
+        runbook.add(ConfiguredPrimary, self.restart());
+        runbook.add(
+            ConfiguredPrimary,
+            [run(DEMOTE), run(DISCONNECT), await_replication()],
+        );
     }
 
     /// Makes the roles agree with the configuration. Otherwise the primary would restart as a replica
     /// of its own replica.
     fn add_failback(&self, runbook: &mut Runbook) {
-        runbook.require(match &self.site.configured_primary {
-            Some(name) => format!(
-                "The configured primary is the node that starts without `replicaof`: {name} in \
+        let site = self.site;
+        runbook.require(
+            match (&site.configured_primary, &site.platform.first_node) {
+                (Some(name), _) => format!(
+                    "The configured primary is the node that starts without `replicaof`: {name} in \
                  the drills."
-            ),
-            None => {
-                "The configured primary is the node that starts without `replicaof`.".to_owned()
-            }
-        });
+                ),
+                (None, Some(name)) => format!("The configured primary is {name}."),
+                (None, None) => {
+                    "The configured primary is the node that starts without `replicaof`.".to_owned()
+                }
+            },
+        );
         runbook.require("You have noted its `replica-priority` as `<usual-priority>`.");
 
         let first = runbook.steps.len();
         let prefer = run("CONFIG SET replica-priority 1");
         runbook.add_step(ConfiguredPrimary, [await_replication(), prefer, DISCOVERY]);
-        HandOverProcedure::PauseAndDemote.add_steps(self.plan.sentinel_service(), runbook);
+        self.add_hand_over(runbook);
 
         let restore = run("CONFIG SET replica-priority <usual-priority>");
         runbook.add_step(ConfiguredPrimary, [restore, confirm_failback()]);
@@ -173,6 +283,9 @@ impl<'a> RestartOrder<'a> {
         runbook.steps[first]
             .actions
             .insert(0, RunbookAction::SkipIfPrimary { to_step });
+
+        // The failover has only ended when the other replicas follow, too.
+        self.check.add_replicas(runbook);
     }
 
     /// The snapshot of a paused primary has all writes, even if the process is then killed. A failover
@@ -186,12 +299,10 @@ impl<'a> RestartOrder<'a> {
             ))
         };
 
-        runbook
-            .require("The clients can wait while the primary saves, restarts and loads its data.");
         if has_sentinels {
             runbook.require(
                 "You know the `down-after-milliseconds` that the Sentinels should keep, as \
-                 `<usual-down-after>`.",
+                 `<usual-down-after>`. Set it again if you stop early.",
             );
             runbook.add(EachSentinel, [set_down_after(&RESTART_MILLIS.to_string())]);
         }
@@ -201,10 +312,8 @@ impl<'a> RestartOrder<'a> {
         }
         let idle = await_reply("INFO persistence", &["rdb_bgsave_in_progress:0"]);
         let pause = run(format!("CLIENT PAUSE {RESTART_MILLIS} WRITE"));
-        let restart = RunbookAction::Restart {
-            how: self.how.to_owned(),
-        };
-        runbook.add(Primary, self.guard.clone());
+        let restart = RunbookAction::Restart { how: self.how() };
+        runbook.add(Primary, self.pending.guard.clone());
         runbook.add(
             Primary,
             [
@@ -217,9 +326,7 @@ impl<'a> RestartOrder<'a> {
         );
         runbook.require("If `SAVE` fails, run `CLIENT UNPAUSE`, and do not stop the primary.");
 
-        if self.plan.nodes.iter().any(|node| node.replica_of.is_some()) {
-            runbook.add(EachReplica, [await_replication()]);
-        }
+        self.check.add_replicas(runbook);
         if has_sentinels {
             // Each Sentinel must have had a reply from the new process, which it pings every second.
             let pinged = RunbookAction::Sleep { seconds: 2 };
@@ -228,13 +335,12 @@ impl<'a> RestartOrder<'a> {
     }
 }
 
-fn confirm_failback() -> RunbookAction {
-    confirm(ConfiguredPrimary, "INFO replication", &["role:master"])
+fn add_manual_steps(sentences: &[String], runbook: &mut Runbook) {
+    for sentence in sentences {
+        runbook.add(Configuration, [manual(sentence)]);
+    }
 }
 
-pub(super) fn await_sentinels(service: &str, count: usize) -> RunbookAction {
-    await_reply(
-        &format!("SENTINEL CKQUORUM {service}"),
-        &[&format!("OK {count} usable")],
-    )
+fn confirm_failback() -> RunbookAction {
+    confirm(ConfiguredPrimary, "INFO replication", &["role:master"])
 }

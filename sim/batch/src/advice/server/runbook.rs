@@ -6,6 +6,11 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::site::{ChangeSite, ModuleArguments};
+
+pub(super) const MODULE_CAVEAT: &str = "Skip `CONFIG REWRITE` on a node that gets `--loadmodule` as an \
+    argument, as in the Redis 8 image. Its next start would load the module twice, and fail.";
+
 /// The instructions for one change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
@@ -21,6 +26,9 @@ pub struct Runbook {
     /// The unified diff of the owner's files that a step refers to. It follows those of earlier changes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diff: Option<String>,
+    /// The shell commands that apply `diff`, in the folder in which Rebound ran.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diff_command: Option<String>,
 }
 
 /// Actions that finish on one process before they begin on the next.
@@ -78,6 +86,8 @@ pub enum RunbookAction {
     },
     /// Goes on at the step with this number, from 1, if the process is the primary.
     SkipIfPrimary { to_step: usize },
+    /// Goes on at the step with this number if the process is not the primary.
+    SkipIfReplica { to_step: usize },
     /// Waits until a replica has all writes of its paused primary.
     AwaitCatchUp,
     /// Repeats a command until its reply is not the old primary's address.
@@ -98,6 +108,7 @@ impl Runbook {
             steps: Vec::new(),
             price: price.to_owned(),
             diff: None,
+            diff_command: None,
         }
     }
 
@@ -123,19 +134,30 @@ impl Runbook {
         self.steps.push(RunbookStep { on, actions });
     }
 
-    /// Drops `CONFIG REWRITE` if it cannot succeed, and otherwise says what to do if it fails.
-    pub(super) fn adapt_rewrites(&mut self, can_rewrite: bool) {
+    /// Drops `CONFIG REWRITE` if it cannot succeed or does harm, and otherwise says when to skip it.
+    pub(super) fn adapt_rewrites(&mut self, site: &ChangeSite) {
         let rewrite = run("CONFIG REWRITE");
-        if !can_rewrite {
-            for step in &mut self.steps {
-                step.actions.retain(|action| *action != rewrite);
-            }
-        } else if self
-            .steps
-            .iter()
-            .any(|step| step.actions.contains(&rewrite))
-        {
+        let mut actions = self.steps.iter().flat_map(|step| &step.actions);
+        if !actions.any(|action| *action == rewrite) {
+            return;
+        }
+
+        if site.can_rewrite && site.modules != ModuleArguments::Present {
             self.require("If a node has no writable file, ignore the error of its rewrite.");
+            if site.modules == ModuleArguments::Unknown {
+                self.require(MODULE_CAVEAT);
+            }
+            return;
+        }
+
+        for step in &mut self.steps {
+            step.actions.retain(|action| *action != rewrite);
+        }
+        if site.can_rewrite {
+            self.require(
+                "Do not run `CONFIG REWRITE`: it saves the nodes' `--loadmodule` arguments, and they \
+                 then do not start. Make each edit by hand in the file of each node, too.",
+            );
         }
     }
 
@@ -185,7 +207,9 @@ impl RunbookAction {
             | Self::Await { command, .. }
             | Self::Confirm { command, .. }
             | Self::AwaitNewPrimary { command } => command.to_ascii_lowercase(),
-            Self::AwaitCatchUp | Self::SkipIfPrimary { .. } => "info".to_owned(),
+            Self::AwaitCatchUp | Self::SkipIfPrimary { .. } | Self::SkipIfReplica { .. } => {
+                "info".to_owned()
+            }
             Self::Sleep { .. } | Self::Restart { .. } | Self::Manual { .. } => return None,
         };
 
@@ -216,6 +240,12 @@ impl fmt::Display for RunbookAction {
                 write!(
                     f,
                     "If the Sentinels name it as the primary, go to step {to_step}."
+                )
+            }
+            Self::SkipIfReplica { to_step } => {
+                write!(
+                    f,
+                    "If the Sentinels name another node as the primary, go to step {to_step}."
                 )
             }
             Self::AwaitCatchUp => f.write_str(

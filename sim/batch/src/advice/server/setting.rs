@@ -3,7 +3,7 @@
 use rebound_sim::scenario::Plan;
 
 use super::change::SAFE_DETECTION_MILLIS;
-use super::restarts::RestartOrder;
+use super::rollout::PendingRollout;
 use super::runbook::RunbookTarget::{Configuration, EachNode, EachReplica, EachSentinel};
 use super::runbook::{Runbook, await_replication, await_reply, confirm, run};
 use super::site::ChangeSite;
@@ -177,27 +177,27 @@ impl SettingChange {
         }
     }
 
-    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> Runbook {
+    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> (Runbook, PendingRollout) {
         let mut runbook = self.outline();
-        if self.is_for_sentinels() {
-            for (name, value) in self.values() {
-                set_on_sentinels(plan, name, &value, &mut runbook);
-                let edit = site.edit_or(format!(
-                    "If a template generates sentinel.conf, set `sentinel {name} {} {value}` there.",
-                    plan.sentinel_service()
-                ));
-                runbook.add(Configuration, [edit]);
-            }
-            RestartOrder::new(plan, site).add_needed(&mut runbook);
-        } else {
-            self.set_on_nodes(plan, site, &mut runbook);
+        if !self.is_for_sentinels() {
+            let pending = self.set_on_nodes(site, &mut runbook);
+            return (runbook, pending);
         }
-        runbook
+
+        for (name, value) in self.values() {
+            set_on_sentinels(plan, name, &value, &mut runbook);
+            let edit = site.edit_or(format!(
+                "If a template generates sentinel.conf, set `sentinel {name} {} {value}` there.",
+                plan.sentinel_service()
+            ));
+            runbook.add(Configuration, [edit]);
+        }
+        (runbook, PendingRollout::of(site))
     }
 
     /// A restart undoes `CONFIG SET` on a node without a writable file, so the edit begins with a check.
-    pub(super) fn set_on_nodes(self, plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
-        let mut restarts = RestartOrder::new(plan, site);
+    pub(super) fn set_on_nodes(self, site: &ChangeSite, runbook: &mut Runbook) -> PendingRollout {
+        let mut pending = PendingRollout::of(site);
         let mut commands = Vec::new();
         let mut checks = Vec::new();
         for (name, value) in self.values() {
@@ -212,17 +212,16 @@ impl SettingChange {
                 "Do not begin by editing the file: a node that restarts with `appendonly yes` loads \
                  only its AOF. If that is missing or stale, it loses data, and so do its replicas.",
             );
-            runbook.require(
-                "The data directory survives a restart, and has room for two more copies of the data.",
-            );
+            runbook.require("The data directory has room for two more copies of the data.");
             commands.push(await_reply("INFO persistence", &CURRENT_AOF));
             checks = vec![confirm(EachNode, "INFO persistence", &CURRENT_AOF)];
-            restarts.guard.clone_from(&commands);
+            pending.guard.clone_from(&commands);
         } else if let Self::Backlog { megabytes } = self {
             let bytes = (megabytes << 20).to_string();
             checks = vec![confirm(EachNode, "CONFIG GET repl-backlog-size", &[&bytes])];
         } else if matches!(self, Self::RequireReplicas { .. }) {
             runbook.add(EachReplica, [await_replication()]);
+            pending.requires_replicas = true;
         }
 
         runbook.add(EachNode, commands);
@@ -233,7 +232,7 @@ impl SettingChange {
             self.phrase()
         ));
         runbook.add(Configuration, [edit]);
-        restarts.add_needed(runbook);
+        pending
     }
 }
 

@@ -16,23 +16,48 @@ pub enum RestartNeed {
     Unknown,
 }
 
+/// Whether the nodes get `--loadmodule` as an argument. `CONFIG REWRITE` copies it into the file
+/// (`rewriteConfigLoadmoduleOption`, 9.1, config.c), and a server exits if it loads a module twice.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ModuleArguments {
+    Absent,
+    Unknown,
+    Present,
+}
+
+/// The way in which a platform brings edits to one process at a time, as sentences.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct PlatformSteps {
+    /// The actions that deploy the edits without replacing a process.
+    pub deployment: Vec<String>,
+    /// The way to replace one process and no other.
+    pub replacement: Vec<String>,
+    /// The actions that return control to the platform.
+    pub restoration: Vec<String>,
+    /// The node that must be replaced before any other, whatever its role.
+    pub first_node: Option<String>,
+}
+
 /// The place of one change in a deployment.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct ChangeSite {
     /// The edit of the owner's files, as sentences. `None` if no input shows its place.
     pub edit: Option<String>,
-    /// The diff to which `edit` refers.
-    pub diff: Option<String>,
+    /// The reason why no tested steps can make the change here, as sentences.
+    pub obstacle: Option<String>,
     pub restarts: RestartNeed,
-    /// The way to replace one process and no other, as a sentence.
-    pub replacement: &'static str,
+    pub platform: PlatformSteps,
     /// False if no node has a file that `CONFIG REWRITE` can change for good.
     pub can_rewrite: bool,
+    pub modules: ModuleArguments,
     /// The name of the node that is the primary after a restart of all, if the roles are not saved.
     pub configured_primary: Option<String>,
     /// Whether a replaced node finds its data directory again.
     pub keeps_data: bool,
+    /// Whether the replacement of a node also replaces a Sentinel, if an input shows that.
+    pub has_sidecar_sentinels: Option<bool>,
     /// The command with which a container reaches its own server.
     pub cli: String,
 }
@@ -42,16 +67,21 @@ impl ChangeSite {
     pub fn of(plan: &Plan) -> ChangeSite {
         let mut roles = plan.extensions().restart_roles.iter();
         let configured = roles.next().map(|(node, primary)| primary.unwrap_or(*node));
+        let replacement = "Your platform replaces a process only when you stop it.";
 
         ChangeSite {
             edit: None,
-            diff: None,
+            obstacle: None,
             restarts: RestartNeed::Nothing,
-            replacement: "The platform replaces a process only when you stop it, as with \
-                          `updateStrategy: OnDelete`.",
+            platform: PlatformSteps {
+                replacement: vec![replacement.to_owned()],
+                ..PlatformSteps::default()
+            },
             can_rewrite: true,
+            modules: ModuleArguments::Unknown,
             configured_primary: configured.map(|node| plan.node_name(node).to_owned()),
             keeps_data: !lacks_volume(plan),
+            has_sidecar_sentinels: None,
             cli: "valkey-cli".to_owned(),
         }
     }

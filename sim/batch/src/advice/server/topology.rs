@@ -5,14 +5,13 @@ use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::NodeId;
 use serde_json::Value;
 
+use super::checks::DeploymentCheck;
 use super::patch::NodeFieldEdit;
-use super::restarts::{RestartOrder, await_sentinels};
-use super::runbook::RunbookTarget::{
-    Configuration, EachReplica, EachSentinel, NewNode, NewSentinel,
-};
+use super::rollout::PendingRollout;
+use super::runbook::RunbookTarget::{Configuration, EachSentinel, NewNode, NewSentinel};
 use super::runbook::{Runbook, await_replication, await_reply, confirm, manual, run};
 use super::setting::{SettingChange, set_on_sentinels};
-use super::site::{ChangeSite, RestartNeed};
+use super::site::{ChangeSite, ModuleArguments};
 
 /// HAProxy's default `rise`.
 pub const PROMPT_RISE: u8 = 2;
@@ -67,16 +66,37 @@ impl TopologyChange {
         phrase.to_owned()
     }
 
-    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> Runbook {
-        match self {
+    pub(super) fn runbook(self, plan: &Plan, site: &ChangeSite) -> (Runbook, PendingRollout) {
+        let mut pending = PendingRollout::default();
+        let runbook = match self {
             Self::CloseProxySessions => close_proxy_sessions(site),
             Self::PromptProxyRise => lower_proxy_rise(site),
-            Self::SavedRoles => save_roles(plan, site),
-            Self::ReadinessProbe => add_readiness_probe(plan, site),
-            Self::FirstReplica | Self::SecondReplica => add_replica(plan, site),
-            Self::SentinelMajority | Self::FirstSentinels => add_sentinels(plan, site),
-            Self::PersistentVolume => add_volumes(plan, site),
-            Self::SeparateHosts => separate_hosts(plan, site),
+            Self::SavedRoles => {
+                pending.restarts_nodes = true;
+                save_roles(site)
+            }
+            Self::ReadinessProbe => {
+                pending.restarts_nodes = true;
+                add_readiness_probe(site)
+            }
+            Self::FirstReplica | Self::SecondReplica => {
+                pending.replicas = if self == Self::FirstReplica { 1 } else { 2 };
+                add_replica(plan, site)
+            }
+            Self::SentinelMajority | Self::FirstSentinels => {
+                if plan.sentinel.is_some() {
+                    pending = PendingRollout::of(site);
+                }
+                pending.sentinels = sentinel_majority(plan).0;
+                add_sentinels(plan, site)
+            }
+            Self::PersistentVolume => return add_volumes(site),
+            Self::SeparateHosts => {
+                pending.restarts_nodes = true;
+                pending.restarts_sentinels = plan.sentinel.is_some();
+                pending.moves_hosts = true;
+                separate_hosts(site)
+            }
             Self::DirectReplicas => Runbook::new(
                 "Run REPLICAOF on each replica of a replica, so that it follows the primary itself.",
                 "The primary sends its replication stream to more replicas.",
@@ -86,7 +106,8 @@ impl TopologyChange {
                  shard shares.",
                 "Clients must be able to reach those addresses, and certificates must cover them.",
             ),
-        }
+        };
+        (runbook, pending)
     }
 }
 
@@ -179,7 +200,7 @@ fn lower_proxy_rise(site: &ChangeSite) -> Runbook {
     runbook
 }
 
-fn save_roles(plan: &Plan, site: &ChangeSite) -> Runbook {
+fn save_roles(site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Let each node save its role, so that a restart does not undo a failover.",
         "A later edit of the template does not reach a node that has its own file.",
@@ -189,7 +210,19 @@ fn save_roles(plan: &Plan, site: &ChangeSite) -> Runbook {
          only if it is missing, let the server's user write it, and move `replicaof` into it.",
     );
     runbook.add(Configuration, [edit]);
-    RestartOrder::new(plan, site).add_nodes(&mut runbook);
+
+    // Sentinel sends `CONFIG REWRITE` with each change of a role, so no operator can avoid it.
+    let cause = match site.modules {
+        ModuleArguments::Absent => return runbook,
+        ModuleArguments::Unknown => "If a server gets `--loadmodule`, as in the Redis 8 image,",
+        ModuleArguments::Present => "Each server gets `--loadmodule` from its image or command, so",
+    };
+    let cleanup = format!(
+        "{cause} a failover saves its modules in that file, and it then does not start. Let the \
+         start script run `sed -i '/^loadmodule /d' <file>` first, pass your own modules as \
+         arguments, and start the server through the image's entry point as before."
+    );
+    runbook.add(Configuration, [manual(cleanup)]);
     runbook
 }
 
@@ -198,7 +231,7 @@ pub fn readiness_command(cli: &str) -> String {
     format!("{cli} INFO replication | grep -qE 'role:master|master_link_status:up'")
 }
 
-fn add_readiness_probe(plan: &Plan, site: &ChangeSite) -> Runbook {
+fn add_readiness_probe(site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Make a rollout wait until each restarted replica has the data.",
         "A rollout takes longer, and replicas are not ready while their primary is down.",
@@ -213,13 +246,7 @@ fn add_readiness_probe(plan: &Plan, site: &ChangeSite) -> Runbook {
         "Let the readiness probe, but no liveness probe, run `{}` in a shell.",
         readiness_command(&site.cli)
     ));
-    runbook.add(EachReplica, [await_replication()]);
     runbook.add(Configuration, [edit]);
-    if site.restarts == RestartNeed::Nodes {
-        RestartOrder::new(plan, site).add_nodes(&mut runbook);
-    } else {
-        runbook.add(Configuration, [manual("This edit starts a rollout.")]);
-    }
     runbook
 }
 
@@ -299,7 +326,9 @@ fn add_sentinels(plan: &Plan, site: &ChangeSite) -> Runbook {
 
     if plan.sentinel.is_none() {
         let edit = "Make the clients ask these Sentinels for the primary. Until then, they miss a failover.";
-        runbook.add(EachSentinel, [await_sentinels(service, count)]);
+        let mut check = DeploymentCheck::of(plan);
+        check.sentinels = count;
+        runbook.add(EachSentinel, [check.await_quorum()]);
         runbook.add(Configuration, [manual(edit)]);
         return runbook;
     }
@@ -309,50 +338,34 @@ fn add_sentinels(plan: &Plan, site: &ChangeSite) -> Runbook {
         "List all Sentinels in the clients, and set the quorum in any template of sentinel.conf.",
     );
     runbook.add(Configuration, [edit]);
-
-    let mut restarts = RestartOrder::new(plan, site);
-    restarts.sentinels = count;
-    restarts.add_needed(&mut runbook);
-    runbook.add_step(EachSentinel, [await_sentinels(service, count)]);
     runbook
 }
 
-fn add_volumes(plan: &Plan, site: &ChangeSite) -> Runbook {
+/// A node starts empty on its new volume in any case, so the same restart can turn on the AOF.
+fn add_volumes(site: &ChangeSite) -> (Runbook, PendingRollout) {
     let mut runbook = Runbook::new(
         "Give each node a volume, and make it log its writes there.",
         "The move takes a failover. Afterwards, each write goes to the disk.",
     );
-    let edit = site.edit_after("Mount a persistent volume at each node's data directory.");
-    runbook.add(Configuration, [edit]);
-    let mut restarts = RestartOrder::new(plan, site);
-    restarts.how = "with a volume for its data directory";
-    if site.configured_primary.is_none() {
-        restarts.how = "as a replica of the current primary, with a volume for its data directory";
+    let mut pending = SettingChange::AppendOnly.set_on_nodes(site, &mut runbook);
+    if site.edit.is_none() {
+        let edit = manual("Mount a persistent volume at each node's data directory.");
+        runbook.add(Configuration, [edit]);
     }
-    restarts.add_nodes_with_hand_over(&mut runbook);
 
-    let with_volumes = ChangeSite {
-        edit: None,
-        keeps_data: true,
-        ..site.clone()
-    };
-    SettingChange::AppendOnly.set_on_nodes(plan, &with_volumes, &mut runbook);
-    runbook
+    pending.restarts_nodes = true;
+    pending.adds_volumes = true;
+    (runbook, pending)
 }
 
-fn separate_hosts(plan: &Plan, site: &ChangeSite) -> Runbook {
+fn separate_hosts(site: &ChangeSite) -> Runbook {
     let mut runbook = Runbook::new(
         "Spread the processes, so that one host has neither all copies of the data nor a majority.",
         "It takes at least three hosts, and replication crosses the network.",
     );
+    runbook.require("There is a host for each process, and its files can move there.");
+
     let edit = site.edit_after("Give each node of a shard, and each Sentinel, a different host.");
     runbook.add(Configuration, [edit]);
-
-    let mut restarts = RestartOrder::new(plan, site);
-    restarts.how = "on its new host, with its files";
-    if plan.sentinel.is_some() {
-        restarts.add_sentinels(&mut runbook);
-    }
-    restarts.add_nodes_with_hand_over(&mut runbook);
     runbook
 }

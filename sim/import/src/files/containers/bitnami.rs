@@ -175,8 +175,11 @@ impl BitnamiSetup<'_> {
             );
         }
 
-        let flags = self.get("EXTRA_FLAGS", "");
-        self.arguments.extend(split_words(&flags));
+        // The `run.sh` of the cluster's image does not read this variable.
+        if !is_cluster {
+            let flags = self.get("EXTRA_FLAGS", "");
+            self.arguments.extend(split_words(&flags));
+        }
     }
 
     /// `redis_configure_default` (libredis.sh)

@@ -61,6 +61,15 @@ impl ContainerImage {
             || self.resembles_official() && is_listed(&self.owner, OFFICIAL_OWNERS)
     }
 
+    /// Returns whether its entry point loads modules, as that of Redis does since 8.0
+    /// (docker-library-redis, `docker-entrypoint.sh`).
+    pub fn has_modules(&self) -> bool {
+        let major = self.tag.split(['.', '-']).next().unwrap_or_default();
+        let is_old = major.parse::<u32>().is_ok_and(|major| major < 8);
+        let is_redis_8 = self.name == "redis" && !is_old;
+        self.resembles_official() && (is_redis_8 || is_listed(&self.name, "*-bundle *-stack*"))
+    }
+
     pub fn has_known_entry_point(&self) -> bool {
         self.is_plain() || self.is_from_bitnami
     }

@@ -72,6 +72,30 @@ impl ServerPods {
                  Mount a directory for each."
             ));
         }
+        found.warn_of_saved_modules(notes);
         found
+    }
+
+    /// Sentinel sends `CONFIG REWRITE` in each failover, which saves the modules of the entry point.
+    fn warn_of_saved_modules(&self, notes: &mut ImportNotes) {
+        for process in self.processes.iter().filter(|process| !process.is_sentinel) {
+            let Some(facts) = &process.container else {
+                continue;
+            };
+            let Some(spec) = facts.spec_in(&self.pods) else {
+                continue;
+            };
+
+            let mut words = spec.entrypoint.iter().chain(&spec.arguments);
+            let handles_modules = words.any(|word| word.text.contains("loadmodule"));
+            let keeps_file = facts.config_file.is_some() && !facts.resets_config;
+            if keeps_file && spec.adds_modules() && !handles_modules {
+                notes.warn_of_first(
+                    &facts.workload,
+                    "gets --loadmodule from its image, so it does not start after a CONFIG REWRITE, \
+                     which Sentinel also sends. Delete those lines from its file before each start.",
+                );
+            }
+        }
     }
 }

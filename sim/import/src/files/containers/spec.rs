@@ -1,5 +1,7 @@
 //! Pods and containers, as Kubernetes and Compose both describe them.
 
+use std::collections::BTreeMap;
+
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerFiles, ContainerMount, DEFAULT_DIRECTORY};
 use super::image::ContainerImage;
@@ -12,6 +14,12 @@ use crate::source::{InputLine, InputPlace, is_listed};
 pub struct PodSpec {
     /// The facts that its processes share. `storage` applies to files outside all mounts.
     pub facts: ContainerFacts,
+    /// The kind of its Kubernetes workload, such as `StatefulSet`. Empty in Compose.
+    pub kind: String,
+    /// The labels by which that workload selects it.
+    pub selector: BTreeMap<String, String>,
+    /// Whether the workload's `updateStrategy` is `OnDelete`.
+    pub is_updated_on_delete: bool,
     /// The result of `hostname`.
     pub host_name: String,
     /// The result of `hostname -f`, if that differs.
@@ -24,6 +32,17 @@ pub struct PodSpec {
     pub volumes: ContainerEntries,
     /// The values that it gets from Secrets, other than whole configuration files.
     pub secrets: Vec<String>,
+}
+
+impl ContainerFacts {
+    pub fn pod_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p PodSpec> {
+        pods.iter().find(|pod| pod.facts.host == self.host)
+    }
+
+    pub fn spec_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p ContainerSpec> {
+        let mut containers = self.pod_in(pods)?.containers.iter();
+        containers.find(|spec| spec.name == self.container)
+    }
 }
 
 /// A DNS name that leads to a pod.
@@ -98,6 +117,18 @@ impl ContainerSpec {
                 .arguments
                 .first()
                 .is_none_or(|word| is_listed(&word.text, "-* *.conf"))
+    }
+
+    /// Returns whether its image's entry point gives the server `--loadmodule`. A script may or may
+    /// not call that entry point.
+    pub fn adds_modules(&self) -> bool {
+        let starts_server = |word: &InputLine| word.text.ends_with("-server");
+        let mut words = self.entrypoint.iter().chain(&self.arguments);
+
+        let is_direct =
+            self.entrypoint.is_empty() && self.arguments.first().is_some_and(starts_server);
+        let is_called = words.any(|word| word.text.contains("entrypoint.sh"));
+        self.image.has_modules() && (self.has_default_program() || is_direct || is_called)
     }
 
     /// Returns whether only variables tell an unknown entry point what to start.

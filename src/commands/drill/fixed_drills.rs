@@ -1,0 +1,109 @@
+//! The table of every drill before and after the plain fixes, in each format.
+
+use itertools::Itertools;
+use rebound_drill::advice::FixedDrill;
+use rebound_drill::harm::DrillHarm;
+
+use super::InitReport;
+use super::rows::{loss_cell, outage_cell};
+use crate::render::ci::markdown;
+use crate::render::html::{Markup, markup};
+use crate::render::text::table::{AlignedTable, TextAlign};
+
+const HEAD: [&str; 6] = [
+    "drill",
+    "outage",
+    "after",
+    "lost writes",
+    "after",
+    "helped by",
+];
+
+pub struct FixTable {
+    caption: String,
+    rows: Vec<Vec<String>>,
+}
+
+impl FixTable {
+    /// Returns `None` without a plain fix.
+    pub fn of(report: &InitReport) -> Option<FixTable> {
+        let procedure = report.procedure.as_ref()?;
+        if procedure.drills.is_empty() {
+            return None;
+        }
+
+        let changes = match procedure.plain_count() {
+            1 => "change 1".to_owned(),
+            2 => "changes 1 and 2".to_owned(),
+            last => format!("changes 1 to {last}"),
+        };
+        let rows = procedure.drills.iter().map(|fixed| cells(fixed, report));
+        Some(FixTable {
+            caption: format!("Each drill today, and after {changes}:"),
+            rows: rows.collect(),
+        })
+    }
+
+    pub fn markdown(&self) -> String {
+        format!(
+            "\n{}\n\n{}",
+            self.caption,
+            markdown::table(&HEAD, &self.rows)
+        )
+    }
+
+    pub fn text(&self) -> String {
+        let mut table = AlignedTable::new(0, [TextAlign::Left; HEAD.len()]);
+        table.push(HEAD);
+        for row in &self.rows {
+            table.push(row);
+        }
+        format!("\n{}\n{}", self.caption, table.render())
+    }
+
+    pub fn html(&self) -> Markup {
+        let head: Markup = HEAD
+            .iter()
+            .map(|cell| markup!("<th>{}</th>", cell))
+            .collect();
+        let rows = self.rows.iter().map(|row| {
+            let cells: Markup = row
+                .iter()
+                .map(|cell| markup!("<td>{}</td>", cell))
+                .collect();
+            markup!("<tr>{}</tr>\n", cells)
+        });
+        markup!(
+            "<p class=\"prose\">{}</p>\n<table>\n<tr>{}</tr>\n{}</table>\n",
+            self.caption,
+            head,
+            rows.collect::<Markup>()
+        )
+    }
+}
+
+fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {
+    let mut figures = report
+        .drills
+        .iter()
+        .filter(|row| row.drill == fixed.drill)
+        .flat_map(|row| &row.figures);
+    let was_complete = figures.all(|figures| figures.is_complete);
+
+    let unknown = || "unknown".to_owned();
+    let outage =
+        |harm: Option<DrillHarm>| harm.map_or_else(unknown, |harm| outage_cell(harm.outage()));
+    let numbers = fixed.helped_by.iter();
+    vec![
+        fixed.drill.clone(),
+        outage(fixed.before),
+        outage(fixed.after),
+        fixed
+            .before
+            .map_or_else(unknown, |harm| loss_cell(harm, was_complete)),
+        fixed
+            .after
+            .map_or_else(unknown, |harm| loss_cell(harm, true)),
+        numbers.map(|number| format!("change {number}")).join(", "),
+    ]
+}
