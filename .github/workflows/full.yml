@@ -24,7 +24,7 @@ jobs:
             "docs packages peers artefacts presets runners other_platforms",
             "instructions expectations reports profiles browser shards harms bounces",
             "servers hosted conformance_report matrix",
-            "server_expectations known_bugs audits findings drills drill_matrix haproxy",
+            "server_expectations known_bugs audits findings drills drill_matrix platform_steps haproxy",
             "clients client_bugs programs ground_truth paths",
             "recipes"
           ]') }}

@@ -15,7 +15,9 @@ from typing import Any
 from plain_servers import HOST, wait_until
 
 CONTROLLERS = "statefulset,deployment,replicaset,garbagecollector,serviceaccount"
-READY = {"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}
+# The date is earlier than any `minReadySeconds` requires.
+READY = {"type": "Ready", "status": "True", "lastTransitionTime": "2020-01-01T00:00:00Z"}
+RUNNING = {"status": {"phase": "Running", "conditions": [READY]}}
 # The controllers react within milliseconds, so this long without a change means that they are done.
 QUIET_SECONDS = 2
 
@@ -80,7 +82,7 @@ class ControlPlane:
         port = free_port()
         token = secrets.token_hex()
         key = self.folder / "accounts.key"
-        subprocess.run(["openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
+        subprocess.run([self.programs / "openssl", "genrsa", "-out", key, "2048"], check=True, capture_output=True)
         (self.folder / "tokens.csv").write_text(f"{token},operator,operator,system:masters\n")
 
         self.start(
@@ -107,11 +109,11 @@ class ControlPlane:
         }
         self.kubeconfig.write_text(json.dumps(settings))
 
-    def kubectl(self, *arguments: str, cwd: Path | None = None) -> str:
+    def kubectl(self, *arguments: str) -> str:
         """Returns the output of a command that succeeds."""
         command = [str(self.programs / "kubectl"), f"--kubeconfig={self.kubeconfig}", *arguments]
         variables = {"HOME": str(self.folder)}
-        ended = subprocess.run(command, cwd=cwd, env=variables, capture_output=True, text=True, check=False, timeout=90)
+        ended = subprocess.run(command, env=variables, capture_output=True, text=True, check=False, timeout=90)
         if ended.returncode != 0:
             raise RejectionError(arguments, ended.stderr)
         return ended.stdout
@@ -138,4 +140,4 @@ class ControlPlane:
             if not new:
                 return pods
             for name in new:
-                self.kubectl("patch", "pod", name, "-n", namespace, "--subresource=status", "-p", json.dumps(READY))
+                self.kubectl("patch", "pod", name, "-n", namespace, "--subresource=status", "-p", json.dumps(RUNNING))

@@ -1,18 +1,21 @@
 #!/usr/bin/env python3
-"""Follows runbooks under load, on plain servers that have no configuration file.
+"""Follows runbooks under load, on plain servers that start as containers do.
 
-Between any two steps, each node and one Sentinel restart. Within a hand-over, the old primary does.
-No write may be lost, and the new settings must survive. sim/import/tests/changes/real_servers.rs
-writes the cases.
+In most cases, each node and one Sentinel restart between any two steps. Within a hand-over, the old
+primary does. The others replace whole pods, or begin with a node that is down or has no data.
+No write may be lost, the new settings must survive, and a replica must take over when the primary
+is killed at the end. sim/import/tests/changes/real_servers.rs writes the cases.
 """
 
 import argparse
 import json
+import re
+import shutil
 import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass
@@ -20,11 +23,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from plain_servers import HOST, PROBE_USER, PlainProcess, wait_until
+from plain_servers import HOST, PROBE_USER, PlainProcess, reserve_port, wait_until
 
 FOLLOWER = Path(__file__).resolve().parents[1] / "cli/real_servers/follow_runbook.py"
+MODULE = FOLLOWER.with_name("module.c")
 SERVICE = "mymaster"
 SLOTS = ["0 5460", "5461 10922", "10923 16383"]
+# The longest pause of writes that a runbook states, in milliseconds.
+STATED_PAUSE = 25_000
 
 
 @dataclass
@@ -43,8 +49,14 @@ class RunbookCase:
     sentinel_settings: dict[str, str]
     # True for a mounted file, whose edit takes effect at any restart. A new command needs a replacement.
     edits_apply_at_once: bool
+    # "restarts" between the steps, "none", "node-down" or "unsynced". The last two must stop the steps.
+    trouble: str
+    # True if each node shares a pod with a Sentinel, and the pod has no volume before the steps.
+    has_sidecars: bool
+    # True if the image adds a module, and the edit gives each node a writable file.
+    saves_roles: bool
     # True for a control, whose steps are known to be unsafe.
-    must_lose: bool
+    must_fail: bool
 
 
 class Container(PlainProcess):
@@ -56,6 +68,10 @@ class Container(PlainProcess):
         self.settings: dict[str, str] = {}
         # The settings that it gets when it is replaced.
         self.pending: dict[str, str] = {}
+        # The arguments that the entry point of its image appends.
+        self.image_arguments: list[str] = []
+        # The commands with which it prepares a file for its role. None if it has only arguments.
+        self.start_script: list[str] | None = None
 
     def start(self) -> None:
         """Starts it, and waits until it answers."""
@@ -64,12 +80,28 @@ class Container(PlainProcess):
             self.write_sentinel_file()
             command += ["own.conf", "--sentinel"]
         else:
-            command += ["--bind", HOST, "--port", str(self.port), *PROBE_USER]
-            for name, value in self.settings.items():
+            settings = dict(self.settings)
+            if self.start_script is None:
+                command += PROBE_USER
+            else:
+                command.append(self.prepare_role_file(settings.pop("replicaof", None)))
+            command += ["--bind", HOST, "--port", str(self.port)]
+            for name, value in settings.items():
                 command += [f"--{name}", *value.split()]
+            command += self.image_arguments
 
         self.process = subprocess.Popen(command, cwd=self.folder, stdout=subprocess.DEVNULL)
         wait_until(lambda: self.ask("PING"))
+
+    def prepare_role_file(self, primary: str | None) -> str:
+        """Creates the file if it is missing, runs the printed commands on it, and returns its name."""
+        file = self.folder / "own.conf"
+        if not file.exists():
+            role = f"replicaof {primary}\n" if primary else ""
+            file.write_text(" ".join(PROBE_USER).removeprefix("--") + f"\n{role}")
+        for command in self.start_script or []:
+            subprocess.run(["sh", "-ec", command.replace("<file>", file.name)], cwd=self.folder, check=True)
+        return file.name
 
     def write_sentinel_file(self) -> None:
         """Replaces its file. A new Sentinel has no settings, and keeps what it has saved."""
@@ -80,11 +112,14 @@ class Container(PlainProcess):
         elif not self.process:
             self.configure({}, [])
 
-    def restart(self) -> None:
+    def restart(self, *, keeps_files: bool = True) -> None:
         """Stops it with SIGTERM, and starts it again."""
         if self.process:
             self.process.terminate()
             self.process.wait()
+        if not keeps_files:
+            shutil.rmtree(self.folder)
+            self.folder.mkdir()
         self.start()
 
     def fields(self, command: str) -> dict[str, str]:
@@ -102,9 +137,14 @@ class Container(PlainProcess):
 class Deployment:
     """The processes of one case, and the platform that restarts them."""
 
-    def __init__(self, case: RunbookCase, create: Callable[[str], Container]) -> None:
+    def __init__(self, case: RunbookCase, folder: Path, server: Path, cleanup: ExitStack) -> None:
         """Starts three nodes with Sentinels, or three shards of which the first has a replica."""
+        def create(name: str) -> Container:
+            return Container(server, folder / name, cleanup)
+
         self.case = case
+        self.cleanup = cleanup
+        self.replacements: Counter[Container] = Counter()
         self.nodes = [create(f"node-{index}") for index in range(4 if case.is_cluster else 3)]
         self.sentinels = [] if case.is_cluster else [create(f"sentinel-{index}") for index in range(3)]
         self.shard = [self.nodes[0], self.nodes[3]] if case.is_cluster else list(self.nodes)
@@ -115,6 +155,11 @@ class Deployment:
 
         for node in self.nodes:
             node.settings["repl-diskless-sync-delay"] = "1"
+        if case.saves_roles:
+            module = folder / "module.so"
+            subprocess.run(["cc", "-shared", "-fPIC", "-o", module, MODULE], check=True)
+            for node in self.nodes:
+                node.image_arguments = ["--loadmodule", str(module)]
         if case.is_cluster:
             self.start_cluster()
         else:
@@ -125,6 +170,47 @@ class Deployment:
             wait_until(lambda: self.sentinels[0].ask(f"SENTINEL FAILOVER {SERVICE}"))
             wait_until(lambda: "role:slave" in self.nodes[0].ask("INFO replication"))
             wait_until(self.is_healthy)
+
+    def cause_trouble(self) -> None:
+        """Leaves the last node of the first shard down, or empty and waiting for its first sync."""
+        if self.case.trouble == "node-down":
+            self.shard[-1].kill()
+        elif self.case.trouble == "unsynced":
+            self.primary().ask("CONFIG SET repl-diskless-sync-delay 600")
+            self.shard[-1].kill()
+            (self.shard[-1].folder / "dump.rdb").unlink(missing_ok=True)
+            self.shard[-1].start()
+
+    def repair(self) -> None:
+        """Ends that trouble."""
+        if self.case.trouble in {"node-down", "unsynced"}:
+            self.primary().ask("CONFIG SET repl-diskless-sync-delay 1")
+            self.shard[-1].restart()
+
+    def primary(self) -> Container:
+        """Returns the first running node of the shard that has this role."""
+        running = [node for node in self.shard if node.process and node.process.poll() is None]
+        for node in running:
+            if "role:master" in node.ask("INFO replication"):
+                return node
+        raise ConnectionError
+
+    def fails_over(self) -> bool:
+        """Kills the primary with its pod, and returns whether a replica takes over with the data."""
+        wait_until(self.is_healthy)
+        # The Sentinels must reconnect to a replica before they can promote it.
+        time.sleep(2)
+        old = self.primary()
+        length = old.ask("LLEN {bar}log")
+        old.kill()
+        if self.case.has_sidecars:
+            self.sentinels[self.nodes.index(old)].kill()
+
+        try:
+            wait_until(lambda: self.primary().ask("LLEN {bar}log") == length)
+        except TimeoutError:
+            return False
+        return True
 
     def start_with_sentinels(self) -> None:
         """Gives the first node the worst priority, so that only the steps fail back to it."""
@@ -178,9 +264,12 @@ class Deployment:
         )
 
     def edit(self, step: int) -> None:
-        """Changes the configuration, if `step` is the last one that does so."""
-        if any(later["on"] == "configuration" for later in self.case.steps[step:]):
-            return
+        """Changes the configuration, if `step` is the last one that does so before any restart."""
+        for later in self.case.steps[step:]:
+            if any(action["action"] == "restart" for action in later["actions"]):
+                break
+            if later["on"] == "configuration":
+                return
 
         for node in self.nodes:
             node.pending = self.case.node_settings
@@ -195,15 +284,31 @@ class Deployment:
             if not self.case.is_cluster:
                 new.settings["replicaof"] = self.primary_address
 
+    def replace(self, process: Container) -> None:
+        """Starts it with its new settings. A sidecar returns with a new address and a new ID."""
+        self.replacements[process] += 1
+        process.settings |= process.pending
+        if self.case.saves_roles:
+            process.start_script = re.findall(r"`(sed [^`]+)`", json.dumps(self.case.steps))
+        if not self.case.has_sidecars:
+            process.restart()
+            return
+
+        sidecar = self.sentinels[self.nodes.index(process)]
+        sidecar.kill()
+        process.restart(keeps_files=False)
+        sidecar.port = reserve_port(self.cleanup)
+        sidecar.settings |= sidecar.pending
+        sidecar.start()
+
     def handle(self, event: dict[str, Any]) -> None:
         """Acts on an event of the follower. A gap that it passes again has no further restarts."""
         named = [own for own in self.nodes + self.sentinels if own.port == event.get("port")]
         if event["event"] == "edit":
             self.edit(event["step"])
         elif event["event"] == "replace":
-            named[0].settings |= named[0].pending
-            named[0].restart()
-        elif event["step"] not in self.gaps:
+            self.replace(named[0])
+        elif self.case.trouble == "restarts" and event["step"] not in self.gaps:
             self.gaps.add(event["step"])
             if not named:
                 wait_until(self.is_healthy)
@@ -222,7 +327,7 @@ class Deployment:
         )
 
 
-def follow(case: RunbookCase, deployment: Deployment, folder: Path, cleanup: ExitStack) -> dict[str, int]:
+def follow(case: RunbookCase, deployment: Deployment, folder: Path, cleanup: ExitStack) -> dict[str, Any]:
     """Returns the writer's own counts after the steps."""
     steps = folder / "steps.json"
     steps.write_text(json.dumps(case.steps))
@@ -240,29 +345,60 @@ def follow(case: RunbookCase, deployment: Deployment, folder: Path, cleanup: Exi
     for line in follower.stdout or []:
         message: dict[str, Any] = json.loads(line)
         if "event" not in message:
+            follower.kill()
             return message
         deployment.handle(message)
-        print(file=follower.stdin, flush=True)
+        print([own.port for own in deployment.sentinels], file=follower.stdin, flush=True)
     raise ChildProcessError(sorted(deployment.gaps))
+
+
+def problems_of(case: RunbookCase, deployment: Deployment, harm: dict[str, Any]) -> list[str]:
+    """Returns the promises that the steps have broken."""
+    must_stop = case.trouble in {"node-down", "unsynced"}
+    restarts = max(deployment.replacements.values(), default=0)
+    is_undisturbed = case.trouble == "none"
+
+    holds = {"no write is lost": harm["loss"] == 0 and harm["written"] > 0}
+    if must_stop:
+        holds["the steps stop"] = harm["stopped_at"] is not None
+        holds["no process restarts"] = restarts == 0
+        holds["the primary stays"] = deployment.primary() is deployment.nodes[0]
+        deployment.repair()
+    else:
+        holds["the steps end"] = harm["stopped_at"] is None
+        holds["the settings last"] = deployment.has_settings()
+    if is_undisturbed:
+        holds["each process restarts at most once"] = restarts <= 1
+        holds["the pause is as stated"] = harm["outage"] <= STATED_PAUSE
+
+    if case.saves_roles:
+        # A failover rewrites the files, and each node must still start.
+        holds["a replica takes over"] = deployment.fails_over()
+        deployment.primary().restart()
+    elif harm["loss"] == 0:
+        holds["a replica takes over"] = deployment.fails_over()
+    return [promise for promise, is_kept in holds.items() if not is_kept]
 
 
 def passes(server: Path, case: RunbookCase) -> bool:
     """Runs a case, and prints its result."""
+    harm: dict[str, Any] = {}
     with ExitStack() as cleanup:
         folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
+        deployment = None
         try:
-            deployment = Deployment(case, lambda name: Container(server, folder / name, cleanup))
+            deployment = Deployment(case, folder, server, cleanup)
+            deployment.cause_trouble()
             harm = follow(case, deployment, folder, cleanup)
-            has_settings = deployment.has_settings()
+            problems = problems_of(case, deployment, harm)
         except (OSError, RuntimeError) as error:
-            print(f"FAILED {case.name}: {error!r}", flush=True)
-            return False
+            problems = [repr(error)]
 
-    has_expected_loss = bool(harm["loss"]) if case.must_lose else harm["loss"] == 0
-    is_right = has_expected_loss and has_settings and harm["written"] > 0
+    # A control counts only if its steps were followed.
+    is_right = bool(problems and harm) if case.must_fail else not problems
+    gaps = len(deployment.gaps) if deployment else 0
     print(
-        f"{'passed' if is_right else 'FAILED'} {case.name}: lost {harm['loss']} of {harm['written']} writes, "
-        f"with restarts in {len(deployment.gaps)} gaps; settings kept: {has_settings}",
+        f"{'passed' if is_right else 'FAILED'} {case.name}: {harm}, restarts in {gaps} gaps, broken: {problems}",
         flush=True,
     )
     return is_right
@@ -273,10 +409,12 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("cases", type=Path)
     parser.add_argument("server", type=Path)
-    parser.add_argument("--jobs", type=int, default=4, help="cases at a time, which mostly wait")
+    parser.add_argument("--jobs", type=int, default=8, help="cases at a time, which mostly wait")
+    parser.add_argument("--only", default="", help="a regular expression for the names of the cases")
     arguments = parser.parse_args()
 
     cases = [RunbookCase(**fields) for fields in json.loads(arguments.cases.read_text())]
+    cases = [case for case in cases if re.search(arguments.only, case.name)]
     with ThreadPoolExecutor(arguments.jobs) as pool:
         results = list(pool.map(partial(passes, arguments.server.absolute()), cases))
     return 0 if all(results) else 1

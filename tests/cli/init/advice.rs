@@ -54,7 +54,7 @@ fn a_coordinated_failover_names_the_sentinels_permissions() {
     let runbook = &found["remedy"]["changes"][0]["runbook"];
 
     assert_eq!(
-        runbook["steps"][0]["actions"][0]["command"],
+        runbook["steps"][1]["actions"][0]["command"],
         "SENTINEL FAILOVER shop COORDINATED"
     );
     assert!(

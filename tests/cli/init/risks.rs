@@ -249,13 +249,62 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "cost:",
             "all-pods-restart",
             "CONFIG SET min-replicas-to-write 1",
-            "```diff --- aof",
+            "patch --forward aof",
             "+min-replicas-to-write 1",
         ],
     );
 
     drill(&lab, "prod aof --drill primary-crash --seeds 1");
     assert!(!lab.read("rebound-drill/changes.md").contains("CONFIG"));
+}
+
+#[test]
+#[ignore = "large: checks three remedies in every drill of a cluster"]
+fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
+    let lab = lab();
+    let drills = "--drill partition,primary-crash,lost-majority --seeds 1";
+    let (_, text) = drill(&lab, &format!("cluster {drills}"));
+
+    assert_in_order(
+        &text,
+        &[
+            "Trade-off: `cluster-replica-validity-factor 0` (change 2)",
+            "cut off loses",
+            "Fix: `cluster-node-timeout 5000` (change 1)",
+        ],
+    );
+    assert_in_order(
+        &lab.read("rebound-drill/changes.md"),
+        &[
+            "after change 1:",
+            "| partition |",
+            "| change 1 |",
+            "helps:** primary-crash, partition",
+            "validity-factor 0` (optional)",
+            "cluster_state:ok",
+        ],
+    );
+}
+
+#[test]
+#[ignore = "large: waits for a table before it interrupts the search"]
+fn an_interrupted_search_keeps_the_earlier_changes_and_says_so() {
+    let lab = lab();
+    let earlier = "## rebound drill: changes\n\nThe earlier steps.\n";
+    lab.shell("mkdir rebound-drill");
+    lab.write("rebound-drill/changes.md", earlier);
+
+    // A shell starts a background job with SIGINT ignored, and SIGTERM has the same effect.
+    lab.shell(
+        "rebound drill prod --drill quick-restart,partition --seeds 1 --jobs 1 \
+         --summary r.md --junit r.xml --html r.html > r.txt & \
+         until grep -q '^1\\. ' r.txt || ! kill -0 $!; do sleep 0.01; done; kill $!; wait",
+    );
+
+    assert_eq!(lab.read("rebound-drill/changes.md"), earlier);
+    for file in ["r.txt", "r.md", "r.xml", "r.html"] {
+        assert_in_order(&lab.read(file), &["search for fixes was interrupted"]);
+    }
 }
 
 #[test]

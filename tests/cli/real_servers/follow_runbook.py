@@ -2,7 +2,8 @@
 
 Usage: follow_runbook.py STEPS.json [proxy] [supervised]. The servers are those of the REBOUND_*
 variables, and the first one is the configured primary. With `supervised`, it prints each restart,
-each edit and each gap between two steps as an event, and waits for a line in reply.
+each edit and each gap between two steps as an event, and waits for the ports of the Sentinels in
+reply. It then also reports the step at which the runbook's rule makes it stop.
 """
 
 import itertools
@@ -149,7 +150,8 @@ class Writer(threading.Thread):
 
 def current_primary():
     """Returns the node that serves the key."""
-    if primary := named_primary(SENTINELS):
+    # The first Sentinel can share a pod with the configured primary, and then restarts with it.
+    if primary := named_primary(SENTINELS[::-1]):
         return primary
     for node in NODES:
         with suppress(OSError, RefusalError):
@@ -162,7 +164,12 @@ def current_primary():
 def notify(event, **details):
     """Lets the supervisor act."""
     print(json.dumps({"event": event, **details}), flush=True)
-    sys.stdin.readline()
+    SENTINELS[:] = [(NODES[0][0], port) for port in json.loads(sys.stdin.readline())]
+
+
+def words_of(reply):
+    """Returns the strings of a nested reply, with a space around each."""
+    return "".join(map(words_of, reply)).replace("  ", " ") if isinstance(reply, list) else f" {reply} "
 
 
 class Operator:
@@ -174,6 +181,7 @@ class Operator:
         self.run_id = None
         self.is_paused = False
         self.is_failing_over = False
+        self.stopped_at = None
         self.usual_priority = ask(NODES[0], "CONFIG GET replica-priority")[1]
 
     def fill_in(self, text):
@@ -223,7 +231,7 @@ class Operator:
         """Returns whether the reply to an action's command has all its texts."""
         reply = ask(process, action["command"])
         if isinstance(reply, list):
-            return all(f" {text} " in f" {' '.join(reply)} " for text in action["shows"])
+            return all(f" {text} " in words_of(reply) for text in action["shows"])
         return all(self.fill_in(text) in reply for text in action["shows"])
 
     def run(self, process, command):
@@ -277,11 +285,11 @@ class Operator:
 
     def take_step(self, number, step):
         """Returns the number of the next step."""
-        # A runbook that begins with a hand-over calls the present primary the old one.
-        target = "primary" if number == 1 and step["on"] == "old-primary" else step["on"]
+        target = step["on"]
         for process, action in itertools.product(self.processes(target), step["actions"]):
-            if action["action"] == "skip-if-primary":
-                if process == current_primary():
+            if action["action"].startswith("skip-if-"):
+                role = "primary" if process == current_primary() else "replica"
+                if action["action"] == f"skip-if-{role}":
                     return action["to_step"]
             elif action["action"] != "manual":
                 self.perform(action, process)
@@ -312,6 +320,12 @@ class Operator:
                 attempts -= 1
                 number = 1
                 self.is_paused = False
+            except OSError:
+                # A process is down, or a wait does not end.
+                if not IS_SUPERVISED:
+                    raise
+                self.stopped_at = number
+                return
             else:
                 if IS_SUPERVISED:
                     self.offer_gap(number)
@@ -327,8 +341,9 @@ def main():
     writer.start()
 
     time.sleep(WARM_UP_SECONDS)
-    Operator().follow(json.loads(Path(sys.argv[1]).read_text()))
-    print(json.dumps(writer.harm()), flush=True)
+    operator = Operator()
+    operator.follow(json.loads(Path(sys.argv[1]).read_text()))
+    print(json.dumps(writer.harm() | {"stopped_at": operator.stopped_at}), flush=True)
 
     time.sleep(max(0, end - time.monotonic()))
     print(json.dumps(writer.harm()), flush=True)

@@ -144,7 +144,7 @@ fn without_drill(scenario: &Value, steps: &[RunbookStep]) -> Value {
 
     let mut actions = steps.iter().flat_map(|step| &step.actions);
     let is_long = actions.any(|action| matches!(action, RunbookAction::Sleep { .. }));
-    let end = if is_long { "140s" } else { "35s" };
+    let end = if is_long { "220s" } else { "60s" };
 
     let mut scenario = scenario.clone();
     scenario["timeline"] = processes.into_iter().map(supervise).collect();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::advice::rule::{ChangeEffect, HarmKind};
-use rebound_batch::advice::server::Runbook;
+use rebound_batch::advice::server::{Runbook, ServerChange};
 use rebound_import::changes::CombinedChanges;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::FailoverKind;
@@ -18,10 +18,13 @@ use super::{ChangeInstructions, DrillAdvice, RecommendedChange, distinct_changes
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 
+const NOT_NOW: &str = "Do not run these steps now. They replace your own procedure, for use once the \
+    other changes are finished.";
+
 /// The changes of a report, combined so that each process restarts at most once.
 #[derive(Clone, Serialize, JsonSchema)]
 pub struct ChangeProcedure {
-    /// The changes in order. Unlike those of `advice`, their steps end with the edit.
+    /// The changes in order. Unlike those of `advice`, the steps of an edit end before any restart.
     pub changes: Vec<RecommendedChange>,
     /// The restarts that deploy all edits, and the last check. Null if no server changes.
     pub rollout: Option<Runbook>,
@@ -48,11 +51,17 @@ impl ChangeProcedure {
         let mut restarted_for = Vec::new();
 
         for (index, recommended) in changes.iter_mut().enumerate() {
-            if let DrillChange::Server(change) = runs.earlier[index]
-                && let Some(plan) = running_plan(runs, recommended.drill, index)
-            {
-                let (runbook, needs_restarts) = combined.add(change, &plan);
-                recommended.instructions = ChangeInstructions::Runbook(runbook);
+            let (DrillChange::Server(change), ChangeInstructions::Runbook(own)) =
+                (&runs.earlier[index], &mut recommended.instructions)
+            else {
+                continue;
+            };
+
+            if matches!(change, ServerChange::Procedure(_)) {
+                own.preconditions.insert(0, NOT_NOW.to_owned());
+            } else if let Some(plan) = running_plan(runs, recommended.drill, index) {
+                let (runbook, needs_restarts) = combined.add(*change, &plan);
+                *own = runbook;
                 if needs_restarts {
                     restarted_for.push((recommended.number, recommended.is_optional));
                 }

@@ -51,8 +51,8 @@ pub fn obstacle(draft: &EditedInputs, change: ServerChange) -> Option<String> {
         return Some(
             "Compose runs all services on one host, so no edit of this file spreads them. Rebound \
              has no tested steps for the move to several hosts. Plan it with \
-             https://valkey.io/topics/sentinel/ or https://valkey.io/topics/cluster-tutorial/, after \
-             the other changes."
+             https://valkey.io/topics/sentinel/ or https://valkey.io/topics/cluster-tutorial/. The \
+             later steps are for the present file."
                 .to_owned(),
         );
     }

@@ -2,9 +2,9 @@
 
 mod diffs;
 mod real_servers;
+mod rollouts;
 
-use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 use rebound_batch::advice::server::{Runbook, ServerChange};
 use rebound_import::deployment::ImportedDeployment;
@@ -19,6 +19,10 @@ const REPOSITORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 fn input(name: &str) -> String {
     std::fs::read_to_string(format!("{REPOSITORY}/tests/cli/init/inputs/{name}")).unwrap()
+}
+
+fn deployment(name: &str) -> String {
+    std::fs::read_to_string(format!("{REPOSITORY}/tests/system/deployments/{name}")).unwrap()
 }
 
 /// A folder with one input, and any files that it mounts.
@@ -62,29 +66,27 @@ impl OwnerProject {
         runbooks
     }
 
-    /// Applies the diffs of `all` changes with `patch`, and returns the new drill.
+    /// Returns the steps of each change up to its edit, and then their shared rollout.
+    fn combined(&self, all: &[ServerChange]) -> Vec<Runbook> {
+        let (deployment, plan) = self.import();
+        let mut combined = changes::CombinedChanges::new(&deployment);
+        let mut runbooks: Vec<_> = all.iter().map(|own| combined.add(*own, &plan).0).collect();
+        runbooks.extend(combined.rollout(&plan, None));
+        runbooks
+    }
+
+    /// Runs the printed command of each change from another folder, and returns the new drill.
     fn patched(&self, all: &[ServerChange]) -> Plan {
         for runbook in self.runbooks(all) {
-            let diff = runbook
-                .diff
+            let command = runbook
+                .diff_command
                 .as_ref()
                 .unwrap_or_else(|| panic!("{runbook:?}"));
-            let diff = diff.replace(&format!("{}/", self.0.path().display()), "");
-            println!("{diff}");
+            let ended = Command::new("sh").args(["-ec", command]).output().unwrap();
 
-            let mut patch = Command::new("patch")
-                .args(["-p0", "--fuzz=0", "--force", "--silent"])
-                .current_dir(self.0.path())
-                .stdin(Stdio::piped())
-                .spawn()
-                .unwrap();
-            patch
-                .stdin
-                .take()
-                .unwrap()
-                .write_all(diff.as_bytes())
-                .unwrap();
-            assert!(patch.wait().unwrap().success());
+            let output = String::from_utf8_lossy(&ended.stdout);
+            assert!(ended.status.success(), "{command}{output}");
+            assert!(!output.contains("Hunk"), "{command}{output}");
         }
         self.import().1
     }

@@ -1,5 +1,5 @@
 //! Writes the runbook of each change for servers without a file, which `tests/system/runbooks.py`
-//! then follows on plain servers.
+//! then follows on plain servers. `tests/system/platform_steps.py` gets the edits of manifests.
 
 use std::collections::BTreeMap;
 use std::process::Command;
@@ -11,7 +11,7 @@ use rebound_batch::advice::server::{
 use serde::Serialize;
 use strum::{IntoEnumIterator, VariantArray};
 
-use crate::{OwnerProject, REPOSITORY, input};
+use crate::{OwnerProject, REPOSITORY, deployment, input};
 
 /// The script documents these fields.
 #[derive(Clone, Default, Serialize)]
@@ -25,7 +25,58 @@ struct PlainRunbookCase {
     node_settings: BTreeMap<&'static str, String>,
     sentinel_settings: BTreeMap<&'static str, String>,
     edits_apply_at_once: bool,
-    must_lose: bool,
+    trouble: CaseTrouble,
+    has_sidecars: bool,
+    saves_roles: bool,
+    must_fail: bool,
+}
+
+#[derive(Copy, Clone, Debug, Default, Serialize)]
+#[serde(rename_all = "kebab-case")]
+enum CaseTrouble {
+    #[default]
+    Restarts,
+    None,
+    NodeDown,
+    Unsynced,
+}
+
+impl PlainRunbookCase {
+    fn expect_settings_of(&mut self, change: ServerChange) {
+        match change {
+            Setting(setting) if setting.is_for_sentinels() => {
+                self.sentinel_settings.extend(setting.values())
+            }
+            Setting(setting) => self.node_settings.extend(setting.values()),
+            Topology(TopologyChange::PersistentVolume) => self
+                .node_settings
+                .extend(SettingChange::AppendOnly.values()),
+            Topology(_) | Procedure(_) => {}
+        }
+    }
+
+    fn with(&self, trouble: CaseTrouble) -> PlainRunbookCase {
+        PlainRunbookCase {
+            name: format!("{}, {trouble:?}", self.name),
+            trouble,
+            has_failed_over: false,
+            ..self.clone()
+        }
+    }
+
+    /// Returns a control that lacks each action with `text`.
+    fn without(&self, text: &str) -> PlainRunbookCase {
+        let mut control = PlainRunbookCase {
+            name: format!("{}, without {text}", self.name),
+            must_fail: true,
+            ..self.clone()
+        };
+        for step in &mut control.steps {
+            step.actions
+                .retain(|action| !action.to_string().contains(text));
+        }
+        control
+    }
 }
 
 /// Returns each change that a drill can recommend.
@@ -63,6 +114,8 @@ fn case_of(change: ServerChange) -> PlainRunbookCase {
         input("redis-image.yaml")
     } else if change == Topology(FirstSentinels) {
         compose[..compose.find("  s1:").unwrap()].to_owned()
+    } else if matches!(change, Topology(SeparateHosts | PersistentVolume)) {
+        deployment("sidecars.yaml")
     } else if change == Topology(SentinelMajority) {
         compose.replace("  s3:", "# s3:")
     } else {
@@ -82,16 +135,79 @@ fn case_of(change: ServerChange) -> PlainRunbookCase {
         steps,
         ..PlainRunbookCase::default()
     };
+    case.expect_settings_of(change);
+    case
+}
 
-    match change {
-        Setting(setting) if setting.is_for_sentinels() => {
-            case.sentinel_settings.extend(setting.values())
+/// Returns the steps of `changes` and their shared rollout, as one list.
+fn combined_case(file: &str, changes: &[ServerChange]) -> PlainRunbookCase {
+    let mut case = PlainRunbookCase {
+        name: format!("{file} with {} changes", changes.len()),
+        sentinels: 3,
+        trouble: CaseTrouble::None,
+        has_sidecars: file == "sidecars.yaml",
+        saves_roles: changes.contains(&Topology(TopologyChange::SavedRoles)),
+        ..PlainRunbookCase::default()
+    };
+    for &change in changes {
+        case.expect_settings_of(change);
+    }
+
+    for runbook in OwnerProject::new(&deployment(file)).combined(changes) {
+        let offset = case.steps.len();
+        for mut step in runbook.steps {
+            for action in &mut step.actions {
+                if let RunbookAction::SkipIfPrimary { to_step }
+                | RunbookAction::SkipIfReplica { to_step } = action
+                {
+                    *to_step += offset;
+                }
+            }
+            case.steps.push(step);
         }
-        Setting(setting) => case.node_settings.extend(setting.values()),
-        Topology(PersistentVolume) => case.node_settings.extend(AppendOnly.values()),
-        Topology(_) | Procedure(_) => {}
     }
     case
+}
+
+/// Returns several changes with one rollout, in the states in which an operator may meet them.
+fn combined_cases() -> Vec<PlainRunbookCase> {
+    let timeout = Setting(SettingChange::FailoverTimeout);
+    let guard = Setting(SettingChange::RequireReplicas {
+        count: 1,
+        lag_seconds: 3,
+    });
+    let volumes = Topology(TopologyChange::PersistentVolume);
+    let pods = combined_case("sidecars.yaml", &[volumes, timeout, guard]);
+    let roles = Topology(TopologyChange::SavedRoles);
+    let modules = combined_case("redis-8.yaml", &[roles, timeout, guard]);
+
+    let mut cases = vec![
+        pods.without("SENTINEL RESET"),
+        modules.without("loadmodule"),
+    ];
+    for case in [pods, modules] {
+        cases.push(case.with(CaseTrouble::NodeDown));
+        cases.push(case.with(CaseTrouble::Unsynced));
+        cases.push(PlainRunbookCase {
+            name: format!("{}, after a failover", case.name),
+            has_failed_over: true,
+            ..case.clone()
+        });
+        cases.push(case);
+    }
+    cases
+}
+
+/// Returns each planned failover with a replica that cannot take over.
+fn troubled_hand_overs() -> Vec<PlainRunbookCase> {
+    let mut cases = Vec::new();
+    for change in all_changes() {
+        if matches!(change, Procedure(_)) {
+            let case = case_of(change);
+            cases.extend([CaseTrouble::NodeDown, CaseTrouble::Unsynced].map(|own| case.with(own)));
+        }
+    }
+    cases
 }
 
 /// Returns the steps for an AOF with a mounted file, and a control that trusts the first step to last.
@@ -105,7 +221,7 @@ fn further_aof_cases() -> [PlainRunbookCase; 2] {
 
     let mut control = PlainRunbookCase {
         name: "AppendOnly without its check".to_owned(),
-        must_lose: true,
+        must_fail: true,
         ..mounted.clone()
     };
     control.steps.truncate(2);
@@ -117,9 +233,11 @@ fn further_aof_cases() -> [PlainRunbookCase; 2] {
 
 #[test]
 #[ignore = "slow: waits for plain servers of REBOUND_SERVERS in real time"]
-fn each_runbook_survives_a_restart_between_any_two_steps() {
+fn each_runbook_loses_nothing_and_leaves_a_deployment_that_fails_over() {
     let mut cases: Vec<_> = all_changes().into_iter().map(case_of).collect();
     cases.extend(further_aof_cases());
+    cases.extend(combined_cases());
+    cases.extend(troubled_hand_overs());
     let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/plain-runbooks.json");
     std::fs::write(file, serde_json::to_string(&cases).unwrap()).unwrap();
 
@@ -137,4 +255,74 @@ fn each_runbook_survives_a_restart_between_any_two_steps() {
             .unwrap()
             .success()
     );
+}
+
+/// The script documents these fields.
+#[derive(Serialize)]
+struct PlatformStepsCase {
+    file: &'static str,
+    options: String,
+    covers: Vec<&'static str>,
+    control: Option<(&'static str, &'static str)>,
+    text: String,
+}
+
+/// Returns the steps in the layout of `changes.md`.
+fn platform_case(
+    file: &'static str,
+    changes: &[ServerChange],
+    covers: &[&'static str],
+) -> PlatformStepsCase {
+    let project = OwnerProject::new(&deployment(file));
+    let mut text = String::new();
+    for runbook in project.combined(changes) {
+        text += &format!("\n### Change\n{}\n", runbook.preconditions.join("\n"));
+        for (number, step) in (1..).zip(&runbook.steps) {
+            text += &format!("{number}. {}:\n", step.on);
+            for action in &step.actions {
+                text += &format!("    - {action}\n");
+            }
+        }
+        if let Some(command) = &runbook.diff_command {
+            text += &format!("\n```sh\n{command}```\n");
+        }
+    }
+
+    let path = project.0.path().join("the input");
+    PlatformStepsCase {
+        file,
+        options: format!("{changes:?}"),
+        covers: covers.to_vec(),
+        control: None,
+        text: text.replace(&path.display().to_string(), "<manifest>"),
+    }
+}
+
+#[test]
+#[ignore = "slow: starts the Kubernetes control plane of REBOUND_PLATFORMS"]
+fn each_edit_is_accepted_by_its_platform() {
+    use TopologyChange::{PersistentVolume, ReadinessProbe, SecondReplica, SeparateHosts};
+
+    let volumes = [Topology(PersistentVolume), Topology(SeparateHosts)];
+    let timeout = Setting(SettingChange::FailoverTimeout);
+    let cases = [
+        PlatformStepsCase {
+            control: Some(("by ascending ordinal", "in any order")),
+            ..platform_case("sidecars.yaml", &volumes, &["--cascade=orphan"])
+        },
+        platform_case(
+            "separate-sentinels.yaml",
+            &[timeout, Topology(ReadinessProbe), Topology(SecondReplica)],
+            &["readinessProbe", "spec.replicas"],
+        ),
+        platform_case("tmpfs.yaml", &volumes, &["a-volume:/data", "one host"]),
+    ];
+    let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/platform-steps.json");
+    std::fs::write(file, serde_json::to_string(&cases).unwrap()).unwrap();
+
+    let programs = std::env::var("REBOUND_PLATFORMS").expect("REBOUND_PLATFORMS names a folder");
+    let script = format!("{REPOSITORY}/tests/system/platform_steps.py");
+    let mut python = Command::new(format!("{programs}/python"));
+    python.args(["-B", &script, &programs, "--cases", file]);
+    assert!(python.status().unwrap().success());
 }

@@ -1,0 +1,82 @@
+//! Several changes share one rollout, which suits the owner's platform and images.
+
+use itertools::Itertools;
+use rebound_batch::advice::server::ServerChange::{self, Setting, Topology};
+use rebound_batch::advice::server::{Runbook, SettingChange, TopologyChange};
+
+use crate::{OwnerProject, deployment};
+
+const AOF: ServerChange = Setting(SettingChange::AppendOnly);
+const TIMEOUT: ServerChange = Setting(SettingChange::FailoverTimeout);
+const ROLES: ServerChange = Topology(TopologyChange::SavedRoles);
+const RESYNC: ServerChange = Setting(SettingChange::ImmediateResync);
+
+fn text_of(runbooks: &[Runbook]) -> String {
+    let mut steps = runbooks.iter().flat_map(|runbook| &runbook.steps);
+    steps.join("\n")
+}
+
+fn with_file(image: &str) -> OwnerProject {
+    let text = format!(
+        "services:\n  db:\n    image: {image}\n    command: /data/v.conf\n    volumes: [\"./:/data\"]\n"
+    );
+    OwnerProject::new(&text).with_file("v.conf", "hz 10\n")
+}
+
+#[test]
+fn pods_restart_once_for_all_changes_and_their_sentinels_are_then_reset() {
+    let project = OwnerProject::new(&deployment("sidecars.yaml"));
+    let text = text_of(&project.combined(&[AOF, TIMEOUT, RESYNC]));
+
+    let restarts = text.lines().filter(|step| step.contains("Stop it"));
+    let targets = restarts.filter_map(|step| step.split(':').next());
+    assert_eq!(
+        targets.collect_vec(),
+        ["On the configured primary", "On each replica in turn"]
+    );
+    assert!(text.rfind("Stop it") < text.find("SENTINEL RESET"));
+    assert!(text.lines().last().unwrap().contains("CKQUORUM"));
+}
+
+#[test]
+fn a_file_gets_no_diff_after_an_edit_by_hand() {
+    let project = OwnerProject::new(&deployment("redis-8.yaml"));
+    let has_diffs = |changes| {
+        let runbooks = project.runbooks(changes);
+        runbooks.iter().map(|own| own.diff.is_some()).collect_vec()
+    };
+
+    assert_eq!(has_diffs(&[RESYNC, ROLES]), [true, false]);
+    assert_eq!(has_diffs(&[ROLES, RESYNC]), [false, false]);
+}
+
+#[test]
+fn no_step_saves_the_modules_of_an_image() {
+    for (image, rewrites) in [
+        ("redis:7.4", true),
+        ("valkey/valkey:9.1", true),
+        ("redis:8.8", false),
+        ("redis:alpine", false),
+        ("valkey/valkey-bundle:9.1", false),
+    ] {
+        let text = text_of(&with_file(image).runbooks(&[AOF]));
+        assert_eq!(text.contains("CONFIG REWRITE"), rewrites, "{image}");
+    }
+}
+
+#[test]
+fn bitnami_gets_only_variables_that_its_image_reads() {
+    let steps = |image: &str, change| {
+        let text = format!(
+            "services:\n  db:\n    image: bitnami/{image}\n    environment:\n      \
+             ALLOW_EMPTY_PASSWORD: \"yes\"\n"
+        );
+        format!("{:?}", OwnerProject::new(&text).runbooks(&[change]))
+    };
+    let reboot = Setting(SettingChange::RebootDownAfter);
+
+    assert!(steps("valkey-sentinel:8.1", reboot).contains("VALKEY_SENTINEL_PRIMARY_REBOOT_"));
+    assert!(steps("redis-sentinel:7.2", reboot).contains("REDIS_SENTINEL_MASTER_REBOOT_"));
+    assert!(steps("redis:7.2", RESYNC).contains("REDIS_EXTRA_FLAGS"));
+    assert!(steps("redis-cluster:7.2", RESYNC).contains("overrides.conf"));
+}
