@@ -43,6 +43,7 @@ pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) 
         return steps;
     }
 
+    steps.changes_addresses = true;
     for &workload in &workloads {
         match &*workload.pod.kind {
             STATEFUL_SET => hold_stateful_set(workload, &mut steps),

@@ -88,8 +88,10 @@ impl RestartOrder<'_> {
             // Without its directory, a node returns outside the cluster.
             keeps_data
         } else {
-            // A failover is the greater risk if a restart would undo it.
-            let can_stay = keeps_data && has_fixed_order && !self.pending.moves_hosts;
+            // A failover is the greater risk if a restart would undo it. The Sentinels would not
+            // find a primary that returns at another address, and would promote a second one.
+            let moves = self.pending.moves_hosts || self.site.platform.changes_addresses;
+            let can_stay = keeps_data && has_fixed_order && !moves;
             self.plan.sentinel.is_some() && !can_stay
         };
 
@@ -304,6 +306,10 @@ impl RestartOrder<'_> {
                 "You know the `down-after-milliseconds` that the Sentinels should keep, as \
                  `<usual-down-after>`. Set it again if you stop early.",
             );
+            runbook.require(
+                "The primary keeps its IP address through a restart. Otherwise do not begin: the \
+                 Sentinels may lose it, and promote a second primary.",
+            );
             runbook.add(EachSentinel, [set_down_after(&RESTART_MILLIS.to_string())]);
         }
 
@@ -330,7 +336,9 @@ impl RestartOrder<'_> {
         if has_sentinels {
             // Each Sentinel must have had a reply from the new process, which it pings every second.
             let pinged = RunbookAction::Sleep { seconds: 2 };
-            runbook.add(EachSentinel, [pinged, set_down_after("<usual-down-after>")]);
+            let is_found = await_reply(&format!("SENTINEL MASTER {service}"), &["flags master"]);
+            let restore = set_down_after("<usual-down-after>");
+            runbook.add(EachSentinel, [is_found, pinged, restore]);
         }
     }
 }

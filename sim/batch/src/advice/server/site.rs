@@ -37,6 +37,8 @@ pub struct PlatformSteps {
     pub restoration: Vec<String>,
     /// The node that must be replaced before any other, whatever its role.
     pub first_node: Option<String>,
+    /// Whether a replaced node has a new IP address, as a pod does.
+    pub changes_addresses: bool,
 }
 
 /// The place of one change in a deployment.
