@@ -294,11 +294,10 @@ fn an_interrupted_search_keeps_the_earlier_changes_and_says_so() {
     lab.shell("mkdir rebound-drill");
     lab.write("rebound-drill/changes.md", earlier);
 
-    // A shell starts a background job with SIGINT ignored, and SIGTERM has the same effect.
     lab.shell(
         "rebound drill prod --drill quick-restart,partition --seeds 1 --jobs 1 \
          --summary r.md --junit r.xml --html r.html > r.txt & \
-         until grep -q '^1\\. ' r.txt || ! kill -0 $!; do sleep 0.01; done; kill $!; wait",
+         until grep -q '^1\\. ' r.txt || ! kill -0 $!; do sleep 0.01; done; kill -INT $!; wait",
     );
 
     assert_eq!(lab.read("rebound-drill/changes.md"), earlier);

@@ -3,6 +3,9 @@
 use itertools::Itertools;
 use rebound_batch::advice::server::ServerChange::{self, Setting, Topology};
 use rebound_batch::advice::server::{Runbook, SettingChange, TopologyChange};
+use rebound_import::files::InitInputs;
+use rebound_import::notes::ImportNotes;
+use rebound_import::source::InputText;
 
 use crate::{OwnerProject, deployment};
 
@@ -51,7 +54,7 @@ fn a_file_gets_no_diff_after_an_edit_by_hand() {
 }
 
 #[test]
-fn no_step_saves_the_modules_of_an_image() {
+fn the_modules_of_an_image_get_a_warning_and_no_rewrite() {
     for (image, rewrites) in [
         ("redis:7.4", true),
         ("valkey/valkey:9.1", true),
@@ -59,8 +62,15 @@ fn no_step_saves_the_modules_of_an_image() {
         ("redis:alpine", false),
         ("valkey/valkey-bundle:9.1", false),
     ] {
-        let text = text_of(&with_file(image).runbooks(&[AOF]));
+        let project = with_file(image);
+        let text = text_of(&project.runbooks(&[AOF]));
         assert_eq!(text.contains("CONFIG REWRITE"), rewrites, "{image}");
+
+        let mut notes = ImportNotes::default();
+        let input = InputText::read(&project.0.path().join("the input")).unwrap();
+        InitInputs::parse(vec![input], &mut notes);
+        let warns = notes.warnings.join(" ").contains("--loadmodule");
+        assert_eq!(warns, !rewrites, "{image}");
     }
 }
 
