@@ -43,6 +43,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         command: DrillCommand::Init,
         arguments: &arguments.rehearsal,
         selection: selection.as_slice(),
+        accepted: &[],
         runs_drills: is_set || arguments.rehearsal.wants_results(),
         scenario_file: arguments.out.as_deref(),
     };

@@ -8,6 +8,8 @@
 //! 5. `sensitivity` varies the assumptions.
 
 #[doc(hidden)]
+pub mod acceptance;
+#[doc(hidden)]
 pub mod advice;
 #[doc(hidden)]
 pub mod batch;
@@ -27,6 +29,7 @@ pub mod outcome;
 pub mod preparation;
 #[doc(hidden)]
 pub mod rehearsal;
+mod released_names;
 #[doc(hidden)]
 pub mod risk;
 #[doc(hidden)]

@@ -6,13 +6,13 @@ use itertools::Itertools;
 use rebound_batch::Error;
 use rebound_batch::explain::caveats::run_caveats;
 use rebound_import::drill::START;
-use rebound_sim::results::{Cause, Owner, Verdict};
+use rebound_sim::results::{Cause, CheckId, Owner, RunReport, Verdict};
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{
-    ReasonKind, TrialJudgement, TrialReason, TrialResult, judge, result_cell,
+    ReasonKind, TrialJudgement, TrialReason, TrialResult, UnknownFigure, judge, result_cell,
 };
-use rebound_trial::limits::LimitKind;
+use rebound_trial::limits::{LimitEvidence, LimitKind};
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
@@ -48,6 +48,10 @@ pub fn verdict(drills: &[DrillOutcome], settings: &RehearsalSettings) -> Verdict
 #[serde(deny_unknown_fields)]
 pub struct DrillOutcome {
     /// The value of `--drill` that writes its scenario.
+    #[serde(
+        serialize_with = "crate::released_names::write",
+        deserialize_with = "crate::released_names::read"
+    )]
     pub drill: String,
     /// Its name in the catalogue, and in `rebound test` if that has it.
     pub failover: FailoverKind,
@@ -113,6 +117,10 @@ pub struct DrillFigures {
     knows_lost_writes: bool,
     /// False if its scenario has unknowns.
     pub is_understood: bool,
+    /// True if only those unknowns keep it from a firm answer, so that its figures are whole for the
+    /// simulated deployment.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_firm_as_simulated: bool,
     /// False if the drill has unknowns, or did not finish.
     is_conclusive: bool,
     /// The limits that it exceeds, as options.
@@ -171,6 +179,9 @@ impl DrillFigures {
         let is_conclusive =
             doubts(judgement).all(|doubt| stays_down && doubt.kind() == ReasonKind::NoFailover);
 
+        let mut causes = run.report.causes.values();
+        let is_understood = !causes.any(|causes| causes.contains_key(Cause::UnknownInput.name()));
+
         DrillFigures {
             outage_ns: figures.outage_ns,
             recovery_ns,
@@ -178,11 +189,10 @@ impl DrillFigures {
             findings: run.report.found().map(str::to_owned).collect(),
             owners,
             is_complete: run.is_complete(),
-            is_understood: !run
-                .report
-                .causes
-                .values()
-                .any(|causes| causes.contains_key(Cause::UnknownInput.name())),
+            is_understood,
+            is_firm_as_simulated: !is_understood
+                && run.is_complete()
+                && doubts(judgement).all(|doubt| follows_from_unknown(doubt, &run.report)),
             knows_lost_writes: figures.lost_writes.is_some(),
             is_conclusive,
             exceeds,
@@ -197,6 +207,18 @@ fn doubts(judgement: &TrialJudgement) -> impl Iterator<Item = &TrialReason> {
         .iter()
         .filter(|remark| remark.result.verdict() == Verdict::Inconclusive)
         .map(|remark| &remark.reason)
+}
+
+/// Returns whether `doubt` is an unknown of the inputs, or the count of lost writes that only this
+/// unknown withholds.
+fn follows_from_unknown(doubt: &TrialReason, report: &RunReport) -> bool {
+    let mut real = report.real_servers.iter();
+    let has_counted_losses = !report.checks_off.contains(&CheckId::LostWrite)
+        && !real.any(|real| real.not_judged.contains(&CheckId::LostWrite));
+
+    let lacks_count = matches!(doubt, TrialReason::Unknown(UnknownFigure::LostWrites))
+        || matches!(doubt, TrialReason::Limit(unmet) if unmet.evidence == LimitEvidence::UnknownCount);
+    doubt.cause() == Cause::UnknownInput.name() || (lacks_count && has_counted_losses)
 }
 
 /// Returns the result with its first check or its main harm, and the harm that has no column.
@@ -230,7 +252,7 @@ impl DrillOutcome {
     pub fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
         let word = result.map_or("skipped", TrialResult::word);
         DrillOutcome {
-            drill: drill.drill_name().to_owned(),
+            drill: drill.name().to_owned(),
             failover: drill,
             description: None,
             verdict: result.map(TrialResult::verdict),
@@ -299,6 +321,7 @@ impl DrillOutcome {
             {
                 merged.is_complete &= figures.is_complete;
                 merged.is_conclusive &= figures.is_conclusive;
+                merged.is_firm_as_simulated &= figures.is_firm_as_simulated;
                 if figures.outage_ns == merged.outage_ns {
                     merged.recovery_ns = merged.recovery_ns.and(figures.recovery_ns);
                 }
@@ -370,6 +393,7 @@ impl DrillOutcome {
         self.reason = Some(reason.to_owned());
         if let Some(figures) = &mut self.figures {
             figures.is_conclusive = false;
+            figures.is_firm_as_simulated = false;
         }
 
         if self.result != Some(TrialResult::Failed) {
@@ -414,6 +438,7 @@ impl DrillOutcome {
             });
             if let Some(figures) = &mut self.figures {
                 figures.is_conclusive = false;
+                figures.is_firm_as_simulated = false;
                 figures.exceeds.clear();
             }
         }

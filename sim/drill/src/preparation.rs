@@ -181,7 +181,7 @@ fn name_drills(assumptions: &mut [Assumption], uses: &[(Assumption, FailoverKind
     for assumption in assumptions {
         let own_uses = uses.iter().filter(|(used, _)| used == assumption);
         let drills = own_uses
-            .map(|(_, drill)| drill.drill_name())
+            .map(|(_, drill)| drill.name())
             .unique()
             .collect_vec();
         if (1..total).contains(&drills.len()) {
@@ -216,7 +216,7 @@ mod tests {
         name_drills(&mut assumptions, &uses);
         assert_eq!(
             assumptions.map(|assumption| assumption.text),
-            ["All.", "primary-crash: Some.", "Some."]
+            ["All.", "crash: Some.", "Some."]
         );
     }
 }

@@ -2,6 +2,8 @@
 
 use std::panic::Location;
 
+use crate::defect::DefectKind;
+
 /// One application of a rule of the importer. It is comparable only within one process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Concern {
@@ -36,6 +38,7 @@ pub fn has_new_concern(before: &[Concern], after: &[Concern]) -> bool {
 pub(crate) struct ImportWarning {
     pub text: String,
     pub concern: Concern,
+    pub defect: Option<DefectKind>,
 }
 
 impl ImportWarning {
@@ -44,6 +47,15 @@ impl ImportWarning {
         ImportWarning {
             text: text.into(),
             concern: Concern::of_caller(),
+            defect: None,
+        }
+    }
+
+    #[track_caller]
+    pub fn of_defect(kind: DefectKind, text: impl Into<String>) -> ImportWarning {
+        ImportWarning {
+            defect: Some(kind),
+            ..ImportWarning::new(text)
         }
     }
 

@@ -20,6 +20,8 @@ pub mod collect;
 #[doc(hidden)]
 pub mod concern;
 #[doc(hidden)]
+pub mod defect;
+#[doc(hidden)]
 pub mod deployment;
 mod directive;
 #[doc(hidden)]

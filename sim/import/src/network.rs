@@ -129,14 +129,16 @@ pub fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
         .aliases
         .iter()
         .any(|alias| alias.eq_ignore_ascii_case(first));
-    if !is_service {
-        let has_subdomain = labels
-            .next()
-            .zip(pod.subdomain.as_deref())
-            .is_some_and(is_same);
-        if !first.eq_ignore_ascii_case(&pod.host) || !has_subdomain {
-            return None;
-        }
+    let has_subdomain = labels
+        .clone()
+        .next()
+        .zip(pod.subdomain.as_deref())
+        .is_some_and(is_same);
+    if has_subdomain && first.eq_ignore_ascii_case(&pod.host) {
+        // A Service can have the name of its pod, so this reading comes first.
+        labels.next();
+    } else if !is_service {
+        return None;
     }
 
     // It may go on with `NAMESPACE.svc.DOMAIN`, or with the beginning of that.

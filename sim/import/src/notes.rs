@@ -9,6 +9,7 @@ use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::platform::Platform;
 
 use crate::concern::{Concern, ImportWarning};
+use crate::defect::{DefectKind, DeploymentDefect};
 use crate::directive::ConfigDirective;
 use crate::options::FailoverKind;
 use crate::process::ProcessConfig;
@@ -132,7 +133,7 @@ pub struct ImportNotes {
     pub ranges: Vec<AssumedRange>,
     /// The parts of the deployment that were not understood, and that keep a drill from being clean.
     pub unknowns: Vec<ImportUnknown>,
-    /// The unknowns that can reverse every result, and with which a report therefore begins.
+    /// The unknowns and overrides that can reverse every result, and with which a report therefore begins.
     pub leading: Vec<String>,
     /// True if the deployment is on a service that no drill imitates.
     pub is_on_other_service: bool,
@@ -142,6 +143,8 @@ pub struct ImportNotes {
     pub problems: Vec<KnownProblem>,
     /// Other reasons why a failover will go wrong or the drill may mislead, each with its fix.
     pub warnings: Vec<String>,
+    /// Those of the warnings that are risks in themselves.
+    pub defects: Vec<DeploymentDefect>,
     /// The identities of all unknowns, problems and warnings that were raised.
     pub concerns: Vec<Concern>,
     pub assumptions: Vec<Assumption>,
@@ -215,8 +218,7 @@ impl ImportNotes {
              ordinary nodes, so their figures do not apply to it."
         );
         if self.mark_reported(&text) {
-            self.unknown(&text);
-            self.leading.push(text);
+            self.leading_unknown(text);
         }
     }
 
@@ -278,6 +280,7 @@ impl ImportNotes {
         self.leading.extend(other.leading);
         self.problems.extend(other.problems);
         self.warnings.extend(other.warnings);
+        self.defects.extend(other.defects);
         self.concerns.extend(other.concerns);
         self.assumptions.extend(other.assumptions);
     }
@@ -321,6 +324,13 @@ impl ImportNotes {
     #[track_caller]
     pub fn unknown(&mut self, text: impl Into<String>) {
         self.unknown_within(UnknownScope::All, text);
+    }
+
+    /// Notes an unknown with which the report begins.
+    #[track_caller]
+    pub(crate) fn leading_unknown(&mut self, text: String) {
+        self.unknown(&text);
+        self.leading.push(text);
     }
 
     #[track_caller]
@@ -383,7 +393,16 @@ impl ImportNotes {
         self.add_warning(ImportWarning::new(text));
     }
 
+    #[track_caller]
+    pub(crate) fn defect(&mut self, kind: DefectKind, text: impl Into<String>) {
+        self.add_warning(ImportWarning::of_defect(kind, text));
+    }
+
     pub(crate) fn add_warning(&mut self, warning: ImportWarning) {
+        if let Some(kind) = warning.defect {
+            let text = warning.text.clone();
+            self.defects.push(DeploymentDefect { kind, text });
+        }
         self.concerns.push(warning.concern);
         self.warnings.push(warning.text);
     }

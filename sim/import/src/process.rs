@@ -50,6 +50,10 @@ pub struct ContainerFacts {
     /// The product and the image's tag, such as `valkey:8.1`.
     pub version: Option<String>,
     pub storage: DataStorage,
+    /// Whether that is persistent only for as long as its Compose container exists.
+    pub has_unnamed_volume: bool,
+    /// A claim of its StatefulSet that no container mounts.
+    pub unmounted_claim: Option<String>,
     /// The seconds from SIGTERM until SIGKILL.
     pub grace: u64,
     pub sigterm: SigtermReceiver,

@@ -4,7 +4,8 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use rebound_batch::Error;
-use rebound_drill::advice::RemedySearch;
+use rebound_drill::acceptance::AcceptedDrillFailure;
+use rebound_drill::advice::ReportSearch;
 use rebound_drill::preparation::{DrillPreparation, DrillSelection};
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::{DrillCommand, RehearsalSettings};
@@ -26,6 +27,8 @@ pub struct DrillJob<'a> {
     pub command: DrillCommand,
     pub arguments: &'a RehearsalArguments,
     pub selection: &'a [DrillSelection],
+    /// The values of `--accept`.
+    pub accepted: &'a [AcceptedDrillFailure],
     /// False if it only writes a scenario or exports scripts.
     pub runs_drills: bool,
     /// The value of `--out`.
@@ -195,12 +198,41 @@ impl DrillJob<'_> {
         }
 
         let resume = self.arguments.resume.as_deref();
-        let (drills, mut ended) = progress::trials("drills", out, |listener| {
+        let (mut drills, ended) = progress::trials("drills", out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
-        report.risks = risk::rank(&drills, &prepared.notes.problems, &prepared.plan);
+        for drill in &mut drills {
+            drill.accept(self.accepted, rehearsal.settings.limits);
+        }
+        report.accepted = self.accepted.to_vec();
+        report.risks = risk::rank(&drills, &prepared.notes, &prepared.plan);
         report.drills = drills;
         print_now(&report.opening_text(out), out)?;
+
+        let ended = self.find_fixes(rehearsal, report, ended, out)?;
+        print_now(&report.table_text(out), out)?;
+
+        // The steps of an unfinished search must not replace those of a finished one.
+        if !self.arguments.no_advice {
+            report.is_search_interrupted = matches!(ended, Err(Error::Stopped));
+            if ended.is_ok() {
+                report.changes_file = changes::save(self.command, report);
+            }
+        }
+        Ok(ended)
+    }
+
+    /// Prints each risk, and adds its fix to `report` unless the drills have `ended` early.
+    fn find_fixes(
+        &self,
+        rehearsal: &Rehearsal<'_>,
+        report: &mut InitReport,
+        mut ended: DrillEnding,
+        out: &mut Output,
+    ) -> Result<DrillEnding, Failure> {
+        let is_wanted = !self.arguments.no_advice && ended.is_ok() && !report.risks.is_empty();
+        let mut search =
+            is_wanted.then(|| ReportSearch::new(rehearsal, &report.drills, &report.risks));
 
         // A fix takes seconds to find, so a terminal shows the later risks meanwhile.
         let titles: Vec<String> = (1..)
@@ -208,23 +240,27 @@ impl DrillJob<'_> {
             .map(|(number, risk)| format!("{number}. {}", risk.title))
             .collect();
 
-        let mut search = None;
-        for (number, risk) in (1..).zip(&mut report.risks) {
-            print_now(&text::risk(number, risk, out), out)?;
-            if self.arguments.no_advice || ended.is_err() {
-                continue;
+        for (index, risk) in report.risks.iter_mut().enumerate() {
+            print_now(&text::risk(index + 1, risk, out), out)?;
+            if let Some(search) = &mut search
+                && ended.is_ok()
+            {
+                let later = &titles[index + 1..];
+                let advice =
+                    out.with_preview("trying changes", later, || search.treat(index, risk));
+                ended = advice.map(|advice| report.advice.extend(advice));
+                print_now(&text::fix(risk), out)?;
             }
-
-            let search = search.get_or_insert_with(|| RemedySearch::new(rehearsal, &report.drills));
-            let advice =
-                out.with_preview("trying changes", &titles[number..], || search.treat(risk));
-            ended = advice.map(|advice| report.advice.extend(advice));
-            print_now(&text::fix(risk), out)?;
         }
-        print_now(&report.table_text(out), out)?;
 
-        if !self.arguments.no_advice {
-            report.changes_file = changes::save(self.command, &report.advice);
+        let Some(search) = search else {
+            return Ok(ended);
+        };
+        report.procedure = search.procedure(&report.advice);
+        if let Some(procedure) = &mut report.procedure
+            && ended.is_ok()
+        {
+            ended = out.with_spinner("measuring the fixes", || search.compare_drills(procedure));
         }
         Ok(ended)
     }

@@ -5,6 +5,7 @@
 
 mod changes;
 mod ci;
+mod fixed_drills;
 mod inputs;
 mod job;
 mod opening;
@@ -17,6 +18,7 @@ mod settings;
 mod text;
 
 use clap::Args;
+use rebound_drill::acceptance::AcceptedDrillFailure;
 use rebound_drill::preparation::DrillSelection;
 use rebound_drill::settings::DrillCommand;
 
@@ -32,6 +34,9 @@ pub struct Arguments {
     /// Run only these drills, separated by commas [default: all that apply, except lagging-replica]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser(), value_delimiter = ',')]
     drill: Vec<DrillSelection>,
+    /// Pass despite this failure, which the report still shows, as in split-brain:lost-write; repeatable
+    #[arg(long, value_name = "DRILL[:FAILURE]", value_delimiter = ',')]
+    accept: Vec<AcceptedDrillFailure>,
     #[command(flatten)]
     rehearsal: RehearsalArguments,
 }
@@ -56,6 +61,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         command: DrillCommand::Drill,
         arguments: shared,
         selection: &selection,
+        accepted: &arguments.accept,
         runs_drills: !only_exports,
         scenario_file: None,
     };

@@ -1,6 +1,8 @@
 //! The first lines of the report: the headline, and the caveats that could change every answer.
 
 use itertools::Itertools;
+use rebound_drill::harm::DrillHarm;
+use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::DrillCommand;
@@ -75,6 +77,16 @@ impl InitReport {
                 "{} did not run, so the worst risk may be missing. Read the notes below the table.",
                 count(unrun, "more drill")
             ));
+        }
+
+        let limits = self.settings.limits;
+        let mut rows = self.drills.iter().filter_map(DrillOutcome::harm);
+        if limits.is_given() && limits.lost_writes.is_none() && rows.any(DrillHarm::loses_writes) {
+            lines.push(
+                "Data is lost, but no limit covers that, so it does not change the exit code. Add \
+                 --max-lost-writes."
+                    .to_owned(),
+            );
         }
 
         let unknowns = self.unknowns().len() as u64;

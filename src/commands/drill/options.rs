@@ -109,7 +109,7 @@ pub fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
     let sets = [DrillSelection::All, DrillSelection::Extended];
     one_of(drills.chain(sets), |selection| match selection {
         DrillSelection::One(drill) => {
-            PossibleValue::new(drill.drill_name()).aliases(drill.alias_in(TrialCommand::Drill))
+            PossibleValue::new(drill.name()).aliases(drill.properties().released_drill_name)
         }
         DrillSelection::All => "all".into(),
         DrillSelection::Extended => "extended".into(),

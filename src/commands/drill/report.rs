@@ -4,7 +4,8 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use itertools::{Itertools, chain};
-use rebound_drill::advice::DrillAdvice;
+use rebound_drill::acceptance::AcceptedDrillFailure;
+use rebound_drill::advice::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{self, DrillOutcome};
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
@@ -31,6 +32,9 @@ use crate::render::text::trial;
 
 pub const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
     --max-lost-writes, only a limit that is exceeded gives that code.";
+
+pub const INTERRUPTED_SEARCH: &str = "The search for fixes was interrupted, so fixes may be missing. Any \
+    earlier changes.md stays as it is.";
 
 /// A deployment's scenario, drills and risks: the JSON output of `rebound drill` and `rebound init`.
 #[derive(Clone, Serialize, JsonSchema)]
@@ -66,6 +70,12 @@ pub struct InitReport {
     /// The best remedy for each drill of each risk, in the order of the risks.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) advice: Vec<DrillAdvice>,
+    /// The changes of `advice` as one procedure, in which each process restarts at most once.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) procedure: Option<ChangeProcedure>,
+    /// True if a signal ended the command before its search for fixes had finished.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_search_interrupted: bool,
     /// The file with the steps of the changes, if one was written.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) changes_file: Option<String>,
@@ -80,6 +90,9 @@ pub struct InitReport {
     pub(super) guesses_library: bool,
     #[serde(skip)]
     pub(super) settings: RehearsalSettings,
+    /// The values of `--accept`.
+    #[serde(skip)]
+    pub(super) accepted: Vec<AcceptedDrillFailure>,
     /// The instructions for running the exported scripts.
     #[serde(skip)]
     pub(super) script_instructions: Option<String>,
@@ -110,12 +123,15 @@ impl InitReport {
             left_out: prepared.left_out.clone(),
             varied: Vec::new(),
             advice: Vec::new(),
+            procedure: None,
+            is_search_interrupted: false,
             changes_file: None,
             plan: Arc::clone(&prepared.plan),
             notes: notes.clone(),
             main_assumptions: opening::main_assumptions(rehearsal, prepared),
             guesses_library: prepared.guessed_library.is_some(),
             settings: rehearsal.settings,
+            accepted: Vec::new(),
             script_instructions: None,
         }
     }
@@ -250,7 +266,7 @@ impl InitReport {
             .collect_vec();
 
         let limits = self.settings.limits;
-        if limits.is_given() && self.verdict() == Verdict::Clean {
+        if limits.is_given() && sentences.is_empty() && self.verdict() == Verdict::Clean {
             sentences.push("No limit is exceeded.".to_owned());
         }
         if limits.outage.is_some() && self.settings.excuses_imposed_outage {
@@ -265,11 +281,45 @@ impl InitReport {
             }
         }
 
+        sentences.extend(self.acceptance_notes());
+
         let counts_findings = self.settings.command == DrillCommand::Init && !limits.is_given();
         if counts_findings && self.verdict() == Verdict::Flagged && self.risks.is_empty() {
             sentences.push(ONLY_FLAGGED.to_owned());
         }
+        if self.is_search_interrupted {
+            sentences.push(INTERRUPTED_SEARCH.to_owned());
+        }
         sentences
+    }
+
+    /// Names the values of `--accept` that had no effect, and those that the failed drills need.
+    fn acceptance_notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        let has_no_effect = |value: &&AcceptedDrillFailure| {
+            let mut rows = self.drills.iter().filter(|row| row.failover == value.drill);
+            rows.all(|row| row.result < Some(TrialResult::Accepted))
+        };
+        let unused = self.accepted.iter().filter(has_no_effect).join(",");
+        if !unused.is_empty() {
+            notes.push(format!(
+                "--accept {unused} has no effect, because no such failure occurred."
+            ));
+        }
+
+        let failures = self
+            .drills
+            .iter()
+            .flat_map(|row| row.failures(self.settings.limits));
+        let needed = failures
+            .filter(|value| !self.accepted.contains(value))
+            .join(",");
+        if !needed.is_empty() && self.settings.command == DrillCommand::Drill {
+            notes.push(format!(
+                "To pass despite a failure, accept it: --accept {needed}"
+            ));
+        }
+        notes
     }
 
     /// Returns the line that names the scenario, its servers and its clients.

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_drill::risk::DrillRisk;
+use rebound_import::defect::DefectKind;
 use rebound_import::report::SettingTreatment;
 use rebound_sim::scenario::{escape, shell_path};
 use rebound_trial::measure::why_real_servers;
@@ -96,7 +97,7 @@ impl InitReport {
 
         // A fix is safe only with its steps, so they are printed if they could not be saved.
         if out.verbose() || self.changes_file.is_none() {
-            text += &changes::text(&self.advice, out);
+            text += &changes::text(self, out);
         }
         if out.verbose() {
             text += &self.details(out);
@@ -125,7 +126,12 @@ impl InitReport {
             .map(|platform| platform.sentences().join(" "));
         let problems = self.notes.problems.iter().map(|problem| &problem.warning);
         for warning in problems.chain(&self.notes.warnings).unique() {
-            let is_stated = self.risks.iter().any(|risk| warning.starts_with(&risk.why));
+            // A risk stands for all defects of its kind, such as the same one in each server.
+            let mut defects = self.notes.defects.iter();
+            let is_stated = self.risks.iter().any(|risk| warning.starts_with(&risk.why))
+                || self.notes.leading.contains(warning)
+                || defects
+                    .any(|defect| defect.kind != DefectKind::Access && defect.text == *warning);
             if !is_stated && Some(warning) != of_platform.as_ref() {
                 text += &note("warning:", warning);
             }

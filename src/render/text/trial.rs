@@ -129,7 +129,7 @@ pub fn left_out_note(left_out: &[FailoverKind], command: TrialCommand) -> Option
         let names = left_out
             .iter()
             .filter(|kind| kind.is_extended_in(command) == is_extended)
-            .filter_map(|kind| kind.name_in(command))
+            .map(|kind| kind.name())
             .join(", ");
         if !names.is_empty() {
             parts.push(format!("{names} ({how})"));

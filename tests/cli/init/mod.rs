@@ -6,6 +6,7 @@ mod answers;
 mod commands;
 mod connectivity;
 mod containers;
+mod defects;
 mod export;
 mod extended;
 mod formats;

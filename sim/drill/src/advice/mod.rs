@@ -6,22 +6,26 @@ mod change;
 mod client;
 mod experiment;
 mod fix;
+mod procedure;
 mod runs;
 mod safety;
 mod screening;
 mod search;
+mod stages;
 mod words;
 
 use rebound_batch::advice::client::RecipeAdvice;
 use rebound_batch::advice::rule::HarmKind;
 use rebound_batch::advice::server::Runbook;
+use rebound_trial::catalogue::FailoverKind;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
+pub use procedure::{ChangeProcedure, FixedDrill};
 use safety::RemedyObjection;
-pub use search::RemedySearch;
+pub use stages::ReportSearch;
 pub use words::{distinct_changes, recipe_excerpts};
 
 /// A harm and its remedy.
@@ -31,6 +35,7 @@ pub struct DrillAdvice {
     /// The kind of harm.
     worst: HarmKind,
     /// The drill that does it.
+    #[serde(serialize_with = "crate::released_names::write")]
     pub drill: String,
     /// Its answer.
     harm: DrillHarm,
@@ -90,6 +95,7 @@ pub struct DrillRemedy {
     /// The same under a light load, such as at the extremes of assumptions, as sentences.
     costs_at_extremes: Vec<String>,
     /// The drills that cannot show its cost, because they have no firm answer.
+    #[serde(serialize_with = "crate::released_names::write_all")]
     untried_drills: Vec<&'static str>,
     /// The assumptions with an extreme at which it could not be tried.
     untried_assumptions: Vec<&'static str>,
@@ -126,6 +132,7 @@ fn serialize_with_losses<S: Serializer>(
 #[derive(Clone, Serialize, JsonSchema)]
 struct RemedyCost {
     /// The drill's name.
+    #[serde(serialize_with = "crate::released_names::write")]
     drill: &'static str,
     /// Present if only this position gets worse, and the drill's worst case does not.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -145,10 +152,15 @@ pub struct RecommendedChange {
     pub with: String,
     /// The guess on which it depends, as sentences. Null if the inputs show that it applies.
     condition: Option<String>,
+    /// True if it is a trade-off, or part of one. Such changes come last.
+    pub is_optional: bool,
     #[serde(flatten)]
     pub instructions: ChangeInstructions,
     #[serde(skip)]
     needs_order: bool,
+    /// The drill for which it was found.
+    #[serde(skip)]
+    drill: FailoverKind,
 }
 
 #[derive(Clone, Serialize, JsonSchema)]

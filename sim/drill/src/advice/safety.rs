@@ -79,7 +79,7 @@ impl SafetyFindings {
             CaseSafety::Untried => {
                 match case.extreme {
                     Some((subject, _)) => self.untried_assumptions.insert(subject),
-                    None => self.untried_drills.insert(case.drill.drill_name()),
+                    None => self.untried_drills.insert(case.drill.name()),
                 };
             }
             CaseSafety::Unfinished => {

@@ -55,9 +55,9 @@ impl RemedyObjection {
         let subject = |case: &ScreeningCase| match &case.extreme {
             Some((assumption, value)) => format!(
                 "that is unsafe if {assumption} is not as assumed: with {value}, {}",
-                case.drill.drill_name()
+                case.drill.name()
             ),
-            None => case.drill.drill_name().to_owned(),
+            None => case.drill.name().to_owned(),
         };
 
         match self {
@@ -78,7 +78,7 @@ impl SafetyFindings {
             is_grave.then(|| {
                 format!(
                     "With {value}, {} then {}.",
-                    case.drill.drill_name(),
+                    case.drill.name(),
                     after.describe_outage()
                 )
             })
@@ -89,7 +89,7 @@ impl SafetyFindings {
     pub(super) fn describe_light_costs(&self, measured: &[RemedyCost]) -> Vec<String> {
         let mut sentences = Vec::new();
         for (case, answers) in self.costs.iter().unique_by(|(case, _)| case.drill.name()) {
-            let drill = case.drill.drill_name();
+            let drill = case.drill.name();
             if measured.iter().any(|cost| cost.drill == drill) {
                 continue;
             }

@@ -1,11 +1,13 @@
 //! The risks of a deployment: the harms of its drills, joined by cause, the worst first.
 
+mod defects;
 mod words;
 
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_import::notes::KnownProblem;
+use rebound_import::defect::{DefectKind, DeploymentDefect};
+use rebound_import::notes::ImportNotes;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::figures::LONG_OUTAGE;
@@ -50,7 +52,11 @@ pub struct DrillRisk {
     pub kind: RiskKind,
     /// Null if the runs do not show the cause.
     pub cause: Option<RiskCause>,
+    /// Present if the files show its cause, with or without a drill.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub defect: Option<DefectKind>,
     /// The drills that show it. The sentences describe the first.
+    #[serde(serialize_with = "crate::released_names::write_all")]
     pub drills: Vec<String>,
     /// The harm, as a sentence.
     pub title: String,
@@ -180,7 +186,7 @@ fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
 }
 
 /// Returns the risks of the deployment of `plan`, without their fixes.
-pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Vec<DrillRisk> {
+pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<DrillRisk> {
     let mut all = rows.iter().flat_map(examples).collect_vec();
     all.sort_by_key(RiskExample::rank);
 
@@ -204,10 +210,15 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
     }
 
     // One mistake often recurs in several files, so the others stay warnings.
-    let mistakes = problems.iter().take(1).map(|problem| &problem.warning);
+    let mistakes = notes
+        .problems
+        .iter()
+        .take(1)
+        .map(|problem| &problem.warning);
     let mistakes = mistakes.map(|text| DrillRisk {
         kind: RiskKind::Misconfigured,
         cause: Some(RiskCause::Mistake { text: text.clone() }),
+        defect: None,
         drills: Vec::new(),
         title: words::MISCONFIGURED.to_owned(),
         why: text.clone(),
@@ -216,6 +227,7 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
     let measured = groups.iter().map(|group| DrillRisk {
         kind: group[0].kind,
         cause: group[0].cause.clone(),
+        defect: None,
         drills: group
             .iter()
             .map(|example| example.row.drill.clone())
@@ -225,7 +237,44 @@ pub fn rank(rows: &[DrillOutcome], problems: &[KnownProblem], plan: &Plan) -> Ve
         why: group[0].why(plan),
         fix: None,
     });
-    mistakes.chain(measured).collect()
+
+    let mut risks = mistakes.chain(measured).collect_vec();
+    add_defects(&mut risks, &notes.defects);
+    risks.sort_by_key(DrillRisk::tier);
+    risks
+}
+
+/// Adds the first defect of each kind, to the risk that shows it or else as a risk of its own.
+fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect]) {
+    for defect in all.iter().unique_by(|defect| defect.kind) {
+        let shown = risks.iter_mut().find(|risk| {
+            let cause = risk.cause.as_ref();
+            cause.is_some_and(|cause| defects::is_shown_by(defect.kind, cause))
+        });
+        match shown {
+            Some(risk) => {
+                risk.defect = Some(defect.kind);
+                risk.why = format!("{} {}", risk.why, defect.text);
+            }
+            None => risks.push(defects::risk_of(defect)),
+        }
+    }
+}
+
+impl DrillRisk {
+    /// Returns a key by which the defects precede the risks that a sound deployment has too.
+    fn tier(&self) -> impl Ord + use<> {
+        // Only an operator's own command loses an unnamed volume, so it ranks by its harm alone.
+        let defect = self
+            .defect
+            .filter(|kind| *kind != DefectKind::UnnamedVolume);
+        (
+            self.kind != RiskKind::Misconfigured,
+            defect.is_none(),
+            defect,
+            self.kind,
+        )
+    }
 }
 
 #[cfg(test)]

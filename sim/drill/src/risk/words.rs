@@ -1,6 +1,7 @@
 //! The sentences of a risk.
 
 use itertools::Itertools;
+use rebound_import::drill::{MOVED_NAME, SERVICE};
 use rebound_sim::scenario::Plan;
 use rebound_trial::figures::OutageLength;
 use rebound_trial::platform::Platform;
@@ -76,6 +77,17 @@ impl RiskExample<'_> {
             && cause.rules_out_failover()
         {
             text = format!("{text} {}", self.describe(cause, plan));
+        }
+
+        // The harm of such a hand-over depends on how the clients find the new primary.
+        let mut runs = self
+            .row
+            .evidence
+            .iter()
+            .filter_map(|evidence| evidence.run.as_ref());
+        let has_assumed_name = runs.any(|run| run.plan.written["names"][0]["name"] == SERVICE);
+        if has_assumed_name && Platform::of(plan).is_none() {
+            text = format!("{text} {MOVED_NAME}");
         }
 
         let runs = &self.row.sample.runs;

@@ -149,12 +149,21 @@ impl ImportedDeployment {
                 .chain([self.primary.get_or_insert_default()])
             {
                 let names = earlier.overlay(&settings).join(", ");
-                if !names.is_empty() {
-                    notes.assume(format!(
-                        "{} overrides an earlier file: {names}.",
-                        settings.place.file
+                if names.is_empty() {
+                    continue;
+                }
+
+                let text = format!(
+                    "{} overrides an earlier file: {names}.",
+                    settings.place.file
+                );
+                // A reply shows what runs now, whereas two files may be those of two servers.
+                if !settings.is_observed {
+                    notes.leading.push(format!(
+                        "{text} Files without replicaof are merged into one server."
                     ));
                 }
+                notes.assume(text);
             }
         }
     }

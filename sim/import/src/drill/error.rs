@@ -6,7 +6,7 @@ use crate::options::FailoverKind;
 #[derive(Debug, thiserror::Error)]
 pub enum DrillError {
     /// The deployment lacks what this drill needs. The drill is the subject of the text.
-    #[error("{name} {1}: choose another --drill", name = .0.drill_name())]
+    #[error("{name} {1}: choose another --drill", name = .0.name())]
     DoesNotFit(FailoverKind, &'static str),
     /// The files or the options are wrong.
     #[error("{0}")]

@@ -34,8 +34,8 @@ pub use error::DrillError;
 pub use guess::{guessed_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
-pub use steps::START;
-use steps::{DrillParameters, DrillTimeline, SERVICE, seconds};
+use steps::{DrillParameters, DrillTimeline, seconds};
+pub use steps::{SERVICE, START};
 
 /// The assumed speed at which a server saves or loads its data, in bytes per millisecond.
 const DISK_RATE: u64 = 100_000;
@@ -45,6 +45,10 @@ const POD_START: Duration = Duration::secs(10);
 const LONGEST_RUN: u64 = 3_600;
 /// The name of a proxy in the scenario.
 const PROXY: &str = "load-balancer";
+
+/// The assumption of a planned failover without Sentinel, a cluster or a proxy.
+pub const MOVED_NAME: &str = "No input shows how the clients find a new primary, so the drill gives \
+    them a name, primary-service, which the operator moves.";
 
 /// A drill for a deployment.
 pub struct ImportedDrill {
@@ -102,6 +106,7 @@ pub fn build(
         rolled_sentinels: servers.rolled_sentinels(),
         sentinels_down: deployment.service.sentinels_down,
         has_one_host: servers.has_one_host(),
+        has_pinned_service: servers.has_pinned_service,
         keeps_writers_connected: deployment.keeps_writers_connected,
         pace: options.pace,
         has_scripts: options.has_scripts,
@@ -436,6 +441,7 @@ fn add_drill(
         scenario.set_max_reconnects(10 * (load_until + settle));
     }
     if timeline.moves_service {
+        notes.assume(MOVED_NAME);
         scenario.set_endpoint(SERVICE, &NameList::One(plan.nodes[0].name.clone()));
     }
 

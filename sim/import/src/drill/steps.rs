@@ -37,6 +37,8 @@ pub struct DrillParameters {
     /// The number of Sentinels that are down, but that their peers still count.
     pub sentinels_down: usize,
     pub has_one_host: bool,
+    /// True if the files show that the clients' name stays with the first primary.
+    pub has_pinned_service: bool,
     pub has_scripts: bool,
     /// True if a managed service is set not to disconnect the clients of a demoted primary.
     pub keeps_writers_connected: bool,
@@ -127,7 +129,8 @@ pub fn timeline(
 
     // Without an automatic failover or a proxy, the clients follow a name that the drill moves.
     let is_hand_over = drill.properties().is_hand_over;
-    let moves_service = is_hand_over && failover == 0 && plan.names.is_empty();
+    let moves_service =
+        is_hand_over && failover == 0 && plan.names.is_empty() && !parameters.has_pinned_service;
     let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
 

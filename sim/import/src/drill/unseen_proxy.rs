@@ -18,8 +18,7 @@ pub fn report(deployment: &ImportedDeployment, mode: DeploymentMode, notes: &mut
              {listening} through port {dialled}. Pass the proxy's configuration (haproxy.cfg), or \
              --ignore proxy if that port is only forwarded."
         );
-        notes.unknown(&text);
-        notes.leading.push(text);
+        notes.leading_unknown(text);
     } else if mode == DeploymentMode::Sentinel && !deployment.server_infos.is_empty() {
         notes
             .assume("The clients ask the Sentinels. If they go through a proxy, pass haproxy.cfg.");

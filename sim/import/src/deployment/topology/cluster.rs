@@ -6,6 +6,7 @@ use rebound_sim::valkey::HASH_SLOTS;
 
 use super::ImportedNode;
 use super::containers::container_name;
+use crate::defect::DefectKind;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::files::ClusterNodesEntry;
@@ -262,6 +263,22 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
             "{} may be down, but runs in the drill. Ask again once it is up or replaced.",
             name(suspect)
         ));
+    }
+
+    for owner in members.iter().filter(|member| member.has_flag("fail")) {
+        let is_replica = |other: &&ClusterNodesEntry| other.primary.as_ref() == Some(&owner.id);
+        if !members.iter().any(is_replica) {
+            let ranges = owner
+                .slots
+                .iter()
+                .map(|(first, last)| format!("{first}-{last}"));
+            notes.defect(DefectKind::FailedOwner, format!(
+                "The slots {} belong to {}, which has failed and has no working replica. Nothing \
+                 serves them until that node returns.",
+                ranges.collect::<Vec<_>>().join(", "),
+                name(owner)
+            ));
+        }
     }
 
     let omitted = entries

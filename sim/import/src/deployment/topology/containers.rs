@@ -5,10 +5,11 @@ use itertools::Itertools;
 use super::ImportedNode;
 use super::domain::{DEFAULT_DOMAIN, check_cluster_domain};
 use super::replicated::invent_replica_name;
+use crate::defect::DefectKind;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::network::{is_host_name, is_loopback, resolves_in_cluster};
-use crate::notes::ImportNotes;
+use crate::notes::{ImportNotes, UnknownScope};
 use crate::process::{ContainerFacts, SecondStart};
 use crate::source::node_name;
 use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
@@ -324,6 +325,16 @@ fn complete_parents(
             .map_or("", |facts| &facts.workload)
     };
     let known = known_replicas(deployment, servers);
+    // An assumption only fills a gap. Without an unknown, nothing else could assign a role.
+    let shows_everything = !deployment.shows_replication()
+        && notes
+            .unknowns
+            .iter()
+            .all(|unknown| unknown.scope != UnknownScope::All)
+        && servers
+            .iter()
+            .flat_map(|server| &server.container)
+            .all(|facts| facts.second_start == SecondStart::Same);
 
     for (index, parent) in parents.iter_mut().enumerate() {
         if index == primary {
@@ -335,6 +346,15 @@ fn complete_parents(
             notes.assume(format!(
                 "The servers whose settings are a guess replicate {primary_name}."
             ));
+        } else if workload(index) == workload(primary) && shows_everything {
+            notes.defect(
+                DefectKind::NoReplica,
+                format!(
+                    "No instance of {} gets replicaof, so each is a primary with its own data. Add \
+                 replicaof to the start script of the others, which erases their data.",
+                    workload(index)
+                ),
+            );
         } else if workload(index) == workload(primary) {
             *parent = Some(primary);
             notes.unknown_in_script(
@@ -381,10 +401,12 @@ fn warn_of_others(
         .unique()
         .join(", ");
     if !others.is_empty() {
-        notes.warn(format!(
+        let text = format!(
             "The drill leaves out the servers that do not replicate {primary}: {others}. A replica \
              needs replicaof, which erases its own data, so first check that no client writes to it.",
-        ));
+        );
+        notes.warn(&text);
+        notes.leading.push(text);
     }
 }
 

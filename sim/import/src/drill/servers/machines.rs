@@ -102,7 +102,10 @@ impl DrillServers {
                 let origin = (&facts.host, &facts.container, facts.process_index);
                 let is_copy = seen_containers.contains(&origin);
                 seen_containers.push(origin);
-                if is_copy {
+                // Each host has a network of its own.
+                let is_on_own_host =
+                    has_separate_hosts && facts.shared_network.as_deref() == Some("host");
+                if is_copy || is_on_own_host {
                     None
                 } else {
                     Some(facts.network_namespace())

@@ -10,6 +10,7 @@ mod proxy;
 mod restarts;
 mod roles;
 mod sections;
+mod services;
 
 use std::collections::BTreeMap;
 
@@ -50,6 +51,8 @@ pub struct DrillServers {
     mode: DeploymentMode,
     /// The value of `--placement`.
     placement: Option<HostPlacement>,
+    /// True if the clients write through a Service that stays with the first primary.
+    pub has_pinned_service: bool,
 }
 
 impl DrillServers {
@@ -68,7 +71,9 @@ impl DrillServers {
             restart_roles: BTreeMap::new(),
             mode,
             placement: options.placement,
+            has_pinned_service: false,
         };
+        servers.has_pinned_service = servers.check_pinned_service(deployment, notes);
 
         let lacks_server_settings = deployment.servers().next().is_none();
         if lacks_server_settings
@@ -236,6 +241,7 @@ impl DrillServers {
                 entry.behaviour = Some(node_version);
             }
 
+            restarts::check_unnamed_volume(&node.settings, notes);
             if restarts::loses_data(&node.settings, drill, notes) {
                 entry
                     .config

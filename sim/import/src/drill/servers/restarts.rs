@@ -5,6 +5,7 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
 
 use super::DrillServers;
+use crate::defect::DefectKind;
 use crate::deployment::settings::ImportedSettings;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
@@ -227,11 +228,18 @@ pub(super) fn loses_data(
         } else {
             ""
         };
-        notes.warn(format!(
-            "{} has no persistent volume for its data, so a replacement starts afresh, with a \
-             new ID{consequence}. Mount one at {}.",
-            facts.workload, facts.directory
-        ));
+        let fix = match &facts.unmounted_claim {
+            Some(claim) => format!("Mount the claim {claim}, which no container uses,"),
+            None => "Mount one".to_owned(),
+        };
+        notes.defect(
+            DefectKind::NoVolume,
+            format!(
+                "{} has no persistent volume for its data, so a replacement starts afresh, with a \
+             new ID{consequence}. {fix} at {}.",
+                facts.workload, facts.directory
+            ),
+        );
     }
 
     let survives = facts.storage == DataStorage::Pod && drill.properties().is_single_crash();
@@ -239,6 +247,29 @@ pub(super) fn loses_data(
         notes.assume("A crash restarts only the container, which keeps its emptyDir.");
     }
     !survives
+}
+
+/// Reports a server of a Compose file whose saved data is in no volume that Compose attaches again.
+pub(super) fn check_unnamed_volume(settings: &ImportedSettings, notes: &mut ImportNotes) {
+    let saves_nothing = settings
+        .config
+        .get("save")
+        .is_some_and(|points| points == "")
+        && settings
+            .config
+            .get("appendonly")
+            .is_none_or(|value| value != true);
+    if let Some(facts) = &settings.container
+        && facts.has_unnamed_volume
+        && !facts.is_uncertain
+        && (settings.is_cluster() || !saves_nothing)
+    {
+        notes.defect(DefectKind::UnnamedVolume, format!(
+            "{} keeps {} in no named volume or host directory. The drills keep it in a restart, but \
+             after `docker compose down` the server starts empty. Mount a named volume there.",
+            facts.workload, facts.directory
+        ));
+    }
 }
 
 /// Returns whether a Sentinel restarts with a new ID, and tells the user.

@@ -6,6 +6,7 @@ use rebound_sim::sentinel::InstanceId;
 
 use super::acl::{AclUser, CategorisedCommand, REPLICA_COMMANDS, SENTINEL_COMMANDS};
 use crate::concern::ImportWarning;
+use crate::defect::DefectKind;
 use crate::drill::versions::is_before;
 
 /// A kind of connection between two processes.
@@ -157,10 +158,10 @@ pub fn warnings(plan: &Plan) -> Vec<ImportWarning> {
             if fix.contains(setting) && !passwords.all_equal() {
                 fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
             }
-            warnings.push(ImportWarning::new(format!(
-                "{problem}, so {}. {fix}.",
-                login.consequence
-            )));
+            warnings.push(ImportWarning::of_defect(
+                DefectKind::Access,
+                format!("{problem}, so {}. {fix}.", login.consequence),
+            ));
         }
     }
     warnings

@@ -12,6 +12,7 @@ use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
 use crate::concern::ImportWarning;
+use crate::defect::DefectKind;
 
 /// Returns each mistake with its fix. `sentinels_down` of the Sentinels do not run.
 pub fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<ImportWarning> {
@@ -35,9 +36,12 @@ fn of_quorum(plan: &Plan, down: usize) -> Option<ImportWarning> {
     let sentinels = count(total as u64, "Sentinel");
 
     let warning = if quorum > total {
-        ImportWarning::new(format!(
-            "The quorum is {quorum}, so {sentinels} can never fail over. Add Sentinels, or lower the quorum to {majority}."
-        ))
+        ImportWarning::of_defect(
+            DefectKind::NoMajority,
+            format!(
+                "The quorum is {quorum}, so {sentinels} can never fail over. Add Sentinels, or lower the quorum to {majority}."
+            ),
+        )
     } else if down > 0 {
         ImportWarning::new(format!(
             "Only {running} of {sentinels} can be reached, also in the drill, and a failover needs {}. \
@@ -138,13 +142,13 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
     if plan.cluster.is_some() && Platform::of(plan).is_none() && shards.len() < 3 {
         let all = plan.nodes.iter().filter(|node| node.replica_of.is_none());
         warnings.push(if all.count() > shards.len() {
-            ImportWarning::new(format!(
+            ImportWarning::of_defect(DefectKind::NoMajority, format!(
                 "All slots are on {}, and a primary without slots has no vote, so the cluster never \
                  fails over. Spread the slots over at least 3 primaries.",
                 shards.iter().map(|(primary, _)| &primary.name).join(" and ")
             ))
         } else {
-            ImportWarning::new("A cluster with fewer than 3 primaries has no majority once one fails, so it never fails \
+            ImportWarning::of_defect(DefectKind::NoMajority, "A cluster with fewer than 3 primaries has no majority once one fails, so it never fails \
              over. Add shards.")
         });
     }
@@ -172,19 +176,26 @@ fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Optio
     let has_no_priority = |replica: &&Config| replica.replica_priority == 0;
 
     if fails_over(plan) && replicas.is_empty() {
-        Some(ImportWarning::new(format!(
-            "{name} has no replica, so nothing can replace it. Add one."
-        )))
+        Some(ImportWarning::of_defect(
+            DefectKind::NoReplica,
+            format!("{name} has no replica, so nothing can replace it. Add one."),
+        ))
     } else if plan.cluster.is_some() && replicas.iter().all(never_stands) {
-        Some(ImportWarning::new(format!(
-            "Every replica of {name} has cluster-replica-no-failover, so none takes over. Set it \
+        Some(ImportWarning::of_defect(
+            DefectKind::NoCandidate,
+            format!(
+                "Every replica of {name} has cluster-replica-no-failover, so none takes over. Set it \
                  to no."
-        )))
+            ),
+        ))
     } else if plan.sentinel.is_some() && replicas.iter().all(has_no_priority) {
-        Some(ImportWarning::new(format!(
-            "Every replica of {name} has replica-priority 0, so Sentinel promotes none. Set it to \
+        Some(ImportWarning::of_defect(
+            DefectKind::NoCandidate,
+            format!(
+                "Every replica of {name} has replica-priority 0, so Sentinel promotes none. Set it to \
                  100 on one."
-        )))
+            ),
+        ))
     } else {
         None
     }
@@ -198,10 +209,13 @@ fn of_min_replicas(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Opt
         |successor: &&Config| successor.min_replicas_to_write as usize >= replicas.len();
 
     if primary.config.min_replicas_to_write as usize > replicas.len() {
-        Some(ImportWarning::new(format!(
-            "{name} has fewer replicas than min-replicas-to-write, so it refuses all writes. Lower \
+        Some(ImportWarning::of_defect(
+            DefectKind::RefusedWrites,
+            format!(
+                "{name} has fewer replicas than min-replicas-to-write, so it refuses all writes. Lower \
                  the setting, or add replicas."
-        )))
+            ),
+        ))
     } else if fails_over(plan) && replicas.iter().any(needs_too_many) {
         Some(ImportWarning::new(format!(
             "A successor of {name} has fewer replicas than min-replicas-to-write, so it refuses \
@@ -224,11 +238,14 @@ fn of_persistence(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Opti
         return None;
     }
 
-    Some(ImportWarning::new(format!(
-        "{} saves nothing. If it restarts before a failover, its replicas lose their data too. Set \
+    Some(ImportWarning::of_defect(
+        DefectKind::NothingSaved,
+        format!(
+            "{} saves nothing. If it restarts before a failover, its replicas lose their data too. Set \
              appendonly yes with CONFIG SET before you edit any file, because a restart loses the data.",
-        primary.name
-    )))
+            primary.name
+        ),
+    ))
 }
 
 fn of_replication_timers(node: &NodePlan) -> Option<ImportWarning> {

@@ -337,6 +337,9 @@ impl ContainerLaunch<'_> {
         let (mount, _) = files.resolve(path);
         let origin = files.origin(path);
         facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
+        facts.has_unnamed_volume = !facts.is_pod
+            && facts.storage == DataStorage::Persistent
+            && mount.is_none_or(|mount| mount.kind == MountKind::Private);
         // A file is replaced by a rename, which fails on a mount point.
         let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
         if can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private) {

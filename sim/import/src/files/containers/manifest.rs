@@ -45,7 +45,9 @@ impl Manifest {
         if self.objects().next().is_some() {
             return Some(InitInputFormat::Kubernetes);
         }
-        (!self.services().is_empty()).then_some(InitInputFormat::Compose)
+        let mut documents = self.documents.iter();
+        let has_services = documents.any(|document| !Self::services(document).is_empty());
+        has_services.then_some(InitInputFormat::Compose)
     }
 
     /// Returns the Kubernetes objects, including those of a `List`.
@@ -57,11 +59,8 @@ impl Manifest {
         all.filter(|node| node.has("kind") && (node.has("apiVersion") || node.has("metadata")))
     }
 
-    /// Returns the services of a Compose file. In its first version, they are at the top level.
-    pub fn services(&self) -> &[(String, ManifestNode)] {
-        let Some(root) = self.documents.first() else {
-            return &[];
-        };
+    /// Returns the services of a Compose document. In its first version, they are at the top level.
+    pub fn services(root: &ManifestNode) -> &[(String, ManifestNode)] {
         let has_image = |(_, service): &(String, ManifestNode)| {
             service["image"].text().is_some() || service.has("build")
         };
@@ -90,6 +89,10 @@ impl Manifest {
         } else {
             &[]
         }
+    }
+
+    pub fn file(&self) -> &str {
+        &self.lines[0].place.file
     }
 
     pub fn place(&self, node: &ManifestNode) -> &InputPlace {

@@ -1,4 +1,4 @@
-//! Reader of Compose files. A later file overrides an earlier one.
+//! Reader of Compose files. A later file or document overrides an earlier one.
 
 mod dockerfile;
 mod interpolation;
@@ -14,6 +14,7 @@ use super::external::ExternalFiles;
 use super::field::ManifestField;
 use super::manifest::Manifest;
 use crate::notes::ImportNotes;
+use crate::report::InitInputFormat;
 use crate::source::{InputText, is_listed};
 use interpolation::ComposeEnvironment;
 use service::ComposeService;
@@ -60,6 +61,7 @@ pub fn read(
             networks.push((name, joined, service.place()));
         }
         service.report_unread(notes);
+        project.report_override(name, notes);
     }
 
     let mut pairs = networks.iter().tuple_combinations();
@@ -76,19 +78,36 @@ pub fn read(
     project.report_unread(notes);
 }
 
+/// Returns the Compose files. Compose applies an override file last, whereas a shell sorts it first.
+fn in_order_of_compose(manifests: &[Manifest]) -> Vec<&Manifest> {
+    let files = manifests.iter();
+    files
+        .filter(|manifest| manifest.format() == Some(InitInputFormat::Compose))
+        .sorted_by_key(|manifest| manifest.file().contains(".override."))
+        .collect()
+}
+
 impl<'m> ComposeProject<'m> {
     /// Collects the services of the Compose files among `manifests`, and the variables of `.env`
     /// next to the first one. Returns `None` if there is no such file.
     fn new(manifests: &'m [Manifest], texts: &'m [InputText]) -> Option<Self> {
         let mut roots = Vec::new();
         let mut definitions = Vec::new();
-        for manifest in manifests {
-            if manifest.services().is_empty() {
-                continue;
-            }
-            roots.push(ManifestField::new(manifest, &manifest.documents[0]));
-            for (name, node) in manifest.services() {
-                definitions.push((name.as_str(), ManifestField::new(manifest, node)));
+        for manifest in in_order_of_compose(manifests) {
+            for document in &manifest.documents {
+                let root = ManifestField::new(manifest, document);
+                if document.fields().is_empty() {
+                    continue;
+                }
+
+                roots.push(root);
+                let services = match Manifest::services(document) {
+                    [] => document["services"].fields(),
+                    services => services,
+                };
+                for (name, node) in services {
+                    definitions.push((name.as_str(), ManifestField::new(manifest, node)));
+                }
             }
         }
 
@@ -148,6 +167,25 @@ impl<'m> ComposeProject<'m> {
         }
     }
 
+    /// Says if a later definition of a server's service replaces its command or its settings.
+    fn report_override(&self, name: &str, notes: &mut ImportNotes) {
+        let layers = self.definitions.iter().filter(|(own, _)| *own == name);
+        for ((_, earlier), (_, later)) in layers.tuple_combinations() {
+            let keys = ["image", "entrypoint", "command", "environment", "volumes"];
+            let mut shared = keys
+                .into_iter()
+                .filter(|key| earlier.has(key) && later.has(key));
+            let keys = shared.join(", ");
+            if !keys.is_empty() {
+                notes.leading.push(format!(
+                    "{} overrides {} in the service {name}: {keys}.",
+                    later.place(),
+                    earlier.place()
+                ));
+            }
+        }
+    }
+
     /// Returns the definition of a volume, network, config or secret, which may be missing.
     fn resource(&self, section: &str, name: &str) -> ManifestField<'m> {
         let root = self.roots.iter().rfind(|root| root.at(section).has(name));
@@ -169,7 +207,8 @@ impl<'m> ComposeProject<'m> {
         }
 
         // Compose adds an override file by itself only to a single file with a default name.
-        let [root] = self.roots[..] else {
+        let files = self.roots.iter().unique_by(|root| &root.place().file);
+        let Ok(root) = files.exactly_one() else {
             return;
         };
         let stem = Path::new(&*root.place().file)

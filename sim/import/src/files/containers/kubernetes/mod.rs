@@ -1,6 +1,7 @@
 //! Reader of Kubernetes objects.
 
 mod container;
+mod documents;
 mod network_policy;
 mod workload;
 
@@ -128,7 +129,11 @@ pub fn read(
         .any(|object| is_listed(object.text_at("kind"), "StatefulSet Deployment"));
     let index = index_objects(&objects);
 
+    documents::report_other_documents(manifests, notes);
+    documents::report_patches(&objects, notes);
+
     let mut servers = Vec::new();
+    let mut used_services = Vec::new();
     for &object in &objects {
         let kind = object.text_at("kind");
         // Only `helm test` creates these.
@@ -155,7 +160,8 @@ pub fn read(
             | "DeploymentConfig"
             | "Job" => object.at("spec.template"),
             _ => {
-                if !is_listed(kind, REFERENCED_KINDS) && !is_listed(kind, HARMLESS_KINDS) {
+                let is_accounted_for = kind == "Kustomization" || is_listed(kind, REFERENCED_KINDS);
+                if !is_accounted_for && !is_listed(kind, HARMLESS_KINDS) {
                     report_object(object, notes);
                 }
                 continue;
@@ -167,12 +173,18 @@ pub fn read(
             template,
             objects: &index,
         };
+        used_services.extend(workload.service_names());
         if workload.add_pods(&external, found, notes) {
             workload.report_unread(notes);
             servers.push(workload);
         }
     }
 
+    if !servers.is_empty() {
+        let of_single_pods = found.pods.iter().flat_map(|pod| &pod.facts.aliases);
+        used_services.extend(of_single_pods.map(String::as_str));
+        documents::report_idle_services(&objects, &used_services, notes);
+    }
     for policy in network_policy::find_restrictive(&servers) {
         report_object(policy, notes);
     }

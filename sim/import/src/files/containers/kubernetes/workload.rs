@@ -9,7 +9,7 @@ use crate::files::containers::external::ExternalFiles;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::image::ContainerImage;
 use crate::files::containers::spec::{PodAlias, PodSpec};
-use crate::notes::{ImportNotes, UnreadKind};
+use crate::notes::{ImportNotes, UnknownScope, UnreadKind};
 use crate::options::HostPlacement;
 use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy, UpdateStrategy};
 use crate::source::is_listed;
@@ -136,11 +136,30 @@ impl<'m> KubernetesWorkload<'m> {
         // Mistakes in a workload without servers do not matter.
         if has_servers {
             if let Err(key) = self.update_strategy() {
-                notes.unread(UnreadKind::Field, self.object.at("spec").place(), key);
+                self.report_strategy(key, notes);
             }
             notes.errors.extend(errors);
         }
         has_servers
+    }
+
+    fn report_strategy(&self, key: &str, notes: &mut ImportNotes) {
+        let spec = self.object.at("spec");
+        if spec.has(key) {
+            notes.unread(UnreadKind::Field, spec.place(), key);
+        } else if !notes.is_ignored(key) {
+            notes.unknown_within(UnknownScope::Rollout, format!(
+                "{}: a Deployment's default {key} starts each new pod beside the old one, which is \
+                 not simulated. If that cannot affect a failover, pass --ignore {key}.",
+                spec.place()
+            ));
+        }
+    }
+
+    /// Returns the names of the Services that select any of its pods.
+    pub fn service_names(&self) -> impl Iterator<Item = &'m str> {
+        let services = self.services("");
+        services.map(|service| service.text_at("metadata.name"))
     }
 
     /// Returns the way in which its pods are replaced, or the field whose value is not simulated.
@@ -162,6 +181,17 @@ impl<'m> KubernetesWorkload<'m> {
             }
             _ => Err(key),
         }
+    }
+
+    fn unmounted_claim(&self) -> Option<&'m str> {
+        let containers = self.template.at("spec.containers").items();
+        let mounts = containers.flat_map(|container| container.at("volumeMounts").items());
+        let mounted = mounts.map(|mount| mount.text_at("name")).collect_vec();
+
+        let claims = self.object.at("spec.volumeClaimTemplates").items();
+        claims
+            .map(|claim| claim.text_at("metadata.name"))
+            .find(|name| !mounted.contains(name))
     }
 
     /// Describes the pod with this `ordinal`, which has `grace` seconds from SIGTERM until SIGKILL.
@@ -199,7 +229,13 @@ impl<'m> KubernetesWorkload<'m> {
         // The controller ignores it for parallel pods (Kubernetes issue 119234).
         let min_ready = if is_parallel { 0 } else { min_ready };
 
+        let selector = self.object.at("spec.selector.matchLabels").fields();
+        let selector = selector.filter_map(|(key, value)| Some((key.into(), value.text()?.into())));
+
         let mut pod = PodSpec {
+            kind: kind.to_owned(),
+            selector: selector.collect(),
+            is_updated_on_delete: self.object.text_at("spec.updateStrategy.type") == "OnDelete",
             host_name: name.clone(),
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
             service_names: self
@@ -228,6 +264,7 @@ impl<'m> KubernetesWorkload<'m> {
                 aliases,
                 workload: self.name().to_owned(),
                 storage: DataStorage::Container,
+                unmounted_claim: self.unmounted_claim().map(str::to_owned),
                 readiness: PodReadiness {
                     min_ready,
                     ..PodReadiness::default()

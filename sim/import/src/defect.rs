@@ -1,0 +1,40 @@
+//! The defects that a deployment's files plainly show, whether or not a drill shows them too.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A kind of defect, the worst first.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum DefectKind {
+    /// A failed node has slots, and no replica.
+    FailedOwner,
+    /// A server has fewer replicas than it needs to accept writes.
+    RefusedWrites,
+    /// A server's data does not outlast its pod or container.
+    NoVolume,
+    /// A primary saves nothing.
+    NothingSaved,
+    /// One process cannot log in to another, or lacks a command there.
+    Access,
+    /// A primary has no replica.
+    NoReplica,
+    /// No replica of a primary may take over.
+    NoCandidate,
+    /// The Sentinels or the primaries can never elect a successor.
+    NoMajority,
+    /// A Service stays with the first primary.
+    PinnedService,
+    /// A server's data outlasts a restart, but not `docker compose down`.
+    UnnamedVolume,
+}
+
+/// One defect of a deployment.
+#[derive(Clone)]
+pub struct DeploymentDefect {
+    pub kind: DefectKind,
+    /// The evidence and the fix, which are also among the warnings.
+    pub text: String,
+}

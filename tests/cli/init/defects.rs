@@ -1,0 +1,284 @@
+//! Healthy deployments, each broken in one way at a time. The first lines of the report must name the
+//! defect or an unknown.
+
+use crate::program::Lab;
+
+const DRILL: &str = "rebound drill --clients 1 --seeds 1 --no-advice --drill";
+
+/// A primary and two replicas behind one headless Service.
+const KUBERNETES: &str = r#"apiVersion: v1
+kind: Service
+metadata: {name: kv}
+spec: {clusterIP: None, selector: {app: kv}, ports: [{port: 6379}]}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: kv}
+spec:
+  serviceName: kv
+  replicas: 3
+  template:
+    metadata: {labels: {app: kv}}
+    spec:
+      containers:
+        - name: server
+          image: valkey/valkey:9.1
+          command: [sh, -c]
+          args:
+            - |
+              set -- --appendonly yes --requirepass secret --masterauth secret
+              [ "$HOSTNAME" = kv-0 ] || set -- "$@" --replicaof kv-0.kv 6379
+              exec valkey-server "$@"
+          volumeMounts: [{name: data, mountPath: /data}]
+  volumeClaimTemplates: [{metadata: {name: data}}]
+"#;
+
+const PATCH: &str = "---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: kv}
+spec: {template: {spec: {containers: [{name: server, args: [--appendonly, 'no']}]}}}
+";
+
+const PINNED_SERVICE: &str = "---
+apiVersion: v1
+kind: Service
+metadata: {name: writer}
+spec: {selector: {statefulset.kubernetes.io/pod-name: kv-0}, ports: [{port: 6379}]}
+";
+
+const COMPOSE: &str = "services:
+  one:
+    image: valkey/valkey:9.1
+    restart: always
+    command: valkey-server --appendonly yes --requirepass secret --masterauth secret
+    volumes: [one:/data]
+  two:
+    image: valkey/valkey:9.1
+    restart: always
+    command: valkey-server --appendonly yes --requirepass secret --masterauth secret --replicaof one 6379
+    volumes: [two:/data]
+volumes: {one: {}, two: {}}
+";
+
+const OVERRIDE: &str = "services:
+  one:
+    command: valkey-server --appendonly no --requirepass secret --masterauth secret
+";
+
+const PRIMARY: &str = "port 7000\nappendonly yes\nrequirepass secret\nmasterauth secret\n";
+
+const CLUSTER_NODES: &str = "\
+    aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 10.0.0.1:7000@17000 master - 0 0 1 connected 0-99
+    bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb 10.0.0.2:7000@17000 master - 0 0 2 connected 100-199
+    cccccccccccccccccccccccccccccccccccccccc 10.0.0.3:7000@17000 master - 0 0 3 connected 200-16383
+    1111111111111111111111111111111111111111 10.0.0.4:7000@17000 slave aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa 0 0 1 connected
+    2222222222222222222222222222222222222222 10.0.0.5:7000@17000 slave bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb 0 0 2 connected
+    3333333333333333333333333333333333333333 10.0.0.6:7000@17000 slave cccccccccccccccccccccccccccccccccccccccc 0 0 3 connected
+";
+
+/// Returns the exit code, and the report with single spaces. No real server is in `PATH`.
+fn drill(files: &[(&str, &str)], options: &str) -> (i32, String) {
+    let lab = Lab::empty();
+    let mut command = format!("PATH=${{PATH%%:*}} {DRILL} {options}");
+    for (name, text) in files {
+        lab.write(name, text);
+        command += &format!(" {name}");
+    }
+
+    let ended = lab.shell(&command);
+    let words: Vec<&str> = ended.stdout.split_whitespace().collect();
+    assert!(!words.is_empty(), "{}", ended.stderr);
+    (ended.code, words.join(" "))
+}
+
+/// Returns the report up to the end of its first risk.
+fn first_lines(files: &[(&str, &str)]) -> String {
+    let (_, text) = drill(files, "client-partition");
+    let ends = [" 2. ", " drill outage ", " --verbose adds "];
+    let end = ends.iter().filter_map(|end| text.find(end)).min();
+    text[..end.unwrap_or(text.len())].to_owned()
+}
+
+#[track_caller]
+fn assert_healthy(files: &[(&str, &str)]) {
+    let text = first_lines(files);
+    assert!(
+        text.contains("found no risk.") && !text.contains("unknown"),
+        "{text}"
+    );
+}
+
+#[track_caller]
+fn assert_named(files: &[(&str, &str)], part: &str) {
+    let text = first_lines(files);
+    assert!(text.contains(part), "{part:?} is missing: {text}");
+}
+
+#[test]
+fn each_break_of_a_kubernetes_manifest_is_named_first() {
+    assert_healthy(&[("k.yaml", KUBERNETES)]);
+
+    let without = |part: &str| KUBERNETES.replace(part, "");
+    for (broken, part) in [
+        (
+            without("volumeMounts: [{name: data, mountPath: /data}]"),
+            "Mount the claim data",
+        ),
+        (
+            without("--replicaof kv-0.kv 6379"),
+            "No instance of kv gets replicaof",
+        ),
+        (without("--masterauth secret"), "has no `masterauth`"),
+        (
+            without("selector: {app: kv}, "),
+            "Service kv selects no pod",
+        ),
+        (
+            format!("{KUBERNETES}{PINNED_SERVICE}"),
+            "Service writer selects only kv-0",
+        ),
+        (format!("{KUBERNETES}{PATCH}"), "kubectl kustomize"),
+        (format!("{PATCH}---\n{KUBERNETES}"), "kubectl kustomize"),
+        (
+            format!("{KUBERNETES}---\n- {{op: remove, path: /spec}}\n"),
+            "no Kubernetes object",
+        ),
+    ] {
+        assert_named(&[("k.yaml", &broken)], part);
+    }
+}
+
+#[test]
+fn each_break_of_a_compose_file_is_named_first() {
+    assert_healthy(&[("compose.yaml", COMPOSE)]);
+
+    let without = |part: &str| COMPOSE.replacen(part, "", 1);
+    for (broken, part) in [
+        (
+            without("volumes: [one:/data]"),
+            "one keeps /data in no named volume",
+        ),
+        (
+            COMPOSE.replace("one:/data", "one:/conf"),
+            "one keeps /data in no named volume",
+        ),
+        (without("--replicaof one 6379"), "do not replicate one: two"),
+        (without("--masterauth secret"), "has no `masterauth`"),
+        (
+            format!("{COMPOSE}---\n{OVERRIDE}"),
+            "in the service one: command",
+        ),
+    ] {
+        assert_named(&[("compose.yaml", &broken)], part);
+    }
+}
+
+#[test]
+fn an_override_of_compose_applies_in_any_order_and_as_a_second_document() {
+    let base = ("compose.yaml", COMPOSE);
+    let changed = ("compose.override.yaml", OVERRIDE);
+    let joined = format!("{COMPOSE}---\n{OVERRIDE}");
+
+    let loses_data =
+        |files: &[(&str, &str)]| drill(files, "quick-restart").1.contains("erases all data");
+    assert!(!loses_data(&[base]));
+    assert!(loses_data(&[base, changed]));
+    assert!(loses_data(&[changed, base]));
+    assert!(loses_data(&[("compose.yaml", &joined)]));
+}
+
+#[test]
+fn each_break_of_plain_files_is_named_first() {
+    let replica = format!("{PRIMARY}replicaof 10.0.0.1 7000\n");
+    assert_healthy(&[("one.conf", PRIMARY), ("two.conf", &replica)]);
+
+    let no_login = PRIMARY.replace("masterauth secret\n", "");
+    assert_named(
+        &[("one.conf", &no_login), ("two.conf", &replica)],
+        "has no `masterauth`",
+    );
+
+    let no_role = PRIMARY.replace("appendonly yes", "appendonly no");
+    assert_named(
+        &[("one.conf", PRIMARY), ("two.conf", &no_role)],
+        "two.conf overrides an earlier file",
+    );
+}
+
+#[test]
+fn each_break_of_a_table_of_nodes_is_named_first() {
+    assert_healthy(&[("nodes", CLUSTER_NODES)]);
+
+    let lines = CLUSTER_NODES
+        .lines()
+        .filter(|line| !line.contains("10.0.0.5"));
+    let no_replica = lines.collect::<Vec<_>>().join("\n");
+    assert_named(&[("nodes", &no_replica)], "10.0.0.2:7000 has no replica");
+
+    let failed = no_replica.replace(
+        "10.0.0.2:7000@17000 master",
+        "10.0.0.2:7000@17000 master,fail",
+    );
+    assert_named(
+        &[("nodes", &failed)],
+        "slots 100-199 belong to 10.0.0.2:7000",
+    );
+}
+
+#[test]
+fn a_pinned_service_does_not_follow_a_planned_failover() {
+    let options = "planned-failover --client redis-py-recipe";
+    let (code, text) = drill(
+        &[("k.yaml", &format!("{KUBERNETES}{PINNED_SERVICE}"))],
+        options,
+    );
+    assert_eq!(code, 1, "{text}");
+    assert!(!text.contains("primary-service"), "{text}");
+
+    assert_eq!(drill(&[("k.yaml", KUBERNETES)], options).0, 0);
+}
+
+#[test]
+fn an_unknown_keeps_its_exit_code_and_the_measured_figures() {
+    let unknown = format!("{COMPOSE}mystery: yes\n");
+    let (code, text) = drill(&[("compose.yaml", &unknown)], "client-partition");
+
+    assert_eq!(code, 3, "{text}");
+    assert!(text.contains("none ok as simulated"), "{text}");
+}
+
+#[test]
+fn only_the_named_failure_of_a_drill_is_accepted() {
+    let files = [(
+        "sentinel.conf",
+        "sentinel monitor main 10.0.0.1 6379 2\nsentinel down-after-milliseconds main 2000\n",
+    )];
+
+    let (code, text) = drill(&files, "partition");
+    assert_eq!(code, 1, "{text}");
+    assert!(text.contains("--accept split-brain:lost-write"), "{text}");
+
+    let (code, text) = drill(&files, "partition --accept split-brain:lost-write");
+    assert_eq!(code, 0, "{text}");
+    assert!(text.contains("risk 1; accepted"), "{text}");
+
+    for (options, expected) in [
+        ("quick-restart --accept quick-restart:lost-write", 1),
+        ("quick-restart --accept quick-restart", 0),
+        (
+            "partition --max-lost-writes 0 --accept partition:lost-write",
+            1,
+        ),
+        (
+            "partition --max-lost-writes 0 --accept partition:max-lost-writes",
+            0,
+        ),
+    ] {
+        assert_eq!(drill(&files, options).0, expected, "{options}");
+    }
+
+    let (code, text) = drill(&files, "quick-restart --max-outage 10m");
+    assert_eq!(code, 0, "{text}");
+    assert!(text.contains("no limit covers that"), "{text}");
+}
