@@ -2,6 +2,7 @@
 //! then follows on plain servers. `tests/system/platform_steps.py` gets the edits of manifests.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::process::Command;
 
 use rebound_batch::advice::server::ServerChange::{self, Procedure, Setting, Topology};
@@ -320,9 +321,9 @@ fn each_edit_is_accepted_by_its_platform() {
     let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/platform-steps.json");
     std::fs::write(file, serde_json::to_string(&cases).unwrap()).unwrap();
 
-    let programs = std::env::var("REBOUND_PLATFORMS").expect("REBOUND_PLATFORMS names a folder");
+    let programs = std::env::var_os("REBOUND_PLATFORMS").expect("REBOUND_PLATFORMS names a folder");
     let script = format!("{REPOSITORY}/tests/system/platform_steps.py");
-    let mut python = Command::new(format!("{programs}/python"));
-    python.args(["-B", &script, &programs, "--cases", file]);
+    let mut python = Command::new(Path::new(&programs).join("python"));
+    python.args(["-B", &script, "--cases", file]).arg(programs);
     assert!(python.status().unwrap().success());
 }
