@@ -165,6 +165,20 @@ def target_has_no_aof(trial: Trial) -> None:
 
 
 @case("Fail over without Sentinel")
+def target_lacks_the_user(trial: Trial) -> None:
+    settings = {
+        "node": ["masteruser replication", f"masterauth {PASSWORD}"],
+        "node-0": [f"user replication on >{PASSWORD} +@all"],
+    }
+    primary, target = trial.deployment.start_replication(2, settings)
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 5")
+    target.ask(f"ACL SETUSER replication on >{PASSWORD} +@all")
+    target.ask("CONFIG REWRITE")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
 def target_freezes(trial: Trial) -> None:
     # The link must outlast the reader's wait.
     primary, target = trial.deployment.start_replication(2, {"node": ["repl-timeout 300"]})
@@ -446,6 +460,23 @@ def primary_has_restarted_empty(trial: Trial) -> None:
     primary.configure({}, [f"requirepass {PASSWORD}"])
     start(primary)
     trial.stops(trial.reader(primary, replica), "more keys")
+    deployment.require_all_writes(replica)
+
+
+@case("Reconnect a replica")
+def empty_primary_has_refilled(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, replica = deployment.start_replication(2)
+    deployment.wait_for_replicas(primary)
+    primary.kill()
+    shutil.rmtree(primary.folder / "appendonlydir")
+    deployment.password = PASSWORD
+    primary.configure({}, [f"requirepass {PASSWORD}"])
+    start(primary)
+    for number in range(200):
+        primary.ask(f"SET new:{number} value")
+
+    trial.stops(trial.reader(primary, replica), "uptime_in_seconds")
     deployment.require_all_writes(replica)
 
 

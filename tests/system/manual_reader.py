@@ -117,6 +117,8 @@ class Reader:
         if where == "The replica, on Valkey 9.1 with an AOF":
             has_aof = info(target, "aof_enabled") == "1"
             return only_if(has_aof and has_version(target, r"9\.1\."), target)
+        if where == "The new primary":
+            return [self._with_new_primary().primary]
         return {
             "The primary": [primary],
             "The old primary": [primary],
@@ -132,9 +134,15 @@ class Reader:
             "Each replica": replicas,
             "Each replica, outside a cluster": only_if(not is_cluster, *replicas),
             "Each server": servers,
+            "Each server, if `masteruser` is set": only_if(
+                setting(primary, "masteruser"), *servers
+            ),
             "Each server's host that you can reach": servers,
             "Each server but the target": [server for server in servers if server is not target],
             "Each server that runs": running,
+            "Each server that runs, except the target": [
+                server for server in running if server is not target
+            ],
             "The host of each server that runs": running,
             "One Sentinel": sentinels[:1],
             "Each Sentinel": sentinels,
@@ -154,6 +162,7 @@ class Reader:
             "replicas": len(deployment.servers) - 1,
             "sentinels": len(deployment.sentinels),
             "password": deployment.password,
+            "masteruser": setting(self.primary, "masteruser"),
             "dir": process.folder,
             "dbfilename": setting(process, "dbfilename") or "dump.rdb",
             "logfile": process.folder / "log",

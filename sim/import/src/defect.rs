@@ -35,6 +35,6 @@ pub enum DefectKind {
 #[derive(Clone)]
 pub struct DeploymentDefect {
     pub kind: DefectKind,
-    /// The evidence and the fix, which are also among the warnings.
+    /// The evidence and the fix, which are also among the warnings or the assumptions.
     pub text: String,
 }

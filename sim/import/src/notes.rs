@@ -143,7 +143,7 @@ pub struct ImportNotes {
     pub problems: Vec<KnownProblem>,
     /// Other reasons why a failover will go wrong or the drill may mislead, each with its fix.
     pub warnings: Vec<String>,
-    /// Those of the warnings that are risks in themselves.
+    /// The warnings and assumptions that are risks in themselves.
     pub defects: Vec<DeploymentDefect>,
     /// The identities of all unknowns, problems and warnings that were raised.
     pub concerns: Vec<Concern>,

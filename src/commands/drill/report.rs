@@ -316,7 +316,7 @@ impl InitReport {
             .join(",");
         if !needed.is_empty() && self.settings.command == DrillCommand::Drill {
             notes.push(format!(
-                "To pass despite a failure, accept it: --accept {needed}"
+                "If you cannot remove a failure, accept it: --accept {needed}"
             ));
         }
         notes

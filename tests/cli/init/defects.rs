@@ -252,7 +252,7 @@ fn an_unknown_keeps_its_exit_code_and_the_measured_figures() {
 fn only_the_named_failure_of_a_drill_is_accepted() {
     let files = [(
         "sentinel.conf",
-        "sentinel monitor main 10.0.0.1 6379 2\nsentinel down-after-milliseconds main 2000\n",
+        "sentinel monitor main 10.0.0.1 6379 2\nsentinel down-after-milliseconds main 5000\n",
     )];
 
     let (code, text) = drill(&files, "partition");

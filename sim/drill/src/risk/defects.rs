@@ -1,5 +1,6 @@
 //! The risks that the files show without any run.
 
+use rebound_batch::explain::ClientRemedy;
 use rebound_import::defect::{DefectKind, DeploymentDefect};
 
 use super::{DrillRisk, RiskKind};
@@ -12,7 +13,7 @@ pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
         DefectKind::RefusedWrites => (RiskKind::NoRecovery, "A primary refuses all writes."),
         DefectKind::NoVolume => (
             RiskKind::OldDataLost,
-            "Replacing the servers erases all data.",
+            "A primary loses its data when it is replaced.",
         ),
         DefectKind::NothingSaved => (
             RiskKind::OldDataLost,
@@ -28,7 +29,7 @@ pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
         ),
         DefectKind::UnnamedVolume => (
             RiskKind::OldDataLost,
-            "`docker compose down` loses all data.",
+            "`docker compose down` loses a primary's data.",
         ),
     };
 
@@ -57,11 +58,17 @@ pub(super) fn is_shown_by(defect: DefectKind, cause: &RiskCause) -> bool {
             cause,
             RiskCause::ImpossibleQuorum { .. } | RiskCause::FewVoters { .. }
         ),
+        DefectKind::PinnedService => matches!(
+            cause,
+            RiskCause::Obstacle {
+                client_remedy: Some(ClientRemedy::FindPrimary),
+                ..
+            }
+        ),
         DefectKind::FailedOwner
         | DefectKind::RefusedWrites
         | DefectKind::Access
         | DefectKind::NoCandidate
-        | DefectKind::PinnedService
         | DefectKind::UnnamedVolume => false,
     }
 }

@@ -254,7 +254,12 @@ fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect]) {
         match shown {
             Some(risk) => {
                 risk.defect = Some(defect.kind);
-                risk.why = format!("{} {}", risk.why, defect.text);
+                // The run's own words would blame the client for where the Service leads.
+                risk.why = if defect.kind == DefectKind::PinnedService {
+                    defect.text.clone()
+                } else {
+                    format!("{} {}", risk.why, defect.text)
+                };
             }
             None => risks.push(defects::risk_of(defect)),
         }

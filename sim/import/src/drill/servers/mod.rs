@@ -241,8 +241,8 @@ impl DrillServers {
                 entry.behaviour = Some(node_version);
             }
 
-            restarts::check_unnamed_volume(&node.settings, notes);
-            if restarts::loses_data(&node.settings, drill, notes) {
+            restarts::check_unnamed_volume(node, notes);
+            if restarts::loses_data(node, drill, notes) {
                 entry
                     .config
                     .insert("persistence".to_owned(), "no-volume".into());

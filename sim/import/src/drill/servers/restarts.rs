@@ -5,8 +5,9 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
 
 use super::DrillServers;
-use crate::defect::DefectKind;
+use crate::defect::{DefectKind, DeploymentDefect};
 use crate::deployment::settings::ImportedSettings;
+use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver, UpdateStrategy};
@@ -205,10 +206,11 @@ fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
 
 /// Returns whether a restart in `drill` loses the files of a server, and tells the user.
 pub(super) fn loses_data(
-    settings: &ImportedSettings,
+    node: &ImportedNode,
     drill: FailoverKind,
     notes: &mut ImportNotes,
 ) -> bool {
+    let settings = &node.settings;
     let Some(facts) = settings
         .container
         .as_ref()
@@ -232,14 +234,18 @@ pub(super) fn loses_data(
             Some(claim) => format!("Mount the claim {claim}, which no container uses,"),
             None => "Mount one".to_owned(),
         };
-        notes.defect(
-            DefectKind::NoVolume,
-            format!(
-                "{} has no persistent volume for its data, so a replacement starts afresh, with a \
+        let text = format!(
+            "{} has no persistent volume for its data, so a replacement starts afresh, with a \
              new ID{consequence}. {fix} at {}.",
-                facts.workload, facts.directory
-            ),
+            facts.workload, facts.directory
         );
+
+        // A replica copies its primary again.
+        if node.replica_of.is_none() {
+            notes.defect(DefectKind::NoVolume, text);
+        } else {
+            notes.warn(text);
+        }
     }
 
     let survives = facts.storage == DataStorage::Pod && drill.properties().is_single_crash();
@@ -249,8 +255,9 @@ pub(super) fn loses_data(
     !survives
 }
 
-/// Reports a server of a Compose file whose saved data is in no volume that Compose attaches again.
-pub(super) fn check_unnamed_volume(settings: &ImportedSettings, notes: &mut ImportNotes) {
+/// Reports a primary of a Compose file whose saved data is in no volume that Compose attaches again.
+pub(super) fn check_unnamed_volume(node: &ImportedNode, notes: &mut ImportNotes) {
+    let settings = &node.settings;
     let saves_nothing = settings
         .config
         .get("save")
@@ -261,14 +268,20 @@ pub(super) fn check_unnamed_volume(settings: &ImportedSettings, notes: &mut Impo
             .is_none_or(|value| value != true);
     if let Some(facts) = &settings.container
         && facts.has_unnamed_volume
+        && node.replica_of.is_none()
         && !facts.is_uncertain
         && (settings.is_cluster() || !saves_nothing)
     {
-        notes.defect(DefectKind::UnnamedVolume, format!(
+        let text = format!(
             "{} keeps {} in no named volume or host directory. The drills keep it in a restart, but \
              after `docker compose down` the server starts empty. Mount a named volume there.",
             facts.workload, facts.directory
-        ));
+        );
+        notes.assume(&text);
+        notes.defects.push(DeploymentDefect {
+            kind: DefectKind::UnnamedVolume,
+            text,
+        });
     }
 }
 
