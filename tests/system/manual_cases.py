@@ -165,6 +165,25 @@ def target_has_no_aof(trial: Trial) -> None:
 
 
 @case("Fail over without Sentinel")
+def target_has_less_memory(trial: Trial) -> None:
+    settings = {"node": ["maxmemory-policy allkeys-lru"], "node-1": ["maxmemory 1"]}
+    primary, target = trial.deployment.start_replication(2, settings)
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 6")
+    target.ask("CONFIG SET maxmemory 0")
+    target.ask("CONFIG REWRITE")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def replicas_accept_writes(trial: Trial) -> None:
+    primary, target = trial.deployment.start_replication(2, {"node-0": ["replica-read-only no"]})
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 7")
+    trial.deployment.verify()
+
+
+@case("Fail over without Sentinel")
 def target_lacks_the_user(trial: Trial) -> None:
     settings = {
         "node": ["masteruser replication", f"masterauth {PASSWORD}"],

@@ -121,6 +121,7 @@ class Reader:
             return [self._with_new_primary().primary]
         return {
             "The primary": [primary],
+            "The primary, outside a cluster": only_if(not is_cluster, primary),
             "The old primary": [primary],
             "The target": [target],
             "The target's host": [target],

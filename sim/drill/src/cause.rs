@@ -37,6 +37,12 @@ pub enum RiskCause {
     TwoPrimaries,
     /// The primary died before it had replicated the writes.
     Unreplicated,
+    /// The node that took over was not replicating when the primary stopped. It was down, had no
+    /// link, or was a replica of `followed`.
+    DetachedSuccessor {
+        successor: String,
+        followed: Option<String>,
+    },
     /// One shard had more promotions than the drill's faults explain.
     RepeatedFailovers { promotions: usize },
     /// The hosts of all nodes were down together.
@@ -212,7 +218,19 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
     } else if is_failover {
         Some(RiskCause::TwoPrimaries)
     } else {
-        (cause == Cause::Crash).then_some(RiskCause::Unreplicated)
+        (cause == Cause::Crash).then(|| of_crash(run))
+    }
+}
+
+/// Only a replica with a working link can have missed just the primary's last writes.
+fn of_crash(run: &TrialRun) -> RiskCause {
+    let name = |id: NodeId| run.plan.nodes[usize::from(id.0)].name.clone();
+    match run.detached_successor {
+        Some(detached) => RiskCause::DetachedSuccessor {
+            successor: name(detached.node),
+            followed: detached.followed.map(name),
+        },
+        None => RiskCause::Unreplicated,
     }
 }
 

@@ -57,6 +57,8 @@ pub mod stall;
 mod steps;
 mod struck_sentinel;
 #[doc(hidden)]
+pub mod successor;
+#[doc(hidden)]
 pub mod tally;
 #[doc(hidden)]
 pub mod whole_run;

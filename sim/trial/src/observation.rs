@@ -21,6 +21,7 @@ use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
 use crate::struck_sentinel::StruckSentinelWatch;
+use crate::successor::{DetachedSuccessor, SuccessorWatch};
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -105,6 +106,9 @@ pub struct TrialRun {
     pub(crate) has_struck_unused_sentinel: bool,
     /// True if a node held a client's commands after its manual failover had ended.
     pub has_leftover_pause: bool,
+    /// The first node that was promoted although it was not replicating when its primary stopped.
+    #[doc(hidden)]
+    pub detached_successor: Option<DetachedSuccessor>,
     /// Each report of a node's role, in order.
     pub(crate) roles: Vec<(Time, NodeId, Role)>,
 }
@@ -209,6 +213,8 @@ pub struct TrialObserver {
     dials: Vec<Time>,
     timeouts: Vec<TimedOutCommand>,
     struck_sentinel: StruckSentinelWatch,
+    successors: SuccessorWatch,
+    detached_successor: Option<DetachedSuccessor>,
     roles: Vec<(Time, NodeId, Role)>,
 }
 
@@ -229,6 +235,8 @@ impl TrialObserver {
             dials: Vec::new(),
             timeouts: Vec::new(),
             struck_sentinel: StruckSentinelWatch::default(),
+            successors: SuccessorWatch::default(),
+            detached_successor: None,
             roles: Vec::new(),
         }
     }
@@ -248,6 +256,8 @@ impl TrialObserver {
             .is_some_and(|role| role.primary.is_some());
         if was_replica && node.is.primary.is_none() {
             self.extent.promotions.push(id);
+            let detached = self.successors.note_promotion(&self.state.plan, id);
+            self.detached_successor = self.detached_successor.or(detached);
         }
     }
 
@@ -323,6 +333,7 @@ impl TrialObserver {
             timeouts: self.timeouts,
             has_struck_unused_sentinel: self.struck_sentinel.has_missed_clients(),
             has_leftover_pause: false,
+            detached_successor: self.detached_successor,
             roles: self.roles,
         }
     }
@@ -357,11 +368,17 @@ impl Sink for TrialObserver {
         match record.event {
             Event::Node(id, ServerEvent::Role { .. }) => self.note_role(id, record),
             Event::Fault { kind, from, .. } => {
+                let node = self.state.plan.node_at(from);
+                if matches!(kind, FaultKind::Crash | FaultKind::HostDown)
+                    && let Some(node) = node
+                {
+                    self.successors.note_stop(&self.state, node);
+                }
+
                 self.state.observe(record);
                 self.has_fault = true;
                 self.last_fault_at = Some(record.at);
 
-                let node = self.state.plan.node_at(from);
                 if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
                     self.restarted_at.get_or_insert(record.at);
                     self.dead_hosts.retain(|dead| Some(*dead) != node);

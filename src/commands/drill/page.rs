@@ -6,7 +6,10 @@ use rebound_drill::risk::DrillRisk;
 use super::{InitReport, changes};
 use crate::render::html::{self, Markup, markup};
 use crate::render::report::assets;
-use crate::render::report::trial::{chart, folded, paragraphs, recipes, section, table, verdict};
+use crate::render::report::trial::{
+    chart, folded, paragraphs, recipes, section, table_below_causes, verdict,
+};
+use crate::render::text::row::TrialRow;
 
 const TITLE: &str = "Failover drills";
 
@@ -20,13 +23,18 @@ impl InitReport {
             markup!("{}{}", paragraphs(&drill.description), chart(run))
         });
 
+        let has_risk = |row: &TrialRow| {
+            let mut risks = self.risks.iter();
+            risks.any(|risk| risk.drills.contains(&row.name))
+        };
+
         let parts = [
             html::heading(TITLE, &markup!("{}", self.summary())),
             verdict(Some(self.tone()), &self.headline()),
             paragraphs(self.lead()),
             risks(&self.risks),
             paragraphs(self.conclusion()),
-            table(&self.table(false), details),
+            table_below_causes(&self.table(false), details, has_risk),
             changes::html(self),
             recipes(recipe_excerpts(&self.advice)),
             section("Warnings", &self.warnings),

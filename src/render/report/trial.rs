@@ -126,6 +126,15 @@ pub fn recipes<'a>(excerpts: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Mar
 /// Renders rows, the worst first, that open to show their facts and `details`.
 /// An outage without an end has a full, hatched bar.
 pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Markup {
+    table_below_causes(table, details, |_| false)
+}
+
+/// Like [`table`], but a closed row shows no reason if the page has already explained it.
+pub fn table_below_causes(
+    table: &TrialTable,
+    details: impl Iterator<Item = Markup>,
+    is_explained: impl Fn(&TrialRow) -> bool,
+) -> Markup {
     let lengths = table.rows.iter().filter_map(|row| row.outage?.known_ns());
     let longest = lengths.fold(1, u64::max) as f64;
     let mut sorted = table.rows.iter().zip(details).collect_vec();
@@ -152,6 +161,7 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
                 bar
             )
         });
+        let above = sorted[..place].iter().map(|(above, _)| *above);
         markup!(
             "<details class=\"trial is-{0}\"><summary>\n<span class=\"subject\"><b>{1}</b> \
              <span class=\"verdict {0}\">{2}</span></span>\n{3}{4}</summary>\n{5}{6}</details>\n",
@@ -159,7 +169,7 @@ pub fn table(table: &TrialTable, details: impl Iterator<Item = Markup>) -> Marku
             row.name,
             row.result,
             figures.collect::<Markup>(),
-            preview(row, sorted[..place].iter().map(|(above, _)| *above)),
+            preview(row, above).filter(|_| !is_explained(row)),
             facts(row),
             details
         )

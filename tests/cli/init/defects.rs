@@ -282,3 +282,54 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("no limit covers that"), "{text}");
 }
+
+#[test]
+fn a_risk_says_when_its_cause_was_assumed() {
+    let sentinel = ("sentinel.conf", "sentinel monitor main 10.0.0.1 6379 2\n");
+    let basis = "This rests on an assumption: The servers have no AOF";
+
+    let (_, guessed) = drill(&[sentinel], "quick-restart");
+    assert!(guessed.contains(basis), "{guessed}");
+
+    let server = ("valkey.conf", "appendonly no\nsave 3600 1\n");
+    let (_, read) = drill(&[sentinel, server], "quick-restart");
+    assert!(read.contains("since the last snapshot"), "{read}");
+    assert!(!read.contains("rests on"), "{read}");
+}
+
+#[test]
+fn a_successor_that_followed_another_node_did_not_miss_only_the_last_writes() {
+    let server = |name: &str, role: &str| {
+        format!(
+            "  {name}:\n    image: valkey/valkey:9.1\n    restart: always\n    \
+             command: valkey-server --appendonly yes {role}\n    volumes: ['{name}:/data']\n"
+        )
+    };
+    let compose = format!(
+        "services:\n{}{}{}volumes: {{a: {{}}, b: {{}}, c: {{}}}}\n",
+        server("a", ""),
+        server("b", "--replicaof a 6379"),
+        server("c", "--replicaof a 6379"),
+    );
+    let sentinel = "sentinel monitor main a 6379 2\nsentinel resolve-hostnames yes\n\
+        sentinel down-after-milliseconds main 5000\n";
+
+    let (_, text) = drill(
+        &[("compose.yaml", &compose), ("sentinel.conf", sentinel)],
+        "rolling-restart --placement separate-hosts --client ioredis-sentinel",
+    );
+    assert!(text.contains("was a replica of a instead"), "{text}");
+    assert!(!text.contains("its last writes"), "{text}");
+}
+
+#[test]
+fn a_closed_row_of_the_page_leaves_the_cause_to_its_risk() {
+    let lab = Lab::empty();
+    lab.write("sentinel.conf", "sentinel monitor main 10.0.0.1 6379 2\n");
+    lab.shell(&format!("{DRILL} partition sentinel.conf --html page.html"));
+
+    let page = lab.read("page.html");
+    assert!(page.contains("The old primary still accepts writes"));
+    assert!(page.contains("its offset went from"));
+    assert!(!page.contains("<span class=\"reason\">"));
+}

@@ -146,7 +146,8 @@ impl DeploymentState {
     }
 
     /// Returns the node that listens at an address, or to which a host name leads.
-    pub(crate) fn resolve(&self, address: Addr) -> Option<NodeId> {
+    #[doc(hidden)]
+    pub fn resolve(&self, address: Addr) -> Option<NodeId> {
         if let Some(target) = self.name_target(address) {
             return target.nodes.first().copied();
         }

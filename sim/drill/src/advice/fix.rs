@@ -175,6 +175,7 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
         | StalePrimary
         | TwoPrimaries
         | Unreplicated
+        | DetachedSuccessor { .. }
         | Obstacle { .. }
         | Mistake { .. } => return None,
     })

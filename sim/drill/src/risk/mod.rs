@@ -1,5 +1,6 @@
 //! The risks of a deployment: the harms of its drills, joined by cause, the worst first.
 
+mod assumptions;
 mod defects;
 mod words;
 
@@ -240,6 +241,9 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
 
     let mut risks = mistakes.chain(measured).collect_vec();
     add_defects(&mut risks, &notes.defects);
+    for risk in &mut risks {
+        assumptions::state_basis(risk, &notes.assumptions);
+    }
     risks.sort_by_key(DrillRisk::tier);
     risks
 }

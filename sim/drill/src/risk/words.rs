@@ -131,6 +131,10 @@ impl RiskExample<'_> {
             RiskCause::Unreplicated => {
                 "The primary dies before it has sent its last writes to the replica that takes over."
             }
+            RiskCause::DetachedSuccessor {
+                successor,
+                followed,
+            } => &describe_detachment(successor, followed.as_deref()),
             RiskCause::RepeatedFailovers { promotions } => &describe_repetition(*promotions, plan),
             RiskCause::SharedHost => {
                 "All servers are lost together, so no replica is left to take over."
@@ -195,6 +199,14 @@ fn describe_restart(source: RestartSource, is_copied: bool) -> String {
     } else {
         format!("A server {state}.")
     }
+}
+
+fn describe_detachment(successor: &str, followed: Option<&str>) -> String {
+    let state = match followed {
+        Some(other) => format!("was a replica of {other} instead"),
+        None => "had no link to it".to_owned(),
+    };
+    format!("When the primary stopped, {successor} {state}, and then took over without its writes.")
 }
 
 fn describe_repetition(promotions: usize, plan: &Plan) -> String {

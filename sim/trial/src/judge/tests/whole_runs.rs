@@ -100,6 +100,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
             timeouts: Vec::new(),
             has_struck_unused_sentinel: false,
             has_leftover_pause: false,
+            detached_successor: None,
             roles: Vec::new(),
         };
         edit(&mut run, end);
