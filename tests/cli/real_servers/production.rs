@@ -64,3 +64,19 @@ fn a_test_falls_back_to_redis_and_its_kept_seed_stays_there() {
         checked.stderr
     );
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_slot_migrates_with_a_password_that_no_scenario_has() {
+    let lab = Lab::empty();
+    lab.write("client.py", include_str!("../../system/settings_client.py"));
+    let ended = lab.shell(&format!(
+        "rebound test --json {} --mode cluster --set requirepass=wallet-secret \
+         --failover slot-migration --max-time 0 -- python3 -S client.py cluster",
+        on_valkey()
+    ));
+
+    assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
+    assert!(ended.stdout.contains("<password:"), "{}", ended.stdout);
+    assert!(!ended.stdout.contains("wallet-secret"));
+}

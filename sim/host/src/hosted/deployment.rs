@@ -11,6 +11,7 @@ use rebound_sim::real::{
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::request::request;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::trace::{Event, ServerCoverage};
 use rebound_sim::valkey::{Command, CommandKind, Message, NodeId};
 
@@ -300,8 +301,12 @@ impl RealServerDeployment {
                 let ip =
                     |node: NodeId| self.servers[usize::from(node.0)].address().ip().to_string();
                 let raw = &self.plan.real.commands[number as usize];
-                let mut command =
-                    OperatorCommand::new(OperatorCommandSource::Raw(number), raw.words(ip));
+                let password = |node| {
+                    let access = self.plan.access_of(InstanceId::Node(node));
+                    access.required_password.unwrap_or_default()
+                };
+                let words = raw.words_with_passwords(ip, password);
+                let mut command = OperatorCommand::new(OperatorCommandSource::Raw(number), words);
                 command.connection = raw.connection;
                 self.run_operator_command(index, context.now, command);
             }

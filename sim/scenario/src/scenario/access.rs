@@ -35,6 +35,24 @@ pub struct AccessSettings {
 }
 
 impl AccessSettings {
+    /// The name and the password of the ACL user that Rebound adds to a server whose default user is
+    /// restricted. It begins with [`RESERVED_NAME_PREFIX`].
+    #[doc(hidden)]
+    pub const ADMIN_USER: &str = "rebound-admin";
+
+    /// Returns the options with which `MIGRATE` logs in at the node `target`, which has these settings.
+    #[doc(hidden)]
+    pub fn migrate_login(&self, target: &str) -> Vec<String> {
+        if self.restricts_default_user {
+            let words = ["AUTH2", Self::ADMIN_USER, Self::ADMIN_USER];
+            words.map(str::to_owned).to_vec()
+        } else if self.required_password.is_some() {
+            vec!["AUTH".to_owned(), format!("<password:{target}>")]
+        } else {
+            Vec::new()
+        }
+    }
+
     /// Applies validated settings in the order of the file.
     #[doc(hidden)]
     pub fn apply<'a>(&mut self, settings: impl Iterator<Item = &'a ServerSetting>) {

@@ -684,8 +684,8 @@ pub enum ActionSpec {
     Send {
         /// The node or Sentinel.
         node: String,
-        /// The commands. The arguments `<ip:NAME>` and `<id:NAME>` stand for a node's IP address
-        /// and cluster node ID.
+        /// The commands. The arguments `<ip:NAME>`, `<id:NAME>` and `<password:NAME>` stand for a
+        /// node's IP address, cluster node ID and password.
         run: Vec<RawCommandSpec>,
         /// The number of the connection, up to 255. Each keeps its state between steps, and a blocked
         /// one holds up no other. The default, 0, is also that of `command`.

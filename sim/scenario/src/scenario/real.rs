@@ -115,6 +115,9 @@ pub enum RawArgument {
     Ip(NodeId),
     /// A node's cluster node ID.
     ClusterId(NodeId),
+    /// The password of a node's default user, which only the command line may have.
+    #[doc(hidden)]
+    Password(NodeId),
 }
 
 impl RawCommand {
@@ -122,7 +125,7 @@ impl RawCommand {
     pub fn argument(&self, index: usize) -> Option<&str> {
         match self.arguments.get(index)? {
             RawArgument::Text(text) => Some(text),
-            RawArgument::Ip(_) | RawArgument::ClusterId(_) => None,
+            RawArgument::Ip(_) | RawArgument::ClusterId(_) | RawArgument::Password(_) => None,
         }
     }
 
@@ -131,12 +134,23 @@ impl RawCommand {
         (self.argument(0)).is_some_and(|own| own.eq_ignore_ascii_case(name))
     }
 
-    /// Returns the words to send. `ip` gives the IP address of a node.
+    /// Returns the words to send, with any password empty. `ip` gives the IP address of a node.
     pub fn words(&self, ip: impl Fn(NodeId) -> String) -> Vec<String> {
+        self.words_with_passwords(ip, |_| String::new())
+    }
+
+    /// Like [`words`](Self::words), where `password` gives the password of a node.
+    #[doc(hidden)]
+    pub fn words_with_passwords(
+        &self,
+        ip: impl Fn(NodeId) -> String,
+        password: impl Fn(NodeId) -> String,
+    ) -> Vec<String> {
         let word = |argument: &RawArgument| match argument {
             RawArgument::Text(text) => text.clone(),
             RawArgument::Ip(node) => ip(*node),
             RawArgument::ClusterId(node) => super::request::cluster_id(*node),
+            RawArgument::Password(node) => password(*node),
         };
         self.arguments.iter().map(word).collect()
     }

@@ -639,13 +639,10 @@ impl FailoverSite<'_> {
         if self.behaviour.binaries().is_some() {
             let id = format!("<id:{target}>");
             let access = self.plan.access_of(InstanceId::Node(NodeId(0)));
-            let login = access
-                .required_password
-                .iter()
-                .flat_map(|password| ["AUTH", password]);
+            let login = access.migrate_login(target);
             let words = ["EVAL", MIGRATE_KEYS, "0", "request/slot", &id]
                 .into_iter()
-                .chain(login);
+                .chain(login.iter().map(String::as_str));
             steps.extend([
                 after(Duration::millis(200), send(source, words)),
                 after(Duration::secs(3), set_slot(target, "NODE", target)),

@@ -1,7 +1,7 @@
 //! Rebound's own access to a server, which depends on neither its accounts nor its command names.
 
 use rebound_sim::scenario::{
-    AccessSettings, Plan, RESERVED_NAME_PREFIX, ServerSetting, quote_config_word, split_config_line,
+    AccessSettings, Plan, ServerSetting, quote_config_word, split_config_line,
 };
 use rebound_sim::sentinel::InstanceId;
 
@@ -19,7 +19,7 @@ pub(crate) struct ServerAccess {
 
 /// Returns the name of Rebound's ACL user, which is also its password.
 fn admin_user() -> String {
-    format!("{RESERVED_NAME_PREFIX}admin")
+    AccessSettings::ADMIN_USER.to_owned()
 }
 
 fn with_password(password: &str) -> Vec<String> {

@@ -107,7 +107,8 @@ fn resolve_argument(path: &str, word: &str, names: &ScenarioNameTable<'_>) -> Re
     };
     let ip = node("<ip:").map(|node| node.map(RawArgument::Ip));
     let id = || node("<id:").map(|node| node.map(RawArgument::ClusterId));
-    (ip.or_else(id)).unwrap_or_else(|| Ok(RawArgument::Text(word.to_owned())))
+    let password = || node("<password:").map(|node| node.map(RawArgument::Password));
+    (ip.or_else(id).or_else(password)).unwrap_or_else(|| Ok(RawArgument::Text(word.to_owned())))
 }
 
 /// Applies the refusals of `server_config` to the commands that have the same effect.
