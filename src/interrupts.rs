@@ -1,7 +1,10 @@
 //! The signals that end Rebound. The first Ctrl-C stops a batch after the seeds in progress. Any
-//! other signal exits at once, after removing the runs' private directories.
+//! other signal exits at once, after removing the runs' private directories. `test` instead ends its
+//! runs at Ctrl-C or `SIGTERM`, and reports the finished ones.
 
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 
 use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
@@ -16,6 +19,13 @@ static INTERRUPTED: AtomicBool = AtomicBool::new(false);
 static GRACEFUL: AtomicBool = AtomicBool::new(false);
 /// True if the running command has its own handler for the first signal.
 static DELEGATED: AtomicBool = AtomicBool::new(false);
+/// True if the running command ends its runs as soon as it is [`interrupted`].
+static PROMPT: AtomicBool = AtomicBool::new(false);
+/// The first signal that such a command got, and its time.
+static FIRST_SIGNAL: OnceLock<(i32, Instant)> = OnceLock::new();
+
+/// `timeout` signals its child and then the child's process group, which is one request to stop.
+const ECHO_TIME: Duration = Duration::from_millis(250);
 
 /// By the shell's convention, the exit code after a signal is this plus the signal's number.
 const SIGNAL_EXIT_BASE: i32 = 128;
@@ -29,6 +39,25 @@ pub fn interrupted() -> bool {
 pub fn enable_graceful_stop() -> Result<(), Failure> {
     GRACEFUL.store(true, Ordering::Relaxed);
     install_handler()
+}
+
+/// Makes the first Ctrl-C or `SIGTERM` set [`interrupted`] instead of exiting.
+pub fn enable_prompt_stop() -> Result<(), Failure> {
+    PROMPT.store(true, Ordering::Relaxed);
+    install_handler()
+}
+
+/// Exits as the signal would have that [`enable_prompt_stop`] has held back.
+pub fn exit_without_result() -> ! {
+    print_message("interrupted before there was a result");
+    exit_by(FIRST_SIGNAL.get().map_or(SIGINT, |(signal, _)| *signal))
+}
+
+/// Dies of a `SIGTERM` that was held back, so that a CI job that has run out of time does not pass.
+pub fn finish_termination() {
+    if let Some((SIGTERM, _)) = FIRST_SIGNAL.get() {
+        exit_by(SIGTERM);
+    }
 }
 
 /// Leaves the first signal to a handler that the caller has registered.
@@ -59,13 +88,28 @@ fn is_ignored(signal: i32) -> Option<bool> {
     Some(u64::from_str_radix(mask.trim(), 16).ok()? & (1 << (signal - 1)) != 0)
 }
 
-fn handle(signal: i32) {
-    let is_delegated = DELEGATED.load(Ordering::Relaxed);
-    if !is_delegated && signal != SIGINT {
-        rebound_host::remove_run_directories_before_exit();
+fn exit_by(signal: i32) -> ! {
+    rebound_host::remove_run_directories_before_exit();
+    if signal != SIGINT {
         // The parent then sees a death by this signal.
         let _ = emulate_default_handler(signal);
-        std::process::exit(SIGNAL_EXIT_BASE + signal);
+    }
+    std::process::exit(SIGNAL_EXIT_BASE + signal)
+}
+
+fn handle(signal: i32) {
+    if PROMPT.load(Ordering::Relaxed) && signal != SIGHUP {
+        let (_, first_at) = FIRST_SIGNAL.get_or_init(|| (signal, Instant::now()));
+        INTERRUPTED.store(true, Ordering::Relaxed);
+        if first_at.elapsed() < ECHO_TIME {
+            return;
+        }
+        exit_by(signal);
+    }
+
+    let is_delegated = DELEGATED.load(Ordering::Relaxed);
+    if !is_delegated && signal != SIGINT {
+        exit_by(signal);
     }
     if !INTERRUPTED.swap(true, Ordering::Relaxed) {
         if is_delegated {

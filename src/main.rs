@@ -61,6 +61,7 @@ fn main() -> ExitCode {
             failure.exit
         }
     };
+    interrupts::finish_termination();
     if git_bisect {
         exit.for_git_bisect()
     } else {

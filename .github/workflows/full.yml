@@ -26,6 +26,7 @@ jobs:
             "servers hosted conformance_report matrix",
             "server_expectations known_bugs audits findings drills drill_matrix haproxy",
             "clients client_bugs programs ground_truth paths",
+            "production_settings busy_loops",
             "recipes"
           ]') }}
     runs-on: ubuntu-latest

@@ -22,12 +22,14 @@ use rebound_sim::results::{OwnerTally, SweepExtensions};
 use rebound_sim::scenario::escape;
 
 use self::minutely::MinutelyLines;
+pub use self::test::test;
 use crate::exit::Failure;
 use crate::interrupts;
 use crate::output::{Output, print_message};
 use crate::render::text::format::{count, rate};
 
 mod minutely;
+mod test;
 mod title_bar;
 
 /// The progress bar of a sweep or a search.

@@ -78,6 +78,7 @@ pub struct TrialBatch<O: TrialOutline> {
 }
 
 /// The progress of a [`TrialBatch`].
+#[derive(Copy, Clone)]
 pub struct TrialProgress {
     pub done: u64,
     pub failed: u64,

@@ -61,6 +61,13 @@ pub fn remove_run_directories_before_exit() {
 }
 
 /// Returns whether this system's limits change the addresses of servers and programs.
+/// Ends every run of a program with an error, now and for the rest of this process.
+#[doc(hidden)]
+pub fn cancel_programs() {
+    #[cfg(virtual_time)]
+    rebound_kernel::traced::cancel_all();
+}
+
 #[doc(hidden)]
 pub fn limits_change_addresses() -> bool {
     #[cfg(virtual_time)]

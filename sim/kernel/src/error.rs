@@ -160,6 +160,8 @@ pub enum KernelError {
     Asleep,
     #[error("wrote more than {0} MiB to its log; lower its loglevel, or look for a loop that logs")]
     LogFlood(usize),
+    #[error("was stopped, because Rebound was interrupted")]
+    Cancelled,
 
     #[error("ran out of a resource of this machine: {0}")]
     Exhausted(io::Error),

@@ -2,6 +2,7 @@
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
+use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::ProgramRequest;
 
 use crate::observation::TrialRun;
@@ -26,6 +27,8 @@ pub struct ProgramChurn {
     pub ignored_redirects: Vec<ProgramRequest>,
     /// The most connection attempts in one second of an outage, if its work does not explain them.
     pub storm: Option<u64>,
+    /// Its longest loop without a pause, of those that did not end the run.
+    pub busy_loop: Option<BusyLoop>,
 }
 
 impl TrialRun {
@@ -42,7 +45,28 @@ impl TrialRun {
         Some(ProgramChurn {
             ignored_redirects,
             storm: self.storm(outages),
+            busy_loop: self.longest_loop(is_own),
         })
+    }
+
+    fn longest_loop(&self, is_own: impl Fn(Time) -> bool) -> Option<BusyLoop> {
+        let longest = self
+            .busy_loops()
+            .filter(|found| !found.has_ended_run && is_own(found.period.start))
+            .max_by_key(|found| (found.exchange.is_some(), found.repeats))?;
+
+        // A program that never pauses is refused as fast as it is served, without repeating anything.
+        let usual_rate = peak_per_second(&self.served_times()) as u64;
+        (longest.rate() > 2 * usual_rate).then(|| longest.clone())
+    }
+
+    fn served_times(&self) -> Vec<Time> {
+        RequestLog::of(&self.plan)
+            .requests()
+            .iter()
+            .filter(|request| !request.is_refused)
+            .map(|request| request.sent_at)
+            .collect()
     }
 
     /// Finds a storm that the check misses, as when each dial of a loop waits for a handshake.
@@ -59,12 +83,7 @@ impl TrialRun {
         }
 
         let usual_dials = self.dials_where(|at| !is_within(&self.outages, at));
-        let served: Vec<Time> = RequestLog::of(&self.plan)
-            .requests()
-            .iter()
-            .filter(|request| !request.is_refused)
-            .map(|request| request.sent_at)
-            .collect();
+        let served = self.served_times();
         let allowed = FREE_DIALS
             + peak_per_second(&usual_dials)
             + DIALS_PER_REQUEST * peak_per_second(&served);

@@ -116,6 +116,8 @@ pub enum ProgramOutcome {
     FailedAtWork,
     /// A budget stopped the run.
     Interrupted,
+    /// Its loop without a pause ended the run.
+    EndedInLoop,
     /// The test that asked for the failover ended, with its message if it failed.
     TestEnded { failure: Option<String> },
 }
@@ -273,7 +275,7 @@ impl TrialFacts {
 
         let is_stuck = is_unserved && self.has_stuck_client();
         let is_dead = has_exited && self.has_unexcused_exit();
-        is_stuck || is_dead
+        is_stuck || is_dead || self.program == ProgramOutcome::EndedInLoop
     }
 
     /// Returns the time at which a service stopped, if no error or wait explains that.

@@ -199,6 +199,11 @@ fn follow_program<E>(
     };
     let longer = execute(Arc::new(plan))?;
 
+    if longer.has_endless_loop() {
+        *run = longer;
+        return Ok(None);
+    }
+
     // An outage that begins later is a relapse, whose length says nothing about this one.
     let continued = longer
         .outages
@@ -221,7 +226,7 @@ fn whole_length(
     end: FaultEnd,
     longer: Option<&TrialRun>,
 ) -> OutageLength {
-    let Some(longer) = longer.filter(|run| run.report.stopped.is_none()) else {
+    let Some(longer) = longer.filter(|run| !run.is_cut_short()) else {
         return OutageLength::AtLeastNs(outage.length_ns());
     };
 

@@ -17,6 +17,7 @@ use rebound_scenario::results::{
     Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
 };
 use rebound_scenario::scenario::programs::ProgramExecution;
+use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
@@ -112,7 +113,21 @@ pub struct TrialRun {
 impl TrialRun {
     /// Returns whether the run reached its end, and every step took effect.
     pub fn is_complete(&self) -> bool {
-        self.report.stopped.is_none() && !self.report.steps.iter().any(StepReport::failed)
+        !self.is_cut_short() && !self.report.steps.iter().any(StepReport::failed)
+    }
+
+    /// Returns whether a budget or a program's loop has ended the run.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.report.stopped.is_some() || self.has_endless_loop()
+    }
+
+    pub(crate) fn has_endless_loop(&self) -> bool {
+        self.busy_loops().any(|found| found.has_ended_run)
+    }
+
+    pub(crate) fn busy_loops(&self) -> impl Iterator<Item = &BusyLoop> {
+        let programs = self.plan.visit.iter();
+        programs.flat_map(|clients| clients.busy_loops())
     }
 
     /// Returns each execution of each program.
@@ -177,6 +192,11 @@ impl TrialRun {
     /// Returns the request of a program that a finding is about.
     pub(crate) fn request_of(&self, finding: &Finding) -> Option<String> {
         let (data, clients) = finding.data.as_ref().zip(self.plan.visit.as_ref())?;
+        if data.cause == Cause::BusyLoop {
+            let found = self.busy_loops().find(|found| found.has_ended_run)?;
+            return found.request().map(str::to_owned);
+        }
+
         let request = clients.command_request(data.client?, data.command?.0)?;
         Some(request.label(&request.key))
     }

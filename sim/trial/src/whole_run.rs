@@ -80,7 +80,7 @@ impl MeasuredTrial {
         let mut silences = facts.neglected_work().iter();
         let has_dropped_work = !facts.is_at_start
             && silences.any(|(_, silence)| matches!(silence, RequestSilence::Stopped(_)));
-        if has_dropped_work || facts.stopped_silently_at().is_some() {
+        if has_dropped_work || facts.stopped_silently_at().is_some() || first.has_endless_loop() {
             return true;
         }
 
@@ -140,6 +140,9 @@ impl MeasuredTrial {
         if run.fails_during_load() {
             return ProgramOutcome::FailedAtWork;
         }
+        if run.has_endless_loop() {
+            return ProgramOutcome::EndedInLoop;
+        }
         if run.report.stopped.is_some() {
             return ProgramOutcome::Interrupted;
         }
@@ -183,7 +186,7 @@ impl TrialRun {
 
     fn length_of(&self, outage: &ExplainedOutage) -> OutageLength {
         // If the run or the program ended earlier, the client did not yet have to have recovered.
-        let outlasts_load = self.report.stopped.is_none()
+        let outlasts_load = !self.is_cut_short()
             && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until;
 
         if !outage.ended && outlasts_load {

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
-use rebound_batch::program_test::{self, DiscoveryMode, TestDeployment, TestError, TestOptions};
+use rebound_batch::program_test::{DiscoveryMode, TestDeployment, TestError, TestOptions};
 use rebound_batch::{Shard, files};
 use rebound_engine::Duration;
 use rebound_sim::results::{Cause, CheckId};
@@ -135,10 +135,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                 out,
             );
         }
-        let (report, ended) = progress::trials("runs", out, |listener| {
-            program_test::test(&options, listener)
-        })?
-        .map_err(|error| advise(error, &options))?;
+        let (report, ended) =
+            progress::test(&options, out)?.map_err(|error| advise(error, &options))?;
         let exit = print(report, &known, &mut ci_report, out)?;
         Ok(ended.map(|()| exit)?)
     });
@@ -223,6 +221,7 @@ fn advise(error: TestError, options: &TestOptions) -> Failure {
     let (name, finding, mut program, remedy) = match error {
         TestError::Job(error) => return error.into(),
         TestError::NoCalls(_) | TestError::FixedAddress(_) => return Failure::usage(message),
+        TestError::Overloaded { .. } => return Failure::new(Exit::Inconclusive, message),
         TestError::Control {
             name,
             finding,

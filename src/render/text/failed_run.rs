@@ -82,7 +82,12 @@ impl<'a> FailedRun<'a> {
             .changes
             .iter()
             .any(|change| change.status < FindingBaselineStatus::Ongoing);
-        !self.is_accepted() && (has_news || self.findings.iter().any(is_first_of_check))
+        let has_loop = self
+            .findings
+            .iter()
+            .any(|finding| finding.is_endless_loop());
+        let is_notable = has_news || has_loop || self.findings.iter().any(is_first_of_check);
+        !self.is_accepted() && is_notable
     }
 
     fn is_accepted(&self) -> bool {
@@ -207,11 +212,7 @@ impl<'a> FailedRun<'a> {
 
         RowExplanation {
             title: format!("{}, {}", first.check, first.request),
-            cause: RowCause::new(
-                self.row.result(),
-                self.findings.iter().copied().map(kind),
-                outage,
-            ),
+            cause: self.shared_cause(outage),
             reasons,
             evidence,
             remedies,
@@ -223,6 +224,16 @@ impl<'a> FailedRun<'a> {
                 .unwrap_or_default(),
             is_minor: !self.needs_attention(),
         }
+    }
+
+    fn shared_cause(&self, outage: Option<&ExplainedOutage>) -> Option<RowCause> {
+        // Another run's account of the same outage would hide the loop.
+        if self.findings[0].is_endless_loop() {
+            return None;
+        }
+
+        let kinds = self.findings.iter().copied().map(kind);
+        RowCause::new(self.row.result(), kinds, outage)
     }
 
     fn reasons(&self) -> Vec<RowReason> {
@@ -239,8 +250,12 @@ impl<'a> FailedRun<'a> {
     fn brief_reasons(&self, outage: Option<&ExplainedOutage>) -> Vec<RowReason> {
         let mut reasons = Vec::new();
 
-        for finding in self.findings.iter().unique_by(|finding| &finding.check) {
-            let why = if let Some(sentence) = summary::plain_cause(finding) {
+        // Only a loop's own finding has its rate, and says that the run was ended.
+        let findings = self.findings.iter();
+        for finding in findings.unique_by(|finding| (&finding.check, finding.is_endless_loop())) {
+            let why = if finding.is_endless_loop() {
+                finding.why.clone()
+            } else if let Some(sentence) = summary::plain_cause(finding) {
                 sentence.to_owned()
             } else if let Some(outage) = outage
                 && summary::is_wait(finding)
@@ -261,10 +276,13 @@ impl<'a> FailedRun<'a> {
             };
 
             // The checks alone tell the reasons of several rows apart here.
-            let kind = RowReasonKind {
+            let mut kind = RowReasonKind {
                 check: finding.check.clone(),
                 ..RowReasonKind::default()
             };
+            if finding.is_endless_loop() {
+                kind.cause.clone_from(&finding.cause);
+            }
             reasons.push(RowReason {
                 kind: Some(kind),
                 why,

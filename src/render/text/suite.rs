@@ -214,6 +214,12 @@ pub fn title(report: &TestReport) -> String {
     )
 }
 
+/// Returns a row as one line, while its test is still running.
+pub fn progress_line(program: Option<&str>, result: &FailoverResult) -> String {
+    let mut names = program.into_iter().chain([result.failover.name()]);
+    format!("{}: {}", escape(&names.join(", ")), outcome(result, true))
+}
+
 /// Returns the result, with its first finding or with the harm.
 fn outcome(result: &FailoverResult, names_request: bool) -> String {
     let first = result

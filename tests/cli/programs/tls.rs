@@ -237,3 +237,16 @@ fn a_certificate_from_the_future_is_explained_by_the_simulated_date() {
     let verify = "run -- sh -c 'echo certificate is not yet valid; exit 2'";
     assert_in_order(&output(&Lab::empty(), verify, 1), &["1 January 2026"]);
 }
+
+#[test]
+fn a_program_that_uses_tls_for_only_some_servers_gets_a_warning() {
+    const WARNING: &str = "it reached nodes with TLS, and nodes without it";
+    let lab = lab_with(json!([]));
+    let run = |second: &str| {
+        let script = format!("{CLIENT} --calls 1; {CLIENT} --calls 1 {second}");
+        output(&lab, &format!("run s.json -- sh -c '{script}'"), 0)
+    };
+
+    assert_in_order(&run("--plain"), &[WARNING]);
+    assert!(!run("").contains("with TLS"));
+}

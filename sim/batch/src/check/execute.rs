@@ -136,12 +136,45 @@ impl RegressionTask {
         Ok(first)
     }
 
+    /// Judges an entry of the regression file `file`.
+    ///
+    /// # Errors
+    /// If a run is not deterministic or the model panics.
+    pub(super) fn judge_entry(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        file: &Path,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<JudgedTask, Error> {
+        let judged = self.judge_seed(seed, entry, file, fail_on)?;
+        let has_passed = |judged: &JudgedTask| judged.result.item.outcome == CheckOutcome::Passed;
+        if has_passed(&judged)
+            || entry.other_model_error().is_none()
+            || !self.plan.may_end_at_loop()
+        {
+            return Ok(judged);
+        }
+
+        // An earlier release ended no run at a busy loop, so its entry has the whole run's findings.
+        let mut earlier = self.clone();
+        Arc::make_mut(&mut earlier.plan).follow_loops();
+        let whole = earlier.judge_seed(seed, entry, file, fail_on)?;
+        if !has_passed(&whole) {
+            return Ok(judged);
+        }
+        Ok(JudgedTask {
+            blessed: judged.blessed,
+            ..whole
+        })
+    }
+
     /// Judges an entry of the regression file `file` by its seed. If the seed no longer gives the
     /// expected findings and the entry's schedule does, the schedule's run is judged instead.
     ///
     /// # Errors
     /// If a run is not deterministic or the model panics.
-    pub(super) fn judge_entry(
+    fn judge_seed(
         &self,
         seed: u64,
         entry: &RegressionEntry,

@@ -1,7 +1,9 @@
 //! The sentences for a run that stopped early, missed a step or could not be judged.
 
 use rebound_engine::CompactSort;
-use rebound_sim::results::{BudgetExhaustion, CheckId, RunReport, StepOutcome, StepReport};
+use rebound_sim::results::{
+    BudgetExhaustion, Cause, CheckId, Finding, RunReport, StepOutcome, StepReport,
+};
 use rebound_view::{count, grouped, short_span};
 
 /// The most steps that a report explains. It counts the others.
@@ -23,6 +25,12 @@ pub fn run_caveats(report: &RunReport) -> Vec<String> {
     // A program's failure explains why it did nothing.
     let has_failed = report.causes.contains_key(CheckId::ProgramFailed.name());
     if !has_failed && let Some(finding) = first_of(CheckId::NotJudged) {
+        caveats.push(finding.why.clone());
+    }
+
+    // The outages that were open when a loop ended the run might have ended later.
+    let is_loop = |finding: &&Finding| Cause::ends_run(&finding.cause);
+    if let Some(finding) = report.findings.iter().find(is_loop) {
         caveats.push(finding.why.clone());
     }
 
@@ -65,7 +73,8 @@ pub fn describe_stop(stop: &BudgetExhaustion) -> String {
             grouped(events)
         ),
     };
-    format!("{progress}. {advice} The figures cover only the part that ran.")
+    let busiest = stop.busiest_request_suffix();
+    format!("{progress}.{busiest} {advice} The figures cover only the part that ran.")
 }
 
 /// Explains the first steps that were not applied, failures first, and counts the others. Steps

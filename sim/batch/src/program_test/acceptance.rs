@@ -28,7 +28,8 @@ fn acceptable_checks() -> impl Iterator<Item = ReasonKind> {
         ReasonKind::Missed
         | ReasonKind::NoFailover
         | ReasonKind::Outage
-        | ReasonKind::NewErrors => false,
+        | ReasonKind::NewErrors
+        | ReasonKind::BusyLoop => false,
     })
 }
 

@@ -16,6 +16,7 @@ use rebound_trial::rhythm::RequestRhythm;
 
 use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
+use super::long_controls::LongControls;
 use super::opened_files::OpenedFiles;
 use crate::advice::client::ClientProfile;
 use crate::run_spec::RunSpec;
@@ -69,6 +70,7 @@ pub(super) struct ControlRequests {
     pub files: Option<OpenedFiles>,
     pub profile: ClientProfile,
     pub output: ControlOutput,
+    pub long_controls: LongControls,
     /// The value of [`Plan::tls`] with which the control ended.
     pub tls: Option<CertificateScope>,
 }

@@ -10,8 +10,10 @@ mod control_output;
 mod deployment;
 mod kept;
 mod kept_requests;
+mod long_controls;
 mod on_request;
 mod opened_files;
+mod progress;
 mod report;
 mod request_settings;
 mod run_inputs;
@@ -41,7 +43,6 @@ use serde_json::{Value, json};
 use crate::advice::client::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
-use crate::trials::TrialProgress;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use acceptance::AcceptedFailure;
 pub use blind_spots::{BlindSpot, BlindSpotKind};
@@ -49,8 +50,11 @@ use combination::{Combination, ControlRequests, is_served_by_replica};
 use control_output::ControlOutput;
 pub use deployment::{DiscoveryMode, TestDeployment};
 pub(crate) use kept::KeptTest;
+use long_controls::LongControls;
 pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_request};
 use opened_files::OpenedFiles;
+pub use progress::TestProgress;
+use progress::{LiveTest, TestReporter};
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub use request_settings::OnRequestSettings;
@@ -89,6 +93,11 @@ pub enum TestError {
         /// The remedy, if the traffic shows one.
         remedy: Option<&'static str>,
     },
+    #[error(
+        "{name} cannot be tested, because it does too much even without faults. {why} Let it pause \
+         between its requests, or lower --duration."
+    )]
+    Overloaded { name: String, why: String },
     #[error(
         "--max-failed-calls needs a program that reports its calls, but {0} wrote nothing to REBOUND_CALLS"
     )]
@@ -136,6 +145,13 @@ impl TestOptions {
         let (report, mut extensions) = case.run_extended(&mut NoTrace)?;
         let mut program = extensions.programs.swap_remove(0);
 
+        let mut findings = report.findings.iter();
+        if report.stopped.is_some()
+            && let Some(stop) = findings.find(|finding| finding.cause == Cause::Stopped.name())
+        {
+            let why = stop.why.clone();
+            return Err(TestError::Overloaded { name, why });
+        }
         if let Some(finding) = control_obstacle(&report) {
             return Err(TestError::Control {
                 name,
@@ -187,6 +203,7 @@ impl TestOptions {
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
             output: ControlOutput::new(index, &first_execution, works_until),
+            long_controls: LongControls::default(),
             tls: case.plan.tls(),
         };
 
@@ -346,21 +363,36 @@ impl TestOptions {
 /// The results so far, and any error that has ended the test or kept its checkpoint from being saved.
 pub type TestResult = (TestReport, Result<(), Error>);
 
-/// Tests the programs.
+/// Tests the programs. If `listener` stops the test, `cancel_runs` must end the runs in progress,
+/// and the report has the finished ones.
 ///
 /// # Errors
-/// If a control run fails, or the checkpoint is for another test.
+/// If a control run fails or is stopped, or the checkpoint is for another test.
 pub fn test(
     options: &TestOptions,
-    listener: &mut impl ProgressListener<TrialProgress>,
+    listener: &mut impl ProgressListener<TestProgress>,
+    cancel_runs: fn(),
 ) -> Result<TestResult, TestError> {
     let began = Instant::now();
+    let live = LiveTest::default();
+    let mut reporter = TestReporter {
+        live: &live,
+        listener,
+        cancel_runs,
+    };
+
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let controls = pool.map(
+    let controls = pool.results_observed(
         0..options.programs.len(),
-        |index| Ok(options.control(index)),
+        || (),
+        |(), index| Ok::<_, Error>(options.control(index)),
+        |_| reporter.report(None),
     )?;
+    if live.is_interrupted() {
+        return Err(Error::Stopped.into());
+    }
     let (programs, controls): (Vec<_>, Vec<_>) = controls.into_iter().collect::<Result<_, _>>()?;
+    live.set_programs(programs.clone());
 
     // The order by rounds spreads a limited time over all programs and failovers.
     let mut combinations = Vec::new();
@@ -377,14 +409,28 @@ pub fn test(
         combinations[*index].round == 0
             || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };
-    let work = |index: usize| combinations[index].run(options);
-    let (state, ended) = state.run(
+    let work = |index: usize| {
+        let combination = &combinations[index];
+        live.follow(index, combination, || combination.run(options))
+    };
+    let (mut state, ended) = state.run(
         options.threads,
         options.resume.as_deref(),
         may_start,
         work,
-        listener,
+        &mut reporter,
     )?;
+
+    // No program can run any more, so the rows get no decisive run for their charts.
+    if live.is_interrupted() {
+        let unfinished = state.own.0.start as usize + state.trials.len();
+        state.trials.extend(live.take_finished_from(unfinished));
+        let ended = match ended {
+            Err(Error::Stopped) => Ok(()),
+            other => other,
+        };
+        return Ok((state.report(), ended));
+    }
 
     let mut report = state.report();
     for (index, program) in report.programs.iter_mut().enumerate() {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_recipes::RecipeExcerpt;
-use rebound_sim::results::{ClientTraffic, UnjudgedRepeat, Verdict};
+use rebound_sim::results::{Cause, ClientTraffic, UnjudgedRepeat, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
 use rebound_sim::scenario::scenario_arguments;
@@ -251,8 +251,8 @@ pub struct TestDiagnosis {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`, or
-    /// the option of a limit.
+    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`,
+    /// `busy-loop`, or the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -303,6 +303,11 @@ impl TestFinding {
     /// Returns the kind that `check` names, unless a later release has stored it.
     pub fn kind(&self) -> Option<ReasonKind> {
         ReasonKind::named(&self.check)
+    }
+
+    /// Returns whether it is the loop without a pause that has ended its run.
+    pub fn is_endless_loop(&self) -> bool {
+        Cause::ends_run(&self.cause)
     }
 
     pub(super) fn is_like(&self, other: &TestFinding) -> bool {

@@ -77,8 +77,12 @@ impl TestCheckpointState {
 
             let mut profile = ClientProfile::new(report.mode.name());
             let trials = self.trials.iter().filter(|trial| trial.program == index);
-            for seen in trials.filter_map(|trial| trial.profile.as_ref()) {
-                profile.include(seen);
+            for trial in trials {
+                if let Some(seen) = &trial.profile {
+                    profile.include(seen);
+                }
+                let warnings = &mut program.program.warnings;
+                warnings.extend(trial.mixed_transports.clone());
             }
             program.recipes = profile.excerpts();
         }

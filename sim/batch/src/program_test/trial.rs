@@ -6,7 +6,6 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
-use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
@@ -42,7 +41,7 @@ const MAX_LATE_ERRORS: usize = 20;
 const MAX_MESSAGES: usize = 5;
 
 /// The result of one combination.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
@@ -69,6 +68,9 @@ pub struct CombinationResult {
     /// The program's libraries, workloads and causes of harm, if a finding has a remedy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<ClientProfile>,
+    /// The warning that the program used both TLS and plain text, which it may do only after a fault.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mixed_transports: Option<String>,
 }
 
 /// Returns the arguments for a command that is meant to run after the program has changed.
@@ -292,12 +294,12 @@ impl Combination<'_> {
         Ok(silences)
     }
 
-    /// Executes the program for as long as in `plan`, but without faults.
+    /// Returns a run of the program that lasts as long as `plan`, but has no faults.
     fn long_control(&self, options: &TestOptions, plan: &Plan) -> Result<RunSpec, Error> {
-        let mut scenario = ScenarioDraft::of_runnable_fields(plan);
-        scenario.remove_timeline();
-        let case = options.case(self.program, &scenario.into_document(), "the control")?;
-        self.control.with_trust(case).recorded()
+        self.control.long_controls.of(plan, |scenario| {
+            let case = options.case(self.program, scenario, "the control")?;
+            self.control.with_trust(case).recorded()
+        })
     }
 
     fn habits(
@@ -398,6 +400,7 @@ impl Combination<'_> {
             execution: None,
             files: self.opened_files(options, &[]),
             profile: None,
+            mixed_transports: None,
         };
 
         let doubt = |check: CheckId, why, trace| {
@@ -431,7 +434,12 @@ impl Combination<'_> {
         // The program's traffic can exhaust the run's budget. That is a doubt, which makes the
         // result inconclusive, so that another combination cannot make up for it.
         if let Some(stop) = &first.report.stopped {
-            let why = format!("The run stopped early: raise {}.", stop.setting);
+            let found = first.finding(CheckId::BudgetExceeded);
+            let why = format!(
+                "{} Let the program do less, or raise {} in a scenario.",
+                found.map_or("The run was stopped.", |finding| &finding.why),
+                stop.setting
+            );
             result
                 .doubts
                 .push(doubt(CheckId::BudgetExceeded, why, result.trace.clone())?);
@@ -439,6 +447,9 @@ impl Combination<'_> {
 
         result.scenario = Some(Value::clone(&first.plan.written));
         result.execution = stored_execution(first);
+        result.mixed_transports = first
+            .executions()
+            .find_map(|execution| execution.dependencies.mixed_transports.clone());
         result.files = self.opened_files(options, &measured.runs);
         let repeats = measured.runs.iter().flat_map(TrialRun::unjudged_repeats);
         add_new_repeats(&mut result.unjudged_repeats, repeats);

@@ -55,7 +55,7 @@ pub fn owner_of_cause(cause: Cause) -> Owner {
     let check = cause.check();
     if matches!(
         cause,
-        EffectAgain | MisleadingReply | LostPop | NeverExecuted | ByClient
+        EffectAgain | MisleadingReply | LostPop | NeverExecuted | ByClient | BusyLoop | DialLoop
     ) {
         // Only a client resends a command, drops a reply or opens connections.
         Owner::Client

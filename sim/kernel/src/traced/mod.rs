@@ -36,6 +36,8 @@ use std::path::Path;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpTimeLimits;
 
+pub use self::watchdog::cancel_all;
+
 use self::credentials::Credentials;
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -17,6 +18,13 @@ const LIMIT_SECONDS: u64 = 10;
 const BUSY_LIMIT_SECONDS: u64 = 60;
 const CHECKS_PER_SECOND: u64 = 4;
 const TICKS_PER_CHECK: u64 = 50;
+
+static IS_CANCELLED: AtomicBool = AtomicBool::new(false);
+
+/// Makes every present and future machine of this process fail at once, even if it only computes.
+pub fn cancel_all() {
+    IS_CANCELLED.store(true, Ordering::Relaxed);
+}
 
 /// The processor and sleep times that the watchdog has sampled.
 #[derive(Default)]
@@ -67,6 +75,12 @@ impl WatchdogState {
         let Some(tracee) = self.awaited else {
             return;
         };
+
+        if IS_CANCELLED.load(Ordering::Relaxed) {
+            // The signal fails only if the process has already ended.
+            let _ = tracee.send_signal(libc::SIGKILL);
+            return;
+        }
 
         // On a busy machine, most slow threads only wait for a processor, and need no probe.
         let nanos = thread_nanos(tracee.real_id());
@@ -129,6 +143,10 @@ impl SpinWatchdog {
     pub(super) fn disarm(&self) -> Result<(), KernelError> {
         let mut state = lock(&self.watched);
         state.awaited = None;
+        if IS_CANCELLED.load(Ordering::Relaxed) {
+            return Err(KernelError::Cancelled);
+        }
+
         // An interruption must not restart the limits.
         if state.ticks_to_interruption != Some(0) {
             state.seconds_at_resume = None;

@@ -76,6 +76,16 @@ impl UnjudgedRun {
         })
     }
 
+    /// Records that the clients have exceeded a budget, which `what` describes.
+    pub fn set_exhausted(&mut self, budget: BudgetExhaustion, what: String) {
+        self.conclusion.exhausted.get_or_insert((budget, what));
+    }
+
+    /// Returns the budget that has stopped the run, if one has.
+    pub fn exhausted_mut(&mut self) -> Option<&mut BudgetExhaustion> {
+        self.conclusion.exhausted.as_mut().map(|(budget, _)| budget)
+    }
+
     /// Adds a digest of the clients' bytes to the trace hash, which covers no keys or values.
     /// Returns the new hash.
     pub fn extend_hash(&mut self, digest: u128) -> u128 {

@@ -63,7 +63,10 @@ impl TraceRecorder {
 
         self.report_model_limits(plan, behaviour);
         if let Some(reason) = cut_short {
-            let why = format!("The run was stopped: {reason}.");
+            let mut why = format!("The run was stopped: {reason}.");
+            if let Some((budget, _)) = &conclusion.exhausted {
+                why += &budget.busiest_request_suffix();
+            }
             let found = RawFinding::of_nodes(Cause::Stopped, at, why);
             self.checks.findings.add(found.cause, || found);
         }

@@ -359,6 +359,10 @@ pub enum Cause {
     SurplusReply,
     /// Two primaries of a settled cluster have the same shard ID.
     SharedShardId,
+    /// A program kept repeating a refused request without a pause, long after the failover.
+    BusyLoop,
+    /// A program that was served again kept dialling an address that refused it, without a pause.
+    DialLoop,
 }
 
 impl From<StallReason> for Cause {
@@ -387,6 +391,14 @@ impl Cause {
             .chain([Cause::FAILED_CALL]);
         let mut all = Cause::all().chain(codes.map(Cause::Error));
         all.find(|cause| cause.check() == check && cause.name() == name)
+    }
+
+    /// Returns whether the cause with this name is a program's loop, at which its run has ended.
+    #[doc(hidden)]
+    pub fn ends_run(name: &str) -> bool {
+        [Cause::BusyLoop, Cause::DialLoop]
+            .map(Cause::name)
+            .contains(&name)
     }
 
     /// Returns every cause except [`Cause::Error`].
@@ -444,6 +456,7 @@ impl Cause {
             | Cause::NotSent
             | Cause::NeverResumed
             | Cause::NeverRecovered
+            | Cause::BusyLoop
             | Cause::NoServerKnown => CheckId::StuckClient,
             Cause::ConnectionLost | Cause::OtherNode | Cause::LostPop => CheckId::LostMessage,
             Cause::NoCommands
@@ -451,7 +464,7 @@ impl Cause {
             | Cause::UnknownInput
             | Cause::IdenticalRequests => CheckId::NotJudged,
             Cause::Error(_) => CheckId::ErrorSurfaced,
-            Cause::ByClient | Cause::ByServer => CheckId::ConnectionStorm,
+            Cause::ByClient | Cause::ByServer | Cause::DialLoop => CheckId::ConnectionStorm,
             Cause::ToReplica | Cause::ToDeadNode | Cause::ToNobody => CheckId::StaleRedirect,
             Cause::Requests => CheckId::ThunderingHerd,
             Cause::NoPrimaryYet => CheckId::EarlyUnblock,

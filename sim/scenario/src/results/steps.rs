@@ -172,6 +172,10 @@ pub struct BudgetExhaustion {
     /// The events by which the run exceeded what its load explains. Missing unless that stopped it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unexplained_events: Option<u64>,
+    /// The command that the run's programs sent most often, with its count. Missing if they sent none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub busiest_request: Option<String>,
 }
 
 impl BudgetExhaustion {
@@ -183,6 +187,16 @@ impl BudgetExhaustion {
             setting: setting.to_owned(),
             limit,
             unexplained_events: None,
+            busiest_request: None,
+        }
+    }
+
+    /// Returns the sentence about the busiest request after a space, or else nothing.
+    #[doc(hidden)]
+    pub fn busiest_request_suffix(&self) -> String {
+        match &self.busiest_request {
+            Some(request) => format!(" The busiest request was {request}."),
+            None => String::new(),
         }
     }
 }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use super::intervention::Intervention;
+use super::programs::busy_loop::BusyLoop;
 use super::programs::requests::{ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
@@ -337,6 +338,12 @@ pub trait RecordedClients: Debug + Send + Sync {
     /// Returns the times at which nodes refused a request as they would have refused any client's.
     #[doc(hidden)]
     fn refusals(&self) -> &[(NodeId, Time)] {
+        &[]
+    }
+
+    /// Returns the programs' loops without a pause.
+    #[doc(hidden)]
+    fn busy_loops(&self) -> &[BusyLoop] {
         &[]
     }
 

@@ -119,6 +119,8 @@ pub(crate) struct SimStateForClientIo<'a> {
     pub is_busy: bool,
     /// True if the session has reached its memory limit.
     pub is_full: bool,
+    /// True if a program is in a loop that ends the run.
+    pub has_endless_loop: bool,
 }
 
 /// The transport's state of one connection.
@@ -361,6 +363,7 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
             listening,
             is_busy: self.awaited_requests > 0,
             is_full: self.is_full(),
+            has_endless_loop: self.observer.loops.established.is_some(),
         };
         self.frontend.next_step(now, until, &status)
     }
@@ -392,6 +395,9 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
             BridgeStep::Event(program, event) => {
                 if matches!(event, ProgramEvent::Exited) {
                     self.observer.program_exits.push((program, now));
+                }
+                if matches!(event, ProgramEvent::DnsQuery { .. }) {
+                    self.observer.loops.on_output(program, now);
                 }
                 if let ProgramEvent::Socket(endpoint, EndpointAction::SetKeepalive(timers)) = &event
                     && let Some(ConnSlot(conn)) = endpoint.slot()
@@ -450,6 +456,9 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
                 .scripts
                 .values_mut()
                 .for_each(|(_, holders)| holders.clear());
+        }
+        if let ProgramInput::DnsAnswer { at, .. } = input {
+            self.observer.loops.on_dns_answer(program, at);
         }
         if let ProgramInput::Peer(_, PeerArrival::Accepted | PeerArrival::Connected(Ok(()))) = input
         {

@@ -71,6 +71,7 @@ impl TrafficObserver {
 
     /// Records that records have reached a client. They end any wait in the handshake.
     pub(crate) fn on_tls_output(&mut self, connection: u32) {
+        self.note_input(connection);
         let Some(since) = self.handshake_wait(connection) else {
             return;
         };

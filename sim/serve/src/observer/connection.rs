@@ -8,6 +8,7 @@ use rebound_sim::client::CommandOutcome;
 use rebound_sim::scenario::programs::ConnectionWaits;
 use rebound_sim::valkey::{Addr, AddressBook, CommandKind, NodeId};
 
+use super::loops::{Refusal, RepeatedAction};
 use super::{AttemptId, AttemptOutcome, TrafficObserver};
 use crate::commands::ServerKind;
 use crate::resp::Arg;
@@ -146,6 +147,7 @@ impl TrafficObserver {
             requests: 0,
             redirects: 0,
         });
+        self.note_output(self.connections.len() as u32 - 1);
     }
 
     pub(crate) fn on_connect(&mut self, number: u32, outcome: Result<(), ConnectFailure>) {
@@ -157,6 +159,30 @@ impl TrafficObserver {
         let since = connection.opened_at;
         if outcome.is_err() || self.is_late(number, since) {
             self.add_setback(number, since);
+        }
+        self.note_dial_outcome(number, outcome);
+    }
+
+    fn note_dial_outcome(&mut self, number: u32, outcome: Result<(), ConnectFailure>) {
+        let connection = self.connection(number);
+        let Some(program) = connection.program else {
+            return;
+        };
+        let action = RepeatedAction::Dial(connection.address);
+
+        self.loops.on_input(program, self.now);
+        match outcome {
+            Ok(()) => self.loops.on_connected(program),
+            Err(ConnectFailure::Refused) => {
+                let refusal = Refusal {
+                    at: self.now,
+                    connection: number,
+                    requests: None,
+                    is_loading: false,
+                };
+                self.loops.on_refusal(program, action, refusal);
+            }
+            Err(ConnectFailure::TimedOut) => {}
         }
     }
 
@@ -179,6 +205,9 @@ impl TrafficObserver {
         self.connections[number as usize].closed = Some((self.now, cause));
         let mut state = self.open.remove(&number).unwrap_or_default();
         let is_lost = cause == ConnectionCloseCause::Server;
+        if is_lost {
+            self.note_input(number);
+        }
         self.end_handshake(number, cause);
         if let Some(first) = state.awaited.front() {
             let held_until = state.held_until(first);

@@ -10,6 +10,7 @@ mod caller;
 mod connection;
 mod executions;
 mod key_writes;
+mod loops;
 mod pubsub;
 mod replies;
 mod requests;
@@ -23,6 +24,7 @@ pub(crate) use caller::{CallerLog, InvalidCallLine, ReportedCall};
 pub(crate) use connection::{ConnectionCloseCause, ConnectionSetback, ObservedConnection};
 pub(crate) use executions::{AttemptExecution, ExecutedReply, ReplyValueType};
 pub(crate) use key_writes::{KeyWrite, KeyWriteKind};
+pub(crate) use loops::RefusalStreak;
 pub(crate) use pubsub::{ObservedSubscription, SubscriptionKind};
 pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
@@ -38,6 +40,7 @@ use rebound_sim::scenario::programs::CertificateScope;
 use rebound_sim::valkey::{ExternalRequestId, Redirect, WriteId};
 
 use self::connection::OpenConnectionState;
+use self::loops::{LoopDetector, LoopLimits};
 use self::pubsub::PubSubFacts;
 use crate::config::SessionConfig;
 use crate::resp::Arg;
@@ -86,6 +89,8 @@ pub(crate) struct TrafficObserver {
     pub executions: BTreeMap<AttemptId, AttemptExecution>,
     pub pubsub: PubSubFacts,
     pub servers: ServerHistory,
+    /// Only programs have any.
+    pub loops: LoopDetector,
     /// The number of error replies other than redirects, by connection and code.
     pub error_replies: BTreeMap<(u32, String), u64>,
     /// Each request that got an error or a redirect, with the time of that reply.
@@ -117,6 +122,7 @@ impl TrafficObserver {
         TrafficObserver {
             certifies_only_names: config.plan.tls() == Some(CertificateScope::Names),
             healthy_latencies: groups.map(latency).collect(),
+            loops: LoopDetector::new(LoopLimits::of(&config.plan)),
             ..TrafficObserver::default()
         }
     }
@@ -127,6 +133,20 @@ impl TrafficObserver {
 
     pub(crate) fn attempt(&self, id: AttemptId) -> &RequestAttempt {
         &self.attempts[id as usize]
+    }
+
+    /// Tells the detector of loops that something has arrived on a connection.
+    fn note_input(&mut self, connection: u32) {
+        if let Some(program) = self.connection(connection).program {
+            self.loops.on_input(program, self.now);
+        }
+    }
+
+    /// Tells the detector of loops that a connection has been dialled, or has carried a request.
+    fn note_output(&mut self, connection: u32) {
+        if let Some(program) = self.connection(connection).program {
+            self.loops.on_output(program, self.now);
+        }
     }
 
     /// Returns the time at which a connection closed, or else the end of the run.

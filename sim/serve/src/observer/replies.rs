@@ -4,7 +4,8 @@ use crate::classify::is_subscription;
 use rebound_sim::client::CommandOutcome;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, Reply};
 
-use super::{AttemptOutcome, TrafficObserver};
+use super::loops::{Refusal, RepeatedAction};
+use super::{AttemptId, AttemptOutcome, TrafficObserver};
 
 /// The errors that a client would get without a failover too.
 const USAGE_ERRORS: [ErrorKind; 9] = [
@@ -65,6 +66,7 @@ fn outcome_of_error(text: &str) -> Option<AttemptOutcome> {
 impl TrafficObserver {
     /// Records that bytes have reached a client's socket.
     pub(crate) fn on_delivered(&mut self, connection: u32, bytes: usize) {
+        self.note_input(connection);
         if let Some(state) = self.open.get_mut(&connection) {
             state.delivered_bytes += bytes as u64;
         }
@@ -115,6 +117,9 @@ impl TrafficObserver {
             if failure.is_some() || self.is_late(number, held_until) {
                 self.add_setback(number, held_until.min(self.now));
             }
+            if text.strip_prefix('-').and_then(outcome_of_error).is_some() {
+                self.note_refusal(RepeatedAction::Housekeeping, request, request);
+            }
             return;
         };
 
@@ -154,11 +159,47 @@ impl TrafficObserver {
             attempt.outcome = failure.unwrap_or(healthy);
             attempt.ended = self.now;
             attempt.deciding_request = request;
+            self.note_outcome(id);
         }
 
         if self.is_late(number, held_until) {
             self.delays.entry(id).or_insert(held_until);
         }
+    }
+
+    /// Tells the detector of loops how an attempt has ended.
+    fn note_outcome(&mut self, id: AttemptId) {
+        let attempt = self.attempt(id);
+        let kind = attempt.kind;
+
+        if attempt.has_failed() {
+            let action = RepeatedAction::Command(kind);
+            self.note_refusal(action, attempt.request, attempt.deciding_request);
+        } else if let Some(program) = self.connection(attempt.connection).program {
+            self.loops.on_served(program, kind, self.now);
+        }
+    }
+
+    /// Tells the detector of loops that `request` has failed with the reply to its part `refused`.
+    fn note_refusal(
+        &mut self,
+        action: RepeatedAction,
+        request: ExternalRequestId,
+        refused: ExternalRequestId,
+    ) {
+        let connection = self.texts.connection_of(refused);
+        let Some(program) = self.connection(connection).program else {
+            return;
+        };
+
+        let reply = self.texts.reply(refused).unwrap_or_default();
+        let refusal = Refusal {
+            at: self.now,
+            connection,
+            requests: Some((request, refused)),
+            is_loading: reply.starts_with("-LOADING"),
+        };
+        self.loops.on_refusal(program, action, refusal);
     }
 
     /// Counts an error or a redirect. Returns its outcome, unless it is the client's own mistake.

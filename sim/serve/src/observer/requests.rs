@@ -71,6 +71,7 @@ impl TrafficObserver {
 
         let id = self.texts.next_id();
         self.record_login(id, args);
+        self.note_output(number);
         let connection = &mut self.connections[number as usize];
         connection.requests += 1;
         connection.identity.observe(args);

@@ -69,6 +69,7 @@ pub(super) fn executions_of(
             dependencies.dials_fixed_port = ended.dials_fixed_port.load(Ordering::Relaxed);
             dependencies.tls_obstacle = rejections.tls_obstacle.clone();
             dependencies.login_obstacle = rejections.login_obstacle.clone();
+            dependencies.mixed_transports = rejections.mixed_transports.clone();
             dependencies.slowest_keepalive = traffic.slowest_keepalive(index);
             add_connections(dependencies, traffic, index);
         }

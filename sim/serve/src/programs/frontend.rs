@@ -3,6 +3,7 @@
 use rebound_engine::Time;
 use rebound_host::programs::{ProgramError, ProgramMachine, ProgramSocket};
 use rebound_net::{CloseReason, ConnectFailure};
+use rebound_sim::results::BudgetExhaustion;
 use rebound_sim::scenario::TimelineAction;
 use rebound_sim::scenario::programs::sockets::{
     DeliveryQuery, PeerArrival, ProgramEndpoint, SynResponse,
@@ -12,9 +13,18 @@ use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
 use super::ListedProgram;
 use super::connections::{ProgramConnectionTable, SocketOfProgram};
 use super::instance::{ProgramInstance, ProgramStatus};
+use super::work_limit::allowed_wake_ups;
 use crate::bridge::{RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
 use crate::step::{BridgeStep, ClientAction, ServeEndReason};
+
+/// The reason why the programs are ended before the scenario is over.
+#[derive(Copy, Clone)]
+enum EarlyEnd {
+    EndlessLoop,
+    MemoryLimit,
+    WorkLimit,
+}
 
 /// The programs of one run.
 pub(super) struct ProgramClientIo<'a> {
@@ -29,7 +39,8 @@ pub(super) struct ProgramClientIo<'a> {
     blocked_senders: Vec<ProgramEndpoint>,
     /// The first program that ignored the final `SIGTERM`.
     overdue: Option<usize>,
-    is_full: bool,
+    wake_ups: u64,
+    early_end: Option<(Time, EarlyEnd)>,
     error: Option<String>,
 }
 
@@ -43,7 +54,8 @@ impl<'a> ProgramClientIo<'a> {
             table: ProgramConnectionTable::default(),
             blocked_senders: Vec::new(),
             overdue: None,
-            is_full: false,
+            wake_ups: 0,
+            early_end: None,
             error: None,
         }
     }
@@ -57,6 +69,43 @@ impl<'a> ProgramClientIo<'a> {
             plan.program_name(self.overdue?),
             plan.program_deadline()
         ))
+    }
+
+    /// Returns the budget that the programs have exceeded, with its description.
+    pub(super) fn exhausted_budget(&self) -> Option<(BudgetExhaustion, String)> {
+        let plan = &self.config.plan;
+        let (at, end) = self.early_end?;
+
+        let (setting, limit, what) = match end {
+            EarlyEnd::EndlessLoop => return None,
+            EarlyEnd::MemoryLimit => (
+                "budget.max_memory",
+                plan.limits.max_memory,
+                format!(
+                    "requests and values took more than {} bytes, a third of budget.max_memory",
+                    self.config.memory_limit()
+                ),
+            ),
+            EarlyEnd::WorkLimit => {
+                let limit = allowed_wake_ups(plan, at);
+                let what = format!("the programs woke up more than {limit} times");
+                ("budget.max_events", limit, what)
+            }
+        };
+        let budget = BudgetExhaustion::new(at, plan.limits.load_until, setting, limit);
+        Some((budget, what))
+    }
+
+    fn reason_to_end(&self, now: Time, status: &SimStateForClientIo) -> Option<EarlyEnd> {
+        if status.has_endless_loop {
+            Some(EarlyEnd::EndlessLoop)
+        } else if status.is_full {
+            Some(EarlyEnd::MemoryLimit)
+        } else if self.wake_ups > allowed_wake_ups(&self.config.plan, now) {
+            Some(EarlyEnd::WorkLimit)
+        } else {
+            None
+        }
     }
 
     /// Kills the programs.
@@ -83,6 +132,7 @@ impl<'a> ProgramClientIo<'a> {
     }
 
     fn run_turn(&mut self, now: Time, program: usize) {
+        self.wake_ups += 1;
         let instance = self.instances[program].as_mut().expect("it has a turn");
         match instance.run_turn(now, &mut self.table) {
             Ok(ProgramStatus::Running) => return self.find_blocked_senders(),
@@ -178,8 +228,8 @@ impl<'a> ProgramClientIo<'a> {
 
 impl RealClientIo for ProgramClientIo<'_> {
     fn next_step(&mut self, now: Time, until: Time, status: &SimStateForClientIo) -> Option<Time> {
-        self.is_full = status.is_full;
-        let at = if self.is_full || !self.table.steps.is_empty() {
+        self.early_end = self.reason_to_end(now, status).map(|end| (now, end));
+        let at = if self.early_end.is_some() || !self.table.steps.is_empty() {
             now
         } else if let Some((at, _)) = self.next_turn() {
             at
@@ -190,8 +240,8 @@ impl RealClientIo for ProgramClientIo<'_> {
     }
 
     fn take_step(&mut self, now: Time) -> BridgeStep {
-        if self.is_full {
-            BridgeStep::Client(ClientAction::End(ServeEndReason::Full))
+        if self.early_end.is_some() {
+            BridgeStep::Client(ClientAction::End(ServeEndReason::Stopped))
         } else if let Some(step) = self.table.steps.pop_front() {
             step
         } else if let Some((_, program)) = self.next_turn() {

@@ -15,6 +15,7 @@ mod rejections;
 mod routes;
 mod send_window;
 mod trust;
+mod work_limit;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -32,7 +33,7 @@ use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::control::FailoverController;
 use crate::observer::CallerLog;
-use crate::traffic::JudgedRecording;
+use crate::traffic::{JudgedRecording, overload};
 
 /// The programs of a command line, for [`Plan::with_programs`].
 #[derive(Debug, Default)]
@@ -169,7 +170,24 @@ impl ProgramSet {
         bridge.model.add_essential_housekeeping(&bridge.observer);
         let digest = run.extend_hash(bridge.traffic_hash());
         let overdue = bridge.frontend.describe_overdue();
-        bridge.frontend.finish()?;
+        if let Some((budget, what)) = bridge.frontend.exhausted_budget() {
+            run.set_exhausted(budget, what);
+        }
+        if let Some(budget) = run.exhausted_mut() {
+            budget.busiest_request = overload::describe_busiest(&bridge.observer);
+        }
+
+        // A loop that logs each refusal soon exceeds the limit on output.
+        let facts = &bridge.observer;
+        if let Err(error) = bridge.frontend.finish() {
+            return Err(match facts.loops.current_loop(facts.now) {
+                Some(streak) => {
+                    let found = overload::describe_loop(&config, facts, &streak);
+                    format!("{found} Then {error}")
+                }
+                None => error,
+            });
+        }
         for program in &programs {
             let caller = std::mem::take(&mut *program.caller());
             if caller.is_buffered() {

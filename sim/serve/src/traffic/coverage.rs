@@ -133,6 +133,11 @@ pub(super) fn describe_early_end(config: &SessionConfig, all: &ClientCommands) -
         ));
     }
 
+    // The loop is a finding, which says that it has ended the run.
+    if all.facts.loops.established.is_some() {
+        return None;
+    }
+
     // Modelled clients beside the programs stay until the end.
     if plan.programs().is_some() && plan.modelled_clients() > 0 {
         return None;

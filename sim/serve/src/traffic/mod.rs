@@ -33,6 +33,7 @@ mod history;
 mod hops;
 mod messages;
 mod outages;
+pub(crate) mod overload;
 mod overtaken;
 mod recording;
 mod redirects;

@@ -9,6 +9,7 @@ use rebound_sim::client::ClientId;
 use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
+use rebound_sim::scenario::programs::busy_loop::BusyLoop;
 use rebound_sim::scenario::programs::requests::ProgramRequest;
 use rebound_sim::scenario::wire_evidence::{
     ClientStall, ErrorReply, ObservedHop, OvertakenCommand, SubscriberSilence,
@@ -22,7 +23,7 @@ use super::history::SessionOperationHistory;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
-use super::{coverage, messages, overtaken, redirects, untouched};
+use super::{coverage, messages, overload, overtaken, redirects, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
@@ -40,6 +41,7 @@ pub(crate) struct JudgedRecording {
     pub cut_short: Option<String>,
     pub commands: Arc<ClientCommands>,
     pub observed: ObservedRun,
+    busy_loops: Vec<BusyLoop>,
     stalls: Vec<ClientStall>,
     overtaken: Vec<OvertakenCommand>,
     silences: Vec<SubscriberSilence>,
@@ -95,6 +97,7 @@ impl JudgedRecording {
             all.history = SessionOperationHistory::of(&all, &model.store);
         }
 
+        let (busy_loops, endless_loop) = overload::find_loops(config, &all.facts);
         let cut_short = coverage::describe_early_end(config, &all);
         let mut unjudged = coverage::find_idle_programs(config, &all);
         // A fault that has held up a program has touched it, whatever it was aimed at.
@@ -108,6 +111,8 @@ impl JudgedRecording {
         }
         let owned_by = |owner| move |finding| (finding, Attribution::To(owner));
         let mut findings: Vec<_> = unjudged.into_iter().map(owned_by(Owner::Unknown)).collect();
+
+        findings.extend(endless_loop.map(owned_by(Owner::Client)));
 
         let writes = SurvivingWrites::new(plan, &all, &run);
         let resends = JudgedResends::of(plan, &all, &writes);
@@ -129,6 +134,7 @@ impl JudgedRecording {
             session: Default::default(),
             program_digest: None,
             cut_short,
+            busy_loops,
             stalls: service.stalls,
             overtaken,
             silences: missed.silences,
@@ -314,6 +320,10 @@ impl RecordedClients for JudgedRecording {
 
     fn refusals(&self) -> &[(NodeId, Time)] {
         &self.refusals
+    }
+
+    fn busy_loops(&self) -> &[BusyLoop] {
+        &self.busy_loops
     }
 
     fn stalls(&self) -> &[ClientStall] {

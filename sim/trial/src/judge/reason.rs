@@ -1,7 +1,8 @@
 //! The reasons why a trial is not "ok", and the names under which reports store them.
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::CheckId;
+use rebound_scenario::results::{Cause, CheckId};
+use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use strum::VariantArray;
 
 use super::recovery::RecoveryDoubt;
@@ -57,6 +58,8 @@ pub enum TrialReason {
     },
     /// The program tried to connect this often in one second of an outage.
     DialStorm(u64),
+    /// The program repeated a refused request without a pause, but that did not end the run.
+    BusyLoop(BusyLoop),
     /// The program gave up commands that a briefly stalled node was about to answer.
     GaveUpInStall(StallTimeouts),
     /// A failed test ended while this obstacle kept its client from being served.
@@ -147,6 +150,7 @@ pub enum ReasonKind {
     NoFailover,
     Outage,
     NewErrors,
+    BusyLoop,
 }
 
 impl ReasonKind {
@@ -162,6 +166,7 @@ impl ReasonKind {
                 Self::NoFailover,
                 Self::Outage,
                 Self::NewErrors,
+                Self::BusyLoop,
             ])
     }
 
@@ -176,6 +181,7 @@ impl ReasonKind {
             Self::NoFailover => "no-failover",
             Self::Outage => "outage",
             Self::NewErrors => "new-errors",
+            Self::BusyLoop => "busy-loop",
         }
     }
 
@@ -208,6 +214,7 @@ impl TrialReason {
                 ReasonKind::Check(CheckId::ErrorSurfaced)
             }
             Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
+            Self::BusyLoop(_) => ReasonKind::BusyLoop,
             Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
@@ -241,6 +248,11 @@ impl TrialReason {
         self.fact().map_or("", |fact| &fact.finding.cause)
     }
 
+    /// Returns whether it is about a loop without a pause, whether or not that ended the run.
+    pub fn is_busy_loop(&self) -> bool {
+        matches!(self, Self::BusyLoop(_)) || Cause::ends_run(self.cause())
+    }
+
     /// Returns the affected request of a program.
     pub fn request(&self) -> Option<&str> {
         if let Self::WorkStopped { request, .. }
@@ -248,6 +260,9 @@ impl TrialReason {
         | Self::IgnoredRedirects { request, .. } = self
         {
             return Some(request);
+        }
+        if let Self::BusyLoop(found) = self {
+            return found.request();
         }
         self.fact()?.request.as_deref()
     }

@@ -11,11 +11,12 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 17] = [
+pub(super) const ALL: [TrialRule; 18] = [
     slow_recovery,
     unshown_recovery,
     findings,
     stopped_work,
+    busy_loop,
     bounces,
     ignored_redirects,
     dial_storm,
@@ -108,6 +109,13 @@ fn stopped_work(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
             RequestSilence::Paused(length) => TrialReason::WorkPaused { request, length },
         })
         .collect()
+}
+
+/// A loop that ends with the failover fails nothing, but it loads the servers while they recover.
+fn busy_loop(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let churn = facts.churn.as_ref();
+    let found = churn.and_then(|churn| churn.busy_loop.clone());
+    found.map(TrialReason::BusyLoop).into_iter().collect()
 }
 
 /// A program's bounce is harm, even if the fault made it unavoidable or it stayed within `max_hops`.

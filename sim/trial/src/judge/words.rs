@@ -58,6 +58,7 @@ impl TrialReason {
                 "The program made {} in one second of the outage, far more than its work needs.",
                 words::count(*dials, "connection attempt")
             ),
+            Self::BusyLoop(found) => found.to_string(),
             Self::GaveUpInStall(timeouts) => format!(
                 "The node only stalled, but the program gave up at least {}, after {} or less. The \
                  node can still execute such a command.",
@@ -112,6 +113,7 @@ impl TrialReason {
             Self::Bounced { .. } => Some("commands bounce".into()),
             Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
             Self::DialStorm(_) => Some("connection storm".into()),
+            Self::BusyLoop(_) => Some("retries without a pause".into()),
             Self::GaveUpInStall(_) => Some("times out too early".into()),
             Self::EndedUnserved(_) => Some("ends before it recovers".into()),
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),

@@ -54,6 +54,9 @@ impl ClientAdviser<'_> {
     /// Returns the remedies for a remark. The list is empty if the run proves none.
     pub fn remedies(&self, remark: &TrialRemark) -> Vec<ProgramRemedy> {
         let reason = &remark.reason;
+        if reason.is_busy_loop() {
+            return vec![ProgramRemedy::BackOff];
+        }
         let mut remedies = Vec::new();
 
         let is_about_time = matches!(

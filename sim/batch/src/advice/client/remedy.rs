@@ -31,6 +31,8 @@ pub enum ProgramRemedy {
     /// A test ended at its first error. The retry may need a further change.
     RetryInTest(Option<ClientRemedy>),
     PauseBetweenRedirects,
+    /// The program repeats a refused request or connection attempt without a pause.
+    BackOff,
     KeepJobs,
     MakeRequestsUnique,
     CatchInLoop,
@@ -100,6 +102,11 @@ impl ProgramRemedy {
             Self::PauseBetweenRedirects => (
                 "Wait before each further attempt once a command has been redirected twice, and \
                  ask for the primary or the slot map again. The nodes agree after the failover.",
+                &[],
+            ),
+            Self::BackOff => (
+                "Wait before each further attempt, and find the primary again before you make it. \
+                 If the loop is inside a library, look for its retry options, or upgrade it.",
                 &[],
             ),
             Self::Diagnosed(remedy) => diagnosed(remedy),

@@ -52,6 +52,8 @@ pub struct ProgramDependencies {
     pub tls_obstacle: Option<String>,
     /// The same for a login.
     pub login_obstacle: Option<String>,
+    /// The warning that it used both TLS and plain text.
+    pub mixed_transports: Option<String>,
     pub printed: Arc<[PrintedLine]>,
 }
 

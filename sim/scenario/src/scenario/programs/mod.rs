@@ -7,6 +7,8 @@
 
 mod address_map;
 #[doc(hidden)]
+pub mod busy_loop;
+#[doc(hidden)]
 pub mod control;
 mod execution;
 mod interface;
@@ -70,6 +72,8 @@ pub struct ProgramPlan {
     pub unrecorded: Option<Arc<Plan>>,
     address_map: Vec<AddressMapping>,
     tls: Option<CertificateScope>,
+    /// True if no busy loop ends a run.
+    follows_loops: bool,
     /// The recorded clients of each program.
     clients: Vec<Vec<ExternalClientIdentity>>,
     /// The recorded executions of each program.
@@ -153,6 +157,7 @@ impl Plan {
             address_map: self
                 .resolve_address_map(programs.first().map_or(&[], |first| &first.address_map))?,
             tls: programs.first().and_then(|first| first.tls),
+            follows_loops: false,
             unrecorded: None,
             clients: Vec::new(),
             executions: Vec::new(),
@@ -192,7 +197,29 @@ impl Plan {
         };
         let mut plan = self.with_programs(Arc::clone(&programs.launcher))?;
         plan.set_tls(programs.tls);
+        if programs.follows_loops {
+            plan.follow_loops();
+        }
         Ok(plan)
+    }
+
+    /// Lets a run go on although a program is in a busy loop, as it did up to model version 19.
+    #[doc(hidden)]
+    pub fn follow_loops(&mut self) {
+        if let Some(programs) = &mut self.extensions_mut().programs {
+            programs.follows_loops = true;
+        }
+    }
+
+    /// Returns whether a program's busy loop may end a run.
+    #[doc(hidden)]
+    pub fn may_end_at_loop(&self) -> bool {
+        // A test's own assertions are its verdict, and its failovers have no fixed end.
+        let is_test = self.extensions().is_on_request || self.name == NO_SCENARIO;
+        !is_test
+            && self
+                .programs()
+                .is_some_and(|programs| !programs.follows_loops)
     }
 
     /// Returns the plan whose groups are those of the scenario file.

@@ -2,6 +2,7 @@
 
 mod handshakes;
 mod logins;
+mod transports;
 
 use std::collections::BTreeSet;
 
@@ -19,6 +20,8 @@ pub(super) struct ProgramRejections {
     pub tls_obstacle: Option<String>,
     /// The same for a login.
     pub login_obstacle: Option<String>,
+    /// The warning that it used both TLS and plain text.
+    pub mixed_transports: Option<String>,
 }
 
 impl ProgramRejections {
@@ -31,6 +34,9 @@ impl ProgramRejections {
         let mut found = ProgramRejections::default();
         handshakes::add(&traffic, &mut found);
         logins::add(&traffic, &mut found);
+
+        found.mixed_transports = transports::describe_mixture(&traffic);
+        found.warnings.extend(found.mixed_transports.clone());
         found
     }
 }

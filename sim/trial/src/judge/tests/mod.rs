@@ -5,6 +5,7 @@ mod whole_runs;
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use serde_json::{from_value, json};
 
@@ -118,6 +119,21 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
     }
 }
 
+fn spin(facts: &mut TrialFacts) {
+    facts.churn.get_or_insert_default().busy_loop = Some(BusyLoop {
+        period: Time::ZERO..Time::ZERO + Duration::secs(3),
+        repeats: 6000,
+        server: "a".into(),
+        exchange: None,
+        has_ended_run: false,
+    });
+}
+
+fn spin_without_end(facts: &mut TrialFacts) {
+    find(facts, Cause::BusyLoop, Owner::Client);
+    facts.program = ProgramOutcome::EndedInLoop;
+}
+
 fn give_up(facts: &mut TrialFacts) {
     facts.stall_timeouts = Some(StallTimeouts {
         count: 2,
@@ -146,6 +162,8 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),
     ("a redirect to a dead node", |facts| end_at_redirect(facts, false), [Ok; 4]),
     ("a connection storm", |facts| facts.churn.get_or_insert_default().storm = Some(600), [Harm; 4]),
+    ("a loop that ends by itself", spin, [Harm; 4]),
+    ("a loop that has ended the run", spin_without_end, [Failed, Harm, Harm, Harm]),
     ("a test that ends unserved", |facts| facts.final_obstacle = Some("a was down".into()), [Harm; 4]),
     ("an unavoidable wait", |facts| find(facts, Cause::NoReply, Owner::Scenario), [Ok; 4]),
     ("an unowned finding", |facts| find(facts, Cause::Unseen, Owner::Unknown), [Inconclusive, Harm, Harm, Harm]),

@@ -1,0 +1,62 @@
+//! The progress of `rebound test`: its current failovers, and a line for each row that has a result.
+
+use indicatif::ProgressBar;
+use itertools::Itertools;
+use rebound_batch::Error;
+use rebound_batch::program_test::{self, TestError, TestOptions, TestProgress, TestResult};
+
+use super::ProgressBarUpdater;
+use super::minutely::MinutelyLines;
+use crate::exit::Failure;
+use crate::interrupts;
+use crate::output::{Output, print_message};
+use crate::render::text::suite;
+
+/// Runs a test. Ctrl-C or `SIGTERM` ends the runs in progress, and returns the finished ones.
+pub fn test(options: &TestOptions, out: &Output) -> Result<Result<TestResult, TestError>, Failure> {
+    interrupts::enable_prompt_stop()?;
+    let lines = MinutelyLines::new(out);
+
+    let show = |bar: &ProgressBar, progress: &TestProgress| {
+        let Some(runs) = progress.runs else {
+            const STATUS: &str = "running the program without faults";
+            lines.update(bar.elapsed(), STATUS);
+            bar.set_message(format!("runs, {STATUS}"));
+            return (0, 0);
+        };
+
+        // The table follows the last run at once.
+        if runs.done < runs.total && !out.quiet() {
+            for (program, row) in &progress.changed_rows {
+                let program = (options.programs.len() > 1).then_some(program.as_str());
+                bar.suspend(|| print_message(&suite::progress_line(program, row)));
+            }
+        }
+
+        let mut status = format!("runs, {} failed", runs.failed);
+        if !progress.running.is_empty() {
+            let names = progress.running.iter().map(|failover| failover.name());
+            status += &format!(", running {}", names.unique().join(" and "));
+        }
+        lines.update(
+            bar.elapsed(),
+            &format!("{} of {} {status}", runs.done, runs.total),
+        );
+        bar.set_length(runs.total);
+        bar.set_message(status);
+        (0, runs.done)
+    };
+
+    let template = "{bar:16} {elapsed} {human_pos}/{human_len} {wide_msg}";
+    let mut listener = ProgressBarUpdater::new(out.progress(0, template), &show);
+    let result = program_test::test(options, &mut listener, rebound_host::cancel_programs);
+    drop(listener);
+
+    if matches!(result, Err(TestError::Job(Error::Stopped))) {
+        interrupts::exit_without_result();
+    }
+    if interrupts::interrupted() {
+        print_message("interrupted: the report has only the runs that had finished");
+    }
+    Ok(result)
+}
