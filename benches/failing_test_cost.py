@@ -2,8 +2,8 @@
 
     python3 benches/failing_test_cost.py SERVER REBOUND [OTHER_REBOUND…]
 
-The interpreter needs valkey-py. The programs are those of the manual. Exits with 1 if the builds give
-different rows.
+The interpreter needs valkey-py and redis-py. Two of the programs are those of the manual. Exits with 1
+if the builds give different rows.
 """
 
 import json
@@ -17,6 +17,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 GUIDE = ROOT / "docs/how-to/test-a-client.md"
 WORKER = ROOT / "docs/examples/orders/worker.py"
+DYING_WORKER = ROOT / "benches/dying_worker.py"
+CASES = [("standalone", "client.py"), ("sentinel", "worker.py"), ("dns", str(DYING_WORKER))]
 
 
 def measure(command: list[str], folder: str) -> tuple[float, list[object]]:
@@ -46,7 +48,7 @@ def main() -> None:
         Path(folder, "client.py").write_text(client[1])
         Path(folder, "worker.py").write_text(WORKER.read_text())
 
-        for mode, program in (("standalone", "client.py"), ("sentinel", "worker.py")):
+        for mode, program in CASES:
             options = ["--mode", mode, "--server", server, "--max-time", "0", "--json", "--quiet"]
             tables = []
             for build in builds:
