@@ -37,6 +37,8 @@ use std::path::PathBuf;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpTimeLimits;
 
+pub use self::watchdog::cancel_all;
+
 use self::credentials::Credentials;
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;

@@ -33,6 +33,8 @@ pub enum ProgramRemedy {
     PauseBetweenRedirects,
     /// A library has bounced a command, and that fails no row.
     LibraryRoutes,
+    /// The program repeats a refused request or connection attempt without a pause.
+    BackOff,
     KeepJobs,
     MakeRequestsUnique,
     CatchInLoop,
@@ -117,6 +119,11 @@ impl ProgramRemedy {
                 &[],
             ),
             Self::LibraryRoutes => ("This bounce does not fail the test.", &[]),
+            Self::BackOff => (
+                "Wait before each further attempt, and find the primary again before you make it. \
+                 If the loop is inside a library, look for its retry options, or upgrade it.",
+                &[],
+            ),
             Self::Diagnosed(remedy) => diagnosed(remedy),
             Self::Authenticate => (AUTHENTICATE, &[]),
             Self::NoneNeeded => (NONE_NEEDED, &[]),
