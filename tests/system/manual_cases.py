@@ -208,7 +208,7 @@ def target_freezes(trial: Trial) -> None:
         trial.deployment.fill(primary)
 
     reader = trial.reader(primary, target)
-    reader.accidents["CONFIG GET replica-serve-stale-data"] = freeze
+    reader.accidents["CONFIG GET replica-read-only"] = freeze
     trial.stops(reader, "Fail over without Sentinel, step 3")
     trial.deployment.fill(primary)
     send_signal(target, signal.SIGCONT)

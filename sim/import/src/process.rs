@@ -52,6 +52,8 @@ pub struct ContainerFacts {
     pub storage: DataStorage,
     /// Whether that is persistent only for as long as its Compose container exists.
     pub has_unnamed_volume: bool,
+    /// Whether it is a pod without any persistent mount, whichever directory its data is in.
+    pub lacks_any_volume: bool,
     /// A claim of its StatefulSet that no container mounts.
     pub unmounted_claim: Option<String>,
     /// The seconds from SIGTERM until SIGKILL.

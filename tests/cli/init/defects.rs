@@ -131,6 +131,13 @@ fn each_break_of_a_kubernetes_manifest_is_named_first() {
         ),
         (without("--masterauth secret"), "has no `masterauth`"),
         (
+            KUBERNETES.replace(
+                "metadata: {name: kv}\nspec: {cl",
+                "metadata: {name: db}\nspec: {cl",
+            ),
+            "kv-0.kv resolves through no Service",
+        ),
+        (
             without("selector: {app: kv}, "),
             "Service kv selects no pod",
         ),
@@ -332,4 +339,32 @@ fn a_closed_row_of_the_page_leaves_the_cause_to_its_risk() {
     assert!(page.contains("The old primary still accepts writes"));
     assert!(page.contains("its offset went from"));
     assert!(!page.contains("<span class=\"reason\">"));
+}
+
+#[test]
+fn a_pod_without_any_volume_loses_its_data_whatever_its_image_configures() {
+    let manifest = "apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: kv}
+spec: {template: {spec: {containers: [{name: redis, image: example/own-redis:v2}]}}}
+";
+    assert_named(&[("k.yaml", manifest)], "kv has no persistent volume");
+}
+
+#[test]
+fn servers_at_one_address_are_not_said_to_be_on_separate_hosts() {
+    let primary = format!("{PRIMARY}bind 10.0.0.1\n");
+    let replica = primary.replace("7000", "7001") + "replicaof 10.0.0.1 7000\n";
+    let sentinel = "sentinel monitor main 10.0.0.1 7000 2\nsentinel auth-pass main secret\n";
+    let (_, text) = drill(
+        &[
+            ("one.conf", &primary),
+            ("two.conf", &replica),
+            ("sentinel.conf", sentinel),
+        ],
+        "silent-host --replicas 1",
+    );
+
+    assert!(text.contains("one host"), "{text}");
+    assert!(!text.contains("separate hosts"), "{text}");
 }

@@ -19,7 +19,7 @@ pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
             RiskKind::OldDataLost,
             "A restart of the primary can erase all data.",
         ),
-        DefectKind::Access => (RiskKind::NoFailover, "The processes cannot work together."),
+        DefectKind::Access => (RiskKind::NoFailover, "One process lacks access to another."),
         DefectKind::NoReplica => (RiskKind::NoRecovery, "A primary has no replica."),
         DefectKind::NoCandidate => (RiskKind::NoRecovery, "No replica may take over."),
         DefectKind::NoMajority => (RiskKind::NoRecovery, "No failover can be elected."),

@@ -122,9 +122,10 @@ fn check_name(servers: &[&ImportedSettings], index: usize, host: &str, notes: &m
     } else {
         return;
     };
-    notes.unknown(format!(
-        "{}: {host} {mistake}. The drill assumes that it leads to {}.",
-        facts.place, facts.host
+    // If the files are complete, nothing replicates or is monitored, so this precedes every risk.
+    notes.leading_unknown(format!(
+        "{host} {mistake}. The drill assumes that it leads to {} ({}).",
+        facts.host, facts.place
     ));
 }
 

@@ -406,9 +406,14 @@ impl DrillServers {
 fn local_only_settings(
     settings: &ImportedSettings,
     can_protect: bool,
-) -> Vec<(&ConfigDirective, &'static str)> {
+) -> Vec<(&ConfigDirective, String)> {
     const ANNOUNCES: &str = "is a loopback address, to which other machines cannot connect. \
         Announce the machine's address";
+    const PROTECTS: &str = "refuses other machines while the default user has no password. \
+        Set requirepass and masterauth on every server, remove any `user default … nopass`, and \
+        give any Sentinels auth-pass";
+    const WITH_BIND: &str = ". Before Redis 7.0, `bind` turns protected mode off, so pass --from \
+        if you run such a release";
     let network = &settings.network;
     let mut found = Vec::new();
 
@@ -416,17 +421,17 @@ fn local_only_settings(
         found.push((
             directive,
             "has only loopback addresses, so no other machine can connect. Add the machine's \
-             address",
+             address"
+                .to_owned(),
         ));
     }
 
     let is_protected =
         can_protect && network.flag("protected-mode") == Some(true) && !has_password(settings);
     if is_protected && let Some(directive) = network.get("protected-mode") {
-        found.push((
-            directive,
-            "refuses other machines while the default user has no password. Set requirepass",
-        ));
+        let has_bind = network.get("bind").is_some();
+        let exception = if has_bind { WITH_BIND } else { "" };
+        found.push((directive, format!("{PROTECTS}{exception}")));
     }
 
     for (name, applies) in [
@@ -435,7 +440,7 @@ fn local_only_settings(
         ("sentinel announce-ip", true),
     ] {
         if applies && let Some(directive) = network.only_loopback(name) {
-            found.push((directive, ANNOUNCES));
+            found.push((directive, ANNOUNCES.to_owned()));
         }
     }
     found

@@ -138,6 +138,11 @@ impl DrillServers {
     /// the processes of a machine also share their loopback interface.
     pub fn assign_hosts(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
         let has_containers = self.nodes[0].settings.container.is_some();
+        let machines = self.shared_machines();
+        let shares_address = !has_containers
+            && machines[0].is_some()
+            && machines[..self.nodes.len()].iter().all_equal();
+
         let mut assume = |other, text| {
             notes.assume_within(
                 AssumedSubject::Placement,
@@ -153,6 +158,10 @@ impl DrillServers {
             (None, Some(HostPlacement::OneHost)) => assume(
                 HostPlacement::SeparateHosts,
                 "All containers of the Compose file are on one host (--placement).",
+            ),
+            (None, None) if shares_address => assume(
+                HostPlacement::SeparateHosts,
+                "All servers have the same address, so they are on one host (--placement).",
             ),
             (None, None) => assume(
                 HostPlacement::OneHost,

@@ -220,11 +220,16 @@ pub(super) fn loses_data(
     };
 
     // Without its configuration file, its data directory is not known.
-    if facts.is_uncertain && facts.missing_file.is_some() {
+    if facts.is_uncertain && facts.missing_file.is_some() && !facts.lacks_any_volume {
         return false;
     }
 
-    if !facts.is_uncertain {
+    if !facts.is_uncertain || facts.lacks_any_volume {
+        let directory = if facts.is_uncertain {
+            "its `dir`"
+        } else {
+            &facts.directory
+        };
         let consequence = if settings.is_cluster() {
             ", outside the cluster"
         } else {
@@ -236,8 +241,8 @@ pub(super) fn loses_data(
         };
         let text = format!(
             "{} has no persistent volume for its data, so a replacement starts afresh, with a \
-             new ID{consequence}. {fix} at {}.",
-            facts.workload, facts.directory
+             new ID{consequence}. {fix} at {directory}.",
+            facts.workload
         );
 
         // A replica copies its primary again.

@@ -340,6 +340,9 @@ impl ContainerLaunch<'_> {
         facts.has_unnamed_volume = !facts.is_pod
             && facts.storage == DataStorage::Persistent
             && mount.is_none_or(|mount| mount.kind == MountKind::Private);
+        let mut storages = files.mounts.iter().map(|mount| mount.storage);
+        facts.lacks_any_volume =
+            facts.is_pod && storages.all(|storage| storage != DataStorage::Persistent);
         // A file is replaced by a rename, which fails on a mount point.
         let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
         if can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private) {
