@@ -355,14 +355,15 @@ spec: {template: {spec: {containers: [{name: redis, image: example/own-redis:v2}
 fn servers_at_one_address_are_not_said_to_be_on_separate_hosts() {
     let primary = format!("{PRIMARY}bind 10.0.0.1\n");
     let replica = primary.replace("7000", "7001") + "replicaof 10.0.0.1 7000\n";
-    let sentinel = "sentinel monitor main 10.0.0.1 7000 2\nsentinel auth-pass main secret\n";
+    let sentinel = "sentinel monitor main 10.0.0.1 7000 2\nsentinel auth-pass main secret\n\
+        sentinel known-replica main 10.0.0.1 7001\n";
     let (_, text) = drill(
         &[
             ("one.conf", &primary),
             ("two.conf", &replica),
             ("sentinel.conf", sentinel),
         ],
-        "silent-host --replicas 1",
+        "silent-host",
     );
 
     assert!(text.contains("one host"), "{text}");
