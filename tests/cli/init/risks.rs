@@ -175,14 +175,9 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
         assert_eq!(code, 1);
         assert_in_order(
             &text,
-            &[
-                "found 1 risk.",
-                "stops the service",
-                cause,
-                fix,
-                "lost writes",
-            ],
+            &["1. ", "stops the service", cause, fix, "lost writes"],
         );
+        assert_eq!(text.matches("stops the service").count(), 1, "{text}");
         assert!(
             !text.contains("not tested") && !text.contains("has no replica"),
             "{text}"
@@ -239,7 +234,7 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
             "Trade-off: `min-replicas-to-write 1`",
             "It then loses",
             "It worsens",
-            "With --replicas 1, primary-crash",
+            "With --replicas 1, crash",
             "rebound-drill/changes.md",
         ],
     );
@@ -277,9 +272,9 @@ fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
         &lab.read("rebound-drill/changes.md"),
         &[
             "after change 1:",
-            "| partition |",
+            "| split-brain |",
             "| change 1 |",
-            "helps:** primary-crash, partition",
+            "helps:** crash, split-brain",
             "validity-factor 0` (optional)",
             "cluster_state:ok",
         ],

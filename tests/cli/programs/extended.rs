@@ -17,7 +17,7 @@ fn only_the_long_faults_exhaust_a_programs_retries() {
     assert_in_order(
         &released,
         &[&format!(
-            "Not run: {ADDED}, replica-loss, slow-server (pass --failover all)."
+            "Not run: rolling-restart, all-pods-restart, {ADDED}, replica-loss, slow-server (pass --failover all)."
         )],
     );
 

@@ -176,7 +176,10 @@ fn every_format_names_the_imitation_and_results_of_platforms_do_not_mix() {
         "r.html\nr.md\nr.xml\n"
     );
 
-    lab.write("earlier.json", &test("--platform azure --format json", 0));
+    lab.write(
+        "earlier.json",
+        &test("--platform azure --format json --quiet", 0),
+    );
     test("--platform azure --since earlier.json", 0);
     assert!(test("--since earlier.json", 2).contains("in dns mode"));
     assert!(test("--platform memorystore --resume state", 2).contains("deployment"));

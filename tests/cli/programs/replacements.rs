@@ -33,7 +33,7 @@ pub fn check_correct_program(servers: &str, mode: &str) {
     }
 
     let options = format!("{servers} --mode {mode} --failover {}", failovers.join(","));
-    let tested = report(&lab(), &format!("{TEST} {options} {ROUTER}"));
+    let tested = report(&lab(), &format!("{TEST} {options} {ROUTER} ask=follows"));
     assert_eq!(tested["verdict"], "clean", "{tested}");
     for failover in failovers {
         let truth = row(&tested, failover)["execution"]["last_message"]
@@ -54,17 +54,17 @@ fn a_correct_program_survives_the_replacement_of_all_servers() {
     }
 }
 
-/// A program that survives every failover but one that moves its primary to another subnet.
+/// A program that survives every failover but one that gives a node a new address.
 const GIVES_UP_AT_NEW_ADDRESS: &str = r#"
 import os, socket, sys, time
-first = socket.gethostbyname(os.environ["REBOUND_HOST"])
+known = {socket.gethostbyname(node.split(":")[0]) for node in os.environ["REBOUND_NODES"].split(",")}
 end, number = time.monotonic() + float(os.environ["REBOUND_SECONDS"]), 0
 while time.monotonic() < end:
     number += 1
     try:
         address = socket.gethostbyname(os.environ["REBOUND_HOST"])
-        if address.split(".")[:2] != first.split(".")[:2]:
-            sys.exit("unknown subnet")
+        if address not in known:
+            sys.exit("unknown address")
         with socket.create_connection((address, 6379), 1) as link:
             link.sendall(b"SET k:%d v\r\n" % number)
             link.recv(99)

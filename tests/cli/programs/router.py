@@ -6,6 +6,7 @@ knows      the number of the only Sentinel that it asks
 first      the number of the Sentinel that it asks first
 replica    it reads from a replica, and after an error `leaves` it for the primary or `stays`
 moved      `reuses` keeps a connection whose node redirects to its own address
+ask        `follows` follows an ASK, which is otherwise an error
 resend     `yes` repeats a write that timed out
 pause      the seconds between its rounds; the default is 0.2
 request    it asks for this failover after 1 s, and runs for 12 s
@@ -90,6 +91,10 @@ class Router:
 
         for _ in range(5):
             reply = self.call(address, line)
+            if reply.startswith("-ASK") and OPTIONS.get("ask") == "follows":
+                importer = reply.split()[-1]
+                self.call(importer, "ASKING")
+                reply = self.call(importer, line)
             if not reply.startswith("-"):
                 self.primary = address
                 return reply

@@ -259,7 +259,8 @@ fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect]) {
             Some(risk) => {
                 risk.defect = Some(defect.kind);
                 // The run's own words would blame the client for where the Service leads.
-                risk.why = if defect.kind == DefectKind::PinnedService {
+                let is_pinned = defect.kind == DefectKind::PinnedService;
+                risk.why = if is_pinned || defect.text.starts_with(&risk.why) {
                     defect.text.clone()
                 } else {
                     format!("{} {}", risk.why, defect.text)

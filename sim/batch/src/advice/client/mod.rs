@@ -376,6 +376,8 @@ impl ClientAdviser<'_> {
             Some(ProgramRemedy::HandleRejections)
         } else if has_exited && run.exits_during_outage() {
             Some(ProgramRemedy::CatchAndRetry)
+        } else if has_exited && may_lack_job && only_moves_jobs(run) {
+            Some(ProgramRemedy::RereadMovedJobs)
         } else if has_exited && may_lack_job {
             Some(ProgramRemedy::KeepJobs)
         } else if reason.cause() == Cause::IdenticalRequests.name() {
@@ -422,6 +424,17 @@ fn lacks_spare_replica(plan: &Plan) -> bool {
 
 fn is_exit(reason: &TrialReason) -> bool {
     reason.fact().is_some_and(|fact| fact.exit.is_some())
+}
+
+/// Returns whether each request with which the program takes a job keeps it in another list.
+fn only_moves_jobs(run: &TrialRun) -> bool {
+    const MOVES: [&str; 4] = ["LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH"];
+
+    let recordings = run.plan.visit.iter();
+    recordings
+        .flat_map(|recording| recording.program_requests())
+        .filter(|request| request.risk == RequestRisk::Consumes)
+        .all(|request| MOVES.contains(&request.command.as_str()))
 }
 
 /// Node.js ends the report of an uncaught error or an unhandled rejection with its own version.

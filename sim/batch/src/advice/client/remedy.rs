@@ -36,6 +36,8 @@ pub enum ProgramRemedy {
     /// The program repeats a refused request or connection attempt without a pause.
     BackOff,
     KeepJobs,
+    /// The program's pops already keep each job in another list.
+    RereadMovedJobs,
     MakeRequestsUnique,
     CatchInLoop,
     ConfirmWithWait,
@@ -144,6 +146,11 @@ impl ProgramRemedy {
                  until it is done, with LMOVE or a consumer group, and read the unfinished ones \
                  again after an error.",
                 &[RecipeTag::Job],
+            ),
+            Self::RereadMovedJobs => (
+                "The failover interrupted the move of a job. If one is missing, it may be in the \
+                 list that it was moved to, so read that list again after an error.",
+                &[],
             ),
             Self::MakeRequestsUnique => (
                 "Make each request unique, or report the calls in REBOUND_CALLS, so that a resend \
