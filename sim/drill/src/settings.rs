@@ -50,7 +50,7 @@ impl DrillCommand {
 pub struct RehearsalSettings {
     pub command: DrillCommand,
     pub limits: HarmLimits,
-    /// True if the limit on an outage begins after [`FailoverKind::imposed_outage`]. Drills that the
+    /// True if the limit on an outage begins after the time that the fault imposes. Drills that the
     /// user has not asked for would otherwise exceed any useful limit.
     pub excuses_imposed_outage: bool,
     /// The value of `--seeds`.

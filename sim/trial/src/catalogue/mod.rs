@@ -267,6 +267,17 @@ impl FailoverSite<'_> {
             && !has_cluster_hostnames(self.plan, self.behaviour)
     }
 
+    fn quick_restart(&self) -> ScriptOrMisfit {
+        match self.restart_policy {
+            RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) => {
+                Err("contradicts the restart policy")
+            }
+            RestartPolicy::Unstated | RestartPolicy::AfterSeconds(_) => {
+                Ok(self.crash(RestartPolicy::AT_ONCE))
+            }
+        }
+    }
+
     /// Returns the script of a failover, unless it does not fit.
     pub fn script(&self, kind: FailoverKind) -> ScriptOrMisfit {
         // Without Sentinel, it would be `planned` again for a program.
@@ -301,14 +312,7 @@ impl FailoverSite<'_> {
             SlowHandOver if is_automatic => return Err("needs standalone servers"),
             SlowHandOver => self.slow_hand_over()?,
             Crash => self.crash(self.restart_policy),
-            QuickRestart => match self.restart_policy {
-                RestartPolicy::Never | RestartPolicy::AfterSeconds(2..) => {
-                    return Err("contradicts the restart policy");
-                }
-                RestartPolicy::Unstated | RestartPolicy::AfterSeconds(_) => {
-                    self.crash(RestartPolicy::AT_ONCE)
-                }
-            },
+            QuickRestart => self.quick_restart()?,
             LaggingReplica if !self.can_fail_over() => {
                 return Err("needs a replica that takes over");
             }

@@ -71,7 +71,7 @@ impl FailoverPeriod<'_> {
             return Some(TrialMiss::UnrelatedErrors);
         }
 
-        let properties = FailoverKind::properties_of(&failover.name);
+        let properties = FailoverKind::properties_of(failover.name);
         if properties.is_some_and(|row| row.start == FailoverStart::AtReplicaRequest) {
             return self.miss_of_replica_loss();
         }

@@ -72,7 +72,7 @@ impl FailoverPeriod<'_> {
     }
 
     fn stall_timeouts(&self) -> Option<StallTimeouts> {
-        if !FailoverKind::properties_of(&self.failover.name)?.is_brief_stall {
+        if !FailoverKind::properties_of(self.failover.name)?.is_brief_stall {
             return None;
         }
 
