@@ -3,6 +3,7 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::Primary;
 
+use super::FailoverKind::CrashInMigration;
 use super::{FailoverScript, OTHER_PRIMARY, ScriptOrMisfit};
 use crate::site::{FailoverSite, RestartPolicy};
 use crate::steps::once;
@@ -13,8 +14,14 @@ const OPEN_SLOT_TIME: Duration = Duration::secs(1);
 
 impl FailoverSite<'_> {
     /// The source of a migration dies while the slot is open. The operator then repeats the
-    /// migration from its successor, because a replica before Valkey 8.0 knows nothing of it.
+    /// migration from its successor.
     pub(super) fn crash_in_migration(&self) -> ScriptOrMisfit {
+        if let Some(need) = CrashInMigration.needed_feature()
+            && self.lacks_feature_for(CrashInMigration)
+        {
+            return Err(need);
+        }
+
         let (successor, _) = self.successor()?;
         let mut steps = self.open_slot(self.primary, OTHER_PRIMARY);
 

@@ -183,6 +183,9 @@ impl FailoverKind {
 
     /// Returns the feature that it needs and that some supported releases lack, as a predicate.
     pub fn needed_feature(self) -> Option<&'static str> {
+        if self.properties().inherits_migration {
+            return Some("needs replicas that know of a migration, which are new in Valkey 8.0");
+        }
         let needs_names = self.properties().addressing == NodeAddressing::ShardNames;
         needs_names.then_some("needs cluster-announce-hostname, which is new in Redis 7.0")
     }
@@ -262,9 +265,13 @@ impl FailoverSite<'_> {
     /// Returns whether the servers' release lacks the [feature](FailoverKind::needed_feature) that a
     /// failover needs. The other failovers choose among the commands that the servers have.
     pub fn lacks_feature_for(&self, kind: FailoverKind) -> bool {
-        kind.properties().addressing == NodeAddressing::ShardNames
-            && self.plan.cluster.is_some()
-            && !has_cluster_hostnames(self.plan, self.behaviour)
+        let properties = kind.properties();
+        let lacks_names = properties.addressing == NodeAddressing::ShardNames
+            && !has_cluster_hostnames(self.plan, self.behaviour);
+        let forgets_migration =
+            properties.inherits_migration && !self.behaviour.cluster.replicates_setslot;
+
+        self.plan.cluster.is_some() && (lacks_names || forgets_migration)
     }
 
     fn quick_restart(&self) -> ScriptOrMisfit {

@@ -75,6 +75,7 @@ const USUAL: FailoverProperties = FailoverProperties {
     upgrades: false,
     drops_reply: false,
     is_brief_stall: false,
+    inherits_migration: false,
     imposed_outage: Duration::ZERO,
     needs_replica: false,
     addressing: NodeAddressing::Any,
@@ -369,5 +370,6 @@ const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
     moves_slot: true,
+    inherits_migration: true,
     ..USUAL
 };
