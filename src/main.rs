@@ -67,8 +67,10 @@ fn main() -> ExitCode {
 
 /// Prints the failure, or the answer to a log in place of a parser's complaint about that log.
 fn explain_failure(failure: &Failure, inputs: &[PathBuf]) {
-    let refused = inputs.iter().filter(|_| failure.exit == Exit::Usage);
-    let answers: Vec<_> = refused.filter_map(|input| hints::for_log(input)).collect();
+    let mut answers = Vec::new();
+    if failure.exit == Exit::Usage {
+        answers.extend(inputs.iter().filter_map(|input| hints::for_log(input)));
+    }
     for answer in &answers {
         output::print_multiline(&answer.text);
     }

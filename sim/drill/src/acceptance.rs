@@ -31,6 +31,13 @@ pub struct AcceptedDrillFailure {
     failure: Option<DrillFailure>,
 }
 
+impl AcceptedDrillFailure {
+    /// Returns whether a report may suggest it. A loss of old data is too grave for that.
+    pub fn may_be_suggested(self) -> bool {
+        self.failure != Some(DrillFailure::OldDataLost)
+    }
+}
+
 impl FromStr for AcceptedDrillFailure {
     type Err = String;
 
@@ -81,8 +88,10 @@ impl fmt::Display for AcceptedDrillFailure {
 impl DrillOutcome {
     /// Returns the narrowest values of `--accept` that together cover a failed row.
     pub fn failures(&self, limits: HarmLimits) -> Vec<AcceptedDrillFailure> {
-        let failed = self.figures.as_ref();
-        let Some(figures) = failed.filter(|_| self.result == Some(TrialResult::Failed)) else {
+        if self.result != Some(TrialResult::Failed) {
+            return Vec::new();
+        }
+        let Some(figures) = &self.figures else {
             return Vec::new();
         };
 

@@ -63,8 +63,10 @@ impl SuccessorWatch {
 fn replicates(state: &DeploymentState, replica: NodeId, primary: NodeId) -> bool {
     let upstream = |id: &NodeId| {
         let node = state.node(*id);
-        let is_linked = node.up && node.is.link == LinkState::Up;
-        state.resolve(node.is.primary.filter(|_| is_linked)?)
+        if !node.up || node.is.link != LinkState::Up {
+            return None;
+        }
+        state.resolve(node.is.primary?)
     };
 
     // The limit ends a cycle of replicas.

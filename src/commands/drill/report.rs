@@ -302,9 +302,7 @@ impl InitReport {
         };
         let unused = self.accepted.iter().filter(has_no_effect).join(",");
         if !unused.is_empty() {
-            notes.push(format!(
-                "--accept {unused} has no effect, because no such failure occurred."
-            ));
+            notes.push(format!("--accept {unused} has no effect on these results."));
         }
 
         let failures = self
@@ -312,7 +310,7 @@ impl InitReport {
             .iter()
             .flat_map(|row| row.failures(self.settings.limits));
         let needed = failures
-            .filter(|value| !self.accepted.contains(value))
+            .filter(|value| value.may_be_suggested() && !self.accepted.contains(value))
             .join(",");
         if !needed.is_empty() && self.settings.command == DrillCommand::Drill {
             notes.push(format!(

@@ -89,7 +89,8 @@ impl InitReport {
     /// A count follows from the load, so it appears only if a limit is on it.
     fn loss_cell(&self, figures: &DrillFigures) -> String {
         let harm = figures.harm;
-        if figures.is_firm_as_simulated && harm.loss().is_none() {
+        let has_writes_at_risk = harm.measured.writes_at_risk > 0;
+        if figures.is_firm_as_simulated && harm.loss().is_none() && !has_writes_at_risk {
             return "none".to_owned();
         }
 

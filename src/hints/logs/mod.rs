@@ -23,7 +23,7 @@ const MAX_BYTES: u64 = 8 << 20;
 /// The number of lines in which a log is expected to show a timestamp.
 const OPENING_LINES: usize = 20;
 
-/// What Rebound says about an input that is a log.
+/// The likely causes of the errors in an input that is a log.
 pub struct LogAnswer {
     /// The input's name, as error messages write it.
     pub name: String,

@@ -23,7 +23,8 @@ pub(super) fn split(line: &str) -> Vec<String> {
 }
 
 fn starts_word(run: &[u8], index: usize) -> bool {
-    let (previous, current) = (run[index - 1], run[index]);
+    let previous = run[index - 1];
+    let current = run[index];
     if current.is_ascii_uppercase() && previous.is_ascii_uppercase() {
         // The second word of `EOFException`.
         return run.get(index + 1).is_some_and(u8::is_ascii_lowercase);

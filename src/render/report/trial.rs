@@ -162,6 +162,11 @@ pub fn table_below_causes(
             )
         });
         let above = sorted[..place].iter().map(|(above, _)| *above);
+        let reason = if is_explained(row) {
+            None
+        } else {
+            preview(row, above)
+        };
         markup!(
             "<details class=\"trial is-{0}\"><summary>\n<span class=\"subject\"><b>{1}</b> \
              <span class=\"verdict {0}\">{2}</span></span>\n{3}{4}</summary>\n{5}{6}</details>\n",
@@ -169,7 +174,7 @@ pub fn table_below_causes(
             row.name,
             row.result,
             figures.collect::<Markup>(),
-            preview(row, above).filter(|_| !is_explained(row)),
+            reason,
             facts(row),
             details
         )

@@ -288,6 +288,10 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
     let (code, text) = drill(&files, "quick-restart --max-outage 10m");
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("no limit covers that"), "{text}");
+
+    let (code, text) = drill(&files, "quick-restart");
+    assert_eq!(code, 1, "{text}");
+    assert!(!text.contains("--accept"), "{text}");
 }
 
 #[test]

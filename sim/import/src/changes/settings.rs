@@ -461,7 +461,10 @@ impl WantedSetting {
 
 /// Returns the server's name in a script, which the container's own arguments do not reach.
 fn scripted_program<'f>(draft: &EditedInputs, facts: &'f ContainerFacts) -> Option<&'f InputLine> {
-    let program = facts.program.as_ref().filter(|_| !facts.is_uncertain)?;
+    if facts.is_uncertain {
+        return None;
+    }
+    let program = facts.program.as_ref()?;
     let command = draft.spec_of(facts)?.command();
     (command.first()?.text != program.text).then_some(program)
 }

@@ -41,8 +41,8 @@ pub struct FailoverProperties {
     pub drops_reply: bool,
     /// True if the primary only stalls, so that a client could wait for it.
     pub is_brief_stall: bool,
-    /// True if a successor continues a slot migration. One that knows nothing of it creates the
-    /// moved keys anew, and no repetition can then keep both values.
+    /// True if a successor continues a slot migration. A successor that is unaware of it accepts
+    /// writes to keys that have already moved, so `MIGRATE` then fails with `BUSYKEY`.
     pub inherits_migration: bool,
     /// The time for which its fault rules out any service, whatever the deployment.
     pub imposed_outage: Duration,

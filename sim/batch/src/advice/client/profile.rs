@@ -118,9 +118,11 @@ impl ClientProfile {
 
     /// Returns the name of a library that can choose the nodes of a cluster for the program.
     pub(super) fn routing_library(&self) -> Option<String> {
+        if self.usage.mode != "cluster" {
+            return None;
+        }
         let recipes = self.libraries.recipes(&self.usage);
-        let recipe = recipes.first().filter(|_| self.usage.mode == "cluster")?;
-        Some(recipe.name().to_owned())
+        Some(recipes.first()?.name().to_owned())
     }
 
     /// Returns whether one of its recipes states that its options do not always cure `cause`.

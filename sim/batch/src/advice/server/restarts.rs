@@ -42,7 +42,11 @@ impl RestartOrder<'_> {
     /// Adds one restart for each process that needs it. Returns a sentence on how long writes stop.
     pub fn add_all(&self, runbook: &mut Runbook) -> Option<String> {
         let restarts_nodes = self.pending.restarts_nodes || self.pending.may_restart_nodes;
-        let primary = self.primary_restart().filter(|_| restarts_nodes);
+        let primary = if restarts_nodes {
+            self.primary_restart()
+        } else {
+            None
+        };
         if restarts_nodes && primary.is_none() {
             let text = "Do not deploy the edits while you need the data: a replaced node loses its \
                         directory, and no order of restarts makes up for that here.";
