@@ -5,7 +5,8 @@ Usage: gates.py REBOUND SERVER [--only PATTERN]
 
 Each driver runs with TLS and a password in each of its modes, once with the library's defaults and
 once with its recipe. Every test must end with a report. With the recipe, no row may be undecided,
-each failure must have a remedy, and the printed `--accept` options must give exit code 0.
+each failure must have a remedy, and the printed options must give exit code 0. The report must not
+print the recipe again to a program whose source has it.
 """
 
 import argparse
@@ -15,7 +16,7 @@ import shlex
 import subprocess
 import sys
 import tempfile
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 
 from deployments import PASSWORDS, Json
@@ -31,6 +32,7 @@ class Gate:
 
     command: list[str]
     program: list[str]
+    checkpoint: Path
 
     def run(self, *options: str) -> subprocess.CompletedProcess[str]:
         command = [*self.command, *options, "--", *self.program]
@@ -38,13 +40,14 @@ class Gate:
 
 
 def gate_of(cell: Cell, rebound: Path, server: Path, folder: Path) -> Gate:
+    checkpoint = folder / "checkpoint"
     command = [
         str(rebound), "test", "--max-time=0", "--jobs=2", "--duration=5s", "--tls=all",
         f"--server={server}", f"--mode={cell.mode}", f"--keep={folder}/scenarios",
-        f"--resume={folder}/checkpoint", f"--set=requirepass={PASSWORDS['REBOUND_PASSWORD']}",
+        f"--resume={checkpoint}", f"--set=requirepass={PASSWORDS['REBOUND_PASSWORD']}",
         *cell.library.options,
     ]
-    return Gate(command, [*driver_of(cell).build(rebound), cell.driver_case])
+    return Gate(command, [*driver_of(cell).build(rebound), cell.driver_case], checkpoint)
 
 
 def judge_rows(rows: list[Json]) -> list[str]:
@@ -61,16 +64,24 @@ def judge_rows(rows: list[Json]) -> list[str]:
 def check(cell: Cell, gate: Gate) -> list[str]:
     """Prints the failed rows, and returns the problems."""
     first = gate.run("--json")
+    if variable := re.search(r"pass --plain-env '(.*?)'", first.stderr):
+        gate = replace(gate, command=[*gate.command, f"--plain-env={variable[1]}"])
+        gate.checkpoint.unlink(missing_ok=True)
+        first = gate.run("--json")
     if first.returncode not in (0, 1, 3) or not first.stdout:
         return [f"exit code {first.returncode} without a report: {first.stderr}"]
 
-    rows = json.loads(first.stdout)["programs"][0]["failovers"]
+    program = json.loads(first.stdout)["programs"][0]
+    rows = program["failovers"]
     failed = [row["failover"] for row in rows if row["result"] == "failed"]
     print(f"{cell}: exit code {first.returncode}; failed: {', '.join(failed) or 'none'}", flush=True)
     if cell.settings == "defaults":
         return []
 
     problems = judge_rows(rows)
+    if cell.library.language in ("python", "node") and program.get("recipes"):
+        problems.append("the report advises options that the program has")
+
     lines = re.findall(r"^  accept  (.*(?:\n {10}.*)*)", gate.run().stdout, re.MULTILINE)
     advised = gate.run(*shlex.split(" ".join(lines)))
     if advised.returncode != 0:

@@ -148,16 +148,22 @@ pub(crate) fn check_trace(
     (first == again).then_some(()).ok_or_else(error)
 }
 
+/// The variable that hides the `cpuid` bits of `RDRAND` and `RDSEED` from OpenSSL and its forks.
+const WITHOUT_RDRAND: &str = "OPENSSL_ia32cap=~0x4000000000000000:~0x40000";
+
 /// Returns a sentence, after a space, if the processor may be why two runs of a program or of a
 /// script differ.
 pub(crate) fn rdrand_note(plan: &Plan, behaviour: &Behaviour) -> String {
     let launcher = launcher_for(behaviour).ok().flatten();
-    let is_exposed = launcher.is_some_and(ServerLauncher::scripts_expose_rdrand)
-        || plan
-            .program_reports()
-            .iter()
-            .any(ProgramReport::exposes_rdrand);
-    if is_exposed {
+    let reports = plan.program_reports();
+
+    if reports.iter().any(ProgramReport::exposes_rdrand) {
+        format!(
+            " Note that {}. If its TLS library is OpenSSL, BoringSSL or AWS-LC, pass \
+             --plain-env '{WITHOUT_RDRAND}'.",
+            ProgramReport::RDRAND_WARNING
+        )
+    } else if launcher.is_some_and(ServerLauncher::scripts_expose_rdrand) {
         format!(" Note that {}.", ProgramReport::RDRAND_WARNING)
     } else {
         String::new()

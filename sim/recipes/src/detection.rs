@@ -9,7 +9,7 @@ use wildmatch::WildMatch;
 
 use crate::excerpt::FittedRecipe;
 use crate::libraries::KnownLibrary;
-use crate::usage::RecipeUse;
+use crate::usage::{RecipeTag, RecipeUse};
 use crate::version::LibraryVersion;
 
 /// The signs of its libraries that a program leaves in a run.
@@ -116,6 +116,23 @@ impl DetectedLibraries {
             .map(|file| file.parse().longest_block())
             .max()
             .unwrap_or_default()
+    }
+
+    /// Returns the purposes whose options, in all of the program's recipes, stand in its own files.
+    pub fn written_purposes(
+        &self,
+        usage: &RecipeUse,
+        opened_files: &BTreeSet<PathBuf>,
+    ) -> BTreeSet<RecipeTag> {
+        let mut purposes = BTreeMap::new();
+        for recipe in self.recipes(usage) {
+            for (purpose, is_found) in recipe.find_options(opened_files) {
+                *purposes.entry(purpose).or_insert(true) &= is_found;
+            }
+        }
+
+        purposes.retain(|_, is_found| *is_found);
+        purposes.into_keys().collect()
     }
 
     /// Returns the program's recipes. That of a framework takes the place of its library's.

@@ -1,12 +1,14 @@
 //! A recipe as it applies to one program: its code, and what a report must say beside that.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::libraries::KnownLibrary;
+use crate::program_source::{ProgramSource, source_extensions};
 use crate::source::{ClientRecipe, RecipeOption};
 use crate::usage::{RecipeTag, RecipeUse};
 use crate::version::LibraryVersion;
@@ -103,8 +105,49 @@ impl FittedRecipe {
         let usage = &self.usage;
         self.recipe
             .options_in(&usage.mode)
-            .filter(|option| option.scope.has_any(&usage.causes) && option.is_in_place(usage))
+            .filter(|option| option.is_relevant(usage) && option.is_in_place(usage))
+            .filter(|option| !usage.written.contains(&option.purpose))
             .map(|option| option.purpose)
+    }
+
+    fn written_options(&self) -> impl Iterator<Item = &RecipeOption<'_>> {
+        let usage = &self.usage;
+        self.recipe
+            .options_in(&usage.mode)
+            .filter(|option| option.is_relevant(usage) && usage.written.contains(&option.purpose))
+    }
+
+    /// Returns the purposes of the options that are left out because the program's code has them.
+    pub fn written_purposes(&self) -> BTreeSet<RecipeTag> {
+        self.written_options()
+            .map(|option| option.purpose)
+            .collect()
+    }
+
+    /// Returns whether an option in the program's code addresses `cause`.
+    pub fn has_written_option_for(&self, cause: RecipeTag) -> bool {
+        self.written_options()
+            .any(|option| option.scope.tags.contains(&cause))
+    }
+
+    /// Returns whether a program in its language runs without its source, so that only the traffic
+    /// can show its options.
+    pub fn is_compiled(&self) -> bool {
+        source_extensions(self.file).is_empty()
+    }
+
+    /// Returns the purpose of each option, and whether the `opened` files of the program have it.
+    pub(crate) fn find_options(&self, opened: &BTreeSet<PathBuf>) -> Vec<(RecipeTag, bool)> {
+        let source = ProgramSource::read(self.file, opened);
+        let longest_timeout = self.usage.longest_read_timeout_seconds();
+
+        // An option that the installed version lacks has no effect, so the user must upgrade.
+        let find = |option: &RecipeOption<'_>| {
+            let is_supported = !self.usage.predates(option.scope.since);
+            let is_found = is_supported && source.has(option, longest_timeout);
+            (option.purpose, is_found)
+        };
+        self.recipe.options_in(&self.usage.mode).map(find).collect()
     }
 
     /// Returns the purposes of the options in the excerpt.

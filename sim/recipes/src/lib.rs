@@ -5,6 +5,7 @@
 //!
 //! - `libraries` is the table of libraries, with their names, packages, presets and recipes.
 //! - `detection` recognises them in a program.
+//! - `program_source` finds the options that a program's own code has.
 //! - `source` reads a recipe's file, and documents its comments.
 //! - `selection` chooses the lines for a program, and `excerpt` adds what a report says about them.
 //!
@@ -14,6 +15,7 @@ mod detection;
 mod excerpt;
 mod libraries;
 mod package;
+mod program_source;
 mod selection;
 mod source;
 #[cfg(test)]

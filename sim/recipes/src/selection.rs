@@ -8,13 +8,28 @@ use crate::source::{
 use crate::usage::{RecipeTag, RecipeUse};
 
 /// The spellings of the constant that an excerpt fits to the program's longest call.
-const READ_TIMEOUT_NAMES: [&str; 2] = ["READ_TIMEOUT_SECONDS", "readTimeoutSeconds"];
+pub(crate) const READ_TIMEOUT_NAMES: [&str; 2] = ["READ_TIMEOUT_SECONDS", "readTimeoutSeconds"];
 
 impl RecipeOption<'_> {
-    /// Returns whether it addresses one of the program's causes without breaking a blocking call.
+    /// Returns whether the program lacks it, and can gain from it.
     fn is_useful(&self, usage: &RecipeUse) -> bool {
         let breaks_call = usage.blocks_endlessly && self.if_endless != EndlessVariant::Unchanged;
-        self.scope.has_any(&usage.causes) && !breaks_call && !self.is_in_place(usage)
+        let is_present = self.is_in_place(usage) || usage.written.contains(&self.purpose);
+        self.is_relevant(usage) && !breaks_call && !is_present
+    }
+
+    /// Returns whether it addresses one of the program's causes.
+    ///
+    /// An option that ends a wait can serve another cause, as when a timeout makes a library fetch
+    /// the slot map. It does so only if the program has had to wait.
+    pub(crate) fn is_relevant(&self, usage: &RecipeUse) -> bool {
+        use RecipeTag::{Connect, DeadConnection, Timeout};
+
+        let ends_wait = matches!(self.purpose, Timeout | Connect | DeadConnection);
+        if ends_wait && usage.has_waited == Some(false) {
+            return usage.causes.contains(&self.purpose);
+        }
+        self.scope.has_any(&usage.causes)
     }
 
     /// Returns whether the program already has this setting.

@@ -52,6 +52,39 @@ fn code(usage: &RecipeUse) -> String {
 }
 
 #[test]
+fn an_option_that_ends_a_wait_serves_another_cause_only_after_a_wait() {
+    let mut refused = usage("cluster", &[Topology]);
+    refused.has_waited = Some(false);
+    assert_eq!(code(&refused), "OPTIONS = { poll=30 }");
+
+    refused.has_waited = Some(true);
+    assert!(code(&refused).contains("read=READ_TIMEOUT_SECONDS"));
+}
+
+#[test]
+fn a_program_has_an_option_only_with_the_advised_value_and_outside_comments() {
+    let recipe = ClientRecipe::parse(SAMPLE).unwrap();
+    let found_in = |text: &str| {
+        let mut source = crate::program_source::ProgramSource::default();
+        source.add(text);
+        let options = recipe.options_in("cluster");
+        let found = options.filter(|option| source.has(option, 10));
+        found.map(|option| option.purpose).collect::<Vec<_>>()
+    };
+
+    assert_eq!(
+        found_in(SAMPLE),
+        [Timeout, DeadConnection, Resend, Topology]
+    );
+    assert_eq!(found_in(r#"connect({"poll": 30})"#), [Topology]);
+    assert_eq!(found_in("poll=300\n  # keepalive=1"), []);
+    assert_eq!(
+        found_in("READ_TIMEOUT_SECONDS = 60\nread=READ_TIMEOUT_SECONDS"),
+        []
+    );
+}
+
+#[test]
 fn an_excerpt_has_only_the_options_and_imports_of_its_causes() {
     assert_eq!(
         code(&usage("dns", &[Subscriber])),

@@ -83,6 +83,12 @@ pub struct RecipeUse {
     /// The causes whose setting it has been seen to have: its timeouts and its keepalive.
     #[serde(default)]
     pub in_place: BTreeSet<RecipeTag>,
+    /// The purposes whose options all stand in its source code.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub written: BTreeSet<RecipeTag>,
+    /// Whether a fault has left it waiting at a silent server, if that is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub has_waited: Option<bool>,
     /// The version of the client library, also if a framework builds the client.
     #[serde(skip)]
     pub version: Option<LibraryVersion>,
@@ -97,6 +103,12 @@ impl RecipeUse {
     /// Returns [`read_timeout`](Self::read_timeout) in seconds.
     pub fn read_timeout_seconds(&self) -> u64 {
         self.longest_command.as_nanos().div_ceil(1_000_000_000) + STALL_MARGIN_SECONDS
+    }
+
+    /// Returns the longest read timeout that counts as the advised one. An earlier test may have
+    /// advised a little more, because it saw a longer call.
+    pub(crate) fn longest_read_timeout_seconds(&self) -> u64 {
+        self.read_timeout_seconds() + STALL_MARGIN_SECONDS
     }
 
     /// Returns whether the library is known to be older than `needed`.

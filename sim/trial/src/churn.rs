@@ -1,9 +1,9 @@
-//! The redirects and connection attempts of a program, which do harm even in a short outage.
+//! The redirects, connection attempts and dropped jobs of a program, which do harm even in a short outage.
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
-use rebound_scenario::scenario::programs::requests::ProgramRequest;
+use rebound_scenario::scenario::programs::requests::{DroppedJob, ProgramRequest};
 
 use crate::observation::TrialRun;
 use crate::rhythm::RequestLog;
@@ -20,7 +20,10 @@ const FREE_DIALS: usize = 200;
 /// A library may try this often to connect for one request.
 const DIALS_PER_REQUEST: usize = 4;
 
-/// The needless traffic of a program in one failover.
+/// The time after a pop in which an outage can explain an unfinished job.
+const JOB_TIME: Duration = Duration::secs(2);
+
+/// The needless or missing traffic of a program in one failover.
 #[derive(Clone, Debug, Default)]
 pub struct ProgramChurn {
     /// The requests that got a redirect which the client could have followed, and did not.
@@ -29,6 +32,8 @@ pub struct ProgramChurn {
     pub storm: Option<u64>,
     /// Its longest loop without a pause, of those that did not end the run.
     pub busy_loop: Option<BusyLoop>,
+    /// The first job that a worker popped around the start of an outage, and did not finish.
+    pub dropped_job: Option<DroppedJob>,
 }
 
 impl TrialRun {
@@ -46,6 +51,19 @@ impl TrialRun {
             ignored_redirects,
             storm: self.storm(outages),
             busy_loop: self.longest_loop(is_own),
+            dropped_job: self.dropped_job(outages),
+        })
+    }
+
+    /// A worker may also skip a job for a reason of its own, so only one near an outage counts.
+    fn dropped_job(&self, outages: &[ExplainedOutage]) -> Option<DroppedJob> {
+        let mut jobs = self.plan.visit.as_ref()?.dropped_jobs().into_iter();
+        jobs.find(|job| {
+            let handled_until = job.popped_at + JOB_TIME;
+            let overlaps = |outage: &ExplainedOutage| {
+                outage.since_ns <= handled_until.0 && job.popped_at.0 <= outage.until_ns
+            };
+            outages.iter().any(overlaps)
         })
     }
 

@@ -53,19 +53,21 @@ impl<'a> FailedRun<'a> {
             open
         };
 
-        let files = all.iter().map(|finding| &finding.file).unique();
-        let of_file = |file| {
-            all.iter()
-                .copied()
-                .filter(|finding| &finding.file == file)
-                .collect()
-        };
-        files
-            .map(|file| FailedRun {
-                row,
-                findings: of_file(file),
-            })
-            .collect()
+        // The first run of a combination and its longer runs show one fault, and so share a cause.
+        let placement = |finding: &'a TestFinding| (&finding.placed_at, finding.stage);
+        let mut runs: Vec<FailedRun<'a>> = Vec::new();
+        for finding in all {
+            let is_same =
+                |run: &&mut FailedRun<'a>| placement(run.findings[0]) == placement(finding);
+            match runs.iter_mut().find(is_same) {
+                Some(run) => run.findings.push(finding),
+                None => runs.push(FailedRun {
+                    row,
+                    findings: vec![finding],
+                }),
+            }
+        }
+        runs
     }
 
     /// Returns false for an accepted failure, and for a run that only repeats the checks of others.
@@ -159,6 +161,21 @@ impl<'a> FailedRun<'a> {
         }
     }
 
+    /// Returns one remedy: the steps that cure the first finding that has any. Another finding of
+    /// the run often follows from that one, and otherwise the next test reports it.
+    fn remedies(&self, detail: ExplanationDetail) -> Vec<String> {
+        let mut remedies = self
+            .findings
+            .iter()
+            .filter(|finding| !finding.remedies.is_empty())
+            .map(|finding| finding.remedies.join(" "))
+            .collect_vec();
+        if detail != ExplanationDetail::Verbose {
+            remedies.truncate(1);
+        }
+        remedies
+    }
+
     pub fn explain(&self, detail: ExplanationDetail) -> RowExplanation {
         let first = self.findings[0];
         let diagnosis = first.diagnosis.as_ref();
@@ -171,12 +188,7 @@ impl<'a> FailedRun<'a> {
             self.reasons()
         };
 
-        let mut remedies = self
-            .findings
-            .iter()
-            .flat_map(|finding| &finding.remedies)
-            .cloned()
-            .collect_vec();
+        let mut remedies = self.remedies(detail);
         let lacks_remedy = remedies.is_empty();
         if lacks_remedy {
             remedies.push(self.without_remedy().to_owned());
@@ -217,7 +229,12 @@ impl<'a> FailedRun<'a> {
             evidence,
             remedies,
             accept,
-            replay: vec![first.replay.clone()],
+            replay: self
+                .findings
+                .iter()
+                .map(|finding| finding.replay.clone())
+                .unique()
+                .collect(),
             keep: Some(first.keep.clone()),
             output: execution
                 .map(|execution| executions::output_tail("this run", execution, true))

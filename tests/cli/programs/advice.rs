@@ -194,3 +194,21 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
         ],
     );
 }
+
+#[test]
+fn an_option_in_the_programs_own_code_is_not_printed_again() {
+    let lab = lab();
+    let unused = r#"
+READ_TIMEOUT_SECONDS = 5
+OPTIONS = {"socket_timeout": READ_TIMEOUT_SECONDS}
+"#;
+    lab.write(
+        "patient.py",
+        &format!("{unused}{}", include_str!("patient.py")),
+    );
+
+    let command = format!("{TEST} -- python3 -S patient.py library=redis-py");
+    let text = output(&lab, &command, 1);
+    assert_in_order(&text, &["already has redis-py's options for [timeout]"]);
+    assert!(!text.contains("socket_timeout"), "{text}");
+}

@@ -117,6 +117,27 @@ def slow_consumer():
     report(served)
 
 
+def worker():
+    """A worker that records each job. After an error it drops the job, unless it `insists`."""
+    link, job, dropped = connect(), None, 0
+    ask(link, "RPUSH jobs " + " ".join(map(str, range(500))))
+    time.sleep(0.2)
+    while time.monotonic() < END:
+        try:
+            link = link or connect()
+            if job is None:
+                job = ask(link, "BLPOP jobs 0.1")[-1]
+                time.sleep(0.2)
+            ask(link, f"SET done:{job} 1")
+            job = None
+        except OSError:
+            link = None
+            if job is not None and "insists" not in HABITS:
+                job, dropped = None, dropped + 1
+            time.sleep(0.2)
+    print(json.dumps({"dropped": dropped}))
+
+
 def first_sentinel():
     """A consumer that knows only the first Sentinel."""
     while time.monotonic() < END:

@@ -38,8 +38,9 @@ impl KeptTestResult {
         let mut harms = checks(&row.harms);
         harms.remove(ReasonKind::Outage.name());
         harms.remove(ReasonKind::Paused.name());
-        // An entry of an earlier release lacks this harm, and an endless loop is a failure.
+        // An entry of an earlier release lacks these harms, and an endless loop is a failure.
         harms.remove(ReasonKind::BusyLoop.name());
+        harms.remove(ReasonKind::DroppedJob.name());
         // A changed log line must not fail a check, unless the test has `--max-errors`.
         harms.remove(ReasonKind::NewErrors.name());
         harms.extend(

@@ -29,7 +29,8 @@ fn acceptable_checks() -> impl Iterator<Item = ReasonKind> {
         | ReasonKind::NoFailover
         | ReasonKind::Outage
         | ReasonKind::NewErrors
-        | ReasonKind::BusyLoop => false,
+        | ReasonKind::BusyLoop
+        | ReasonKind::DroppedJob => false,
     })
 }
 

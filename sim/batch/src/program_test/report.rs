@@ -261,7 +261,7 @@ pub struct TestDiagnosis {
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`,
-    /// `busy-loop`, or the option of a limit.
+    /// `busy-loop`, `dropped-job`, or the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]

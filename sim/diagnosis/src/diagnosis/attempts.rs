@@ -115,6 +115,8 @@ struct CommandProgress {
     redirects: FollowedRedirects,
     /// The last redirect, until the client acts on it.
     unfollowed: Option<FailedAttempt>,
+    /// The time and the failure of its last error reply.
+    rejection: Option<(Time, AttemptFailure)>,
     /// The loops for which it has been counted.
     loops: Vec<AttemptFailure>,
 }
@@ -232,6 +234,20 @@ impl<'a> AttemptScan<'a> {
             },
             kind,
         );
+    }
+
+    /// Removes an attempt that has turned out to be no failure.
+    fn withdraw(&mut self, at: Time, failure: &AttemptFailure) {
+        let found = &mut self.found;
+        let is_same = |attempt: &FailedAttempt| attempt.at == at && attempt.failure == *failure;
+        if let Some(index) = found.failed.iter().rposition(is_same) {
+            found.failed.remove(index);
+        }
+        if let Some(alike) = found.occurrences.get_mut(failure)
+            && let Some(index) = alike.iter().rposition(|(time, _)| *time == at)
+        {
+            alike.remove(index);
+        }
     }
 
     fn is_in_shard(&self, host: HostId) -> bool {
@@ -449,6 +465,7 @@ impl<'a> AttemptScan<'a> {
                 in_flight: None,
                 redirects: FollowedRedirects::default(),
                 unfollowed: None,
+                rejection: None,
                 loops: Vec::new(),
             });
 
@@ -499,6 +516,7 @@ impl<'a> AttemptScan<'a> {
         if let Reply::Error(error) = reply {
             progress.redirects = FollowedRedirects::default();
             let failure = AttemptFailure::Rejected(over.peer, error);
+            progress.rejection = Some((at, failure.clone()));
             self.add(
                 FailedAttempt {
                     at,
@@ -577,6 +595,12 @@ impl<'a> AttemptScan<'a> {
         {
             // The client gave up on the last redirect instead of following it.
             self.add(redirect, kind);
+        } else if let Some((at, failure)) = progress.rejection
+            && outcome == CommandOutcome::Served
+            && self.is_external
+        {
+            // The error was a healthy server's answer, as is `NOSCRIPT` before a script is loaded.
+            self.withdraw(at, &failure);
         }
     }
 }

@@ -220,7 +220,9 @@ impl<'a> ClientView<'a> {
         }
 
         // A client of a former primary has missed the failover, and has not chosen a replica.
-        if self.policy.is_none() && !state.is_running(id) && node.history.demoted_at.is_none() {
+        let was_primary = node.history.demoted_at.is_some()
+            || state.plan.nodes[usize::from(id.0)].replica_of.is_none();
+        if self.policy.is_none() && !state.is_running(id) && !was_primary {
             return Some(Stale(Staleness::LostReplica(id)));
         }
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use super::budget::EXTERNAL_CLIENT_EVENTS;
 use super::intervention::Intervention;
 use super::programs::busy_loop::BusyLoop;
-use super::programs::requests::{ProgramRequest, RequestNames};
+use super::programs::requests::{DroppedJob, ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
 use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{
@@ -247,6 +247,12 @@ pub trait RecordedClients: Debug + Send + Sync {
     /// Returns the requests that got a redirect which their client could have followed, and did not.
     #[doc(hidden)]
     fn ignored_redirects(&self) -> Vec<ProgramRequest> {
+        Vec::new()
+    }
+
+    /// Returns the popped jobs that their workers appear to have dropped.
+    #[doc(hidden)]
+    fn dropped_jobs(&self) -> Vec<DroppedJob> {
         Vec::new()
     }
 

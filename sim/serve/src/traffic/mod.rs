@@ -13,6 +13,7 @@
 //! | `overtaken` | The requests that a client has left behind on another connection |
 //! | `outages`, `consumers` | The periods without service |
 //! | `surviving_writes` | The writes in the final data, and lost pops |
+//! | `dropped_jobs` | The popped jobs that a worker did not finish |
 //! | `wake_ups` | The popped elements that only wake a worker |
 //! | `duplicates` | The effects of resends |
 //! | `messages` | The lost messages and the silences of subscribers |
@@ -28,6 +29,7 @@ mod clients;
 mod commands;
 mod consumers;
 mod coverage;
+mod dropped_jobs;
 mod duplicates;
 mod history;
 mod hops;

@@ -10,7 +10,7 @@ use rebound_sim::observed::{Attribution, ObservedRun, UnjudgedRun};
 use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
 use rebound_sim::scenario::programs::busy_loop::BusyLoop;
-use rebound_sim::scenario::programs::requests::ProgramRequest;
+use rebound_sim::scenario::programs::requests::{DroppedJob, ProgramRequest};
 use rebound_sim::scenario::wire_evidence::{
     ClientStall, ErrorReply, ObservedHop, OvertakenCommand, SubscriberSilence,
 };
@@ -24,7 +24,7 @@ use super::resends::MAX_RESEND_DELAY;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
-use super::{coverage, messages, overload, overtaken, redirects, untouched};
+use super::{coverage, dropped_jobs, messages, overload, overtaken, redirects, untouched};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
@@ -275,6 +275,10 @@ impl RecordedClients for JudgedRecording {
             .into_iter()
             .map(|attempt| self.commands.facts.describe(attempt))
             .collect()
+    }
+
+    fn dropped_jobs(&self) -> Vec<DroppedJob> {
+        dropped_jobs::find(&self.commands.facts)
     }
 
     fn command_request(&self, client: ClientId, command: u32) -> Option<ProgramRequest> {

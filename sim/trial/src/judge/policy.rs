@@ -115,6 +115,9 @@ impl TrialPolicy {
             Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
             EndedUnserved(_) | BusyLoop(_) => Harm,
 
+            // The worker may have handed the job on in a way that the traffic does not show.
+            DroppedJob(_) => Harm,
+
             // A program may prefer a failed call to a slow one.
             GaveUpInStall(_) => Harm,
 

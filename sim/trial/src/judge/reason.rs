@@ -3,6 +3,7 @@
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
+use rebound_scenario::scenario::programs::requests::DroppedJob;
 use strum::VariantArray;
 
 use super::recovery::RecoveryDoubt;
@@ -60,6 +61,8 @@ pub enum TrialReason {
     DialStorm(u64),
     /// The program repeated a refused request without a pause, but that did not end the run.
     BusyLoop(BusyLoop),
+    /// A worker popped a job, and did not send its usual requests for it.
+    DroppedJob(DroppedJob),
     /// The program gave up commands that a briefly stalled node was about to answer.
     GaveUpInStall(StallTimeouts),
     /// A failed test ended while this obstacle kept its client from being served.
@@ -151,6 +154,7 @@ pub enum ReasonKind {
     Outage,
     NewErrors,
     BusyLoop,
+    DroppedJob,
 }
 
 impl ReasonKind {
@@ -167,6 +171,7 @@ impl ReasonKind {
                 Self::Outage,
                 Self::NewErrors,
                 Self::BusyLoop,
+                Self::DroppedJob,
             ])
     }
 
@@ -182,6 +187,7 @@ impl ReasonKind {
             Self::Outage => "outage",
             Self::NewErrors => "new-errors",
             Self::BusyLoop => "busy-loop",
+            Self::DroppedJob => "dropped-job",
         }
     }
 
@@ -215,6 +221,7 @@ impl TrialReason {
             }
             Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
             Self::BusyLoop(_) => ReasonKind::BusyLoop,
+            Self::DroppedJob(_) => ReasonKind::DroppedJob,
             Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {

@@ -11,12 +11,13 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 18] = [
+pub(super) const ALL: [TrialRule; 19] = [
     slow_recovery,
     unshown_recovery,
     findings,
     stopped_work,
     busy_loop,
+    dropped_job,
     bounces,
     ignored_redirects,
     dial_storm,
@@ -116,6 +117,13 @@ fn busy_loop(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     let churn = facts.churn.as_ref();
     let found = churn.and_then(|churn| churn.busy_loop.clone());
     found.map(TrialReason::BusyLoop).into_iter().collect()
+}
+
+/// A job that is dropped after its pop fails no request, and no check misses it in the data.
+fn dropped_job(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let churn = facts.churn.as_ref();
+    let found = churn.and_then(|churn| churn.dropped_job.clone());
+    found.map(TrialReason::DroppedJob).into_iter().collect()
 }
 
 /// A program's bounce is harm, even if the fault made it unavoidable or it stayed within `max_hops`.

@@ -5,6 +5,7 @@ use std::fmt;
 use itertools::Itertools;
 use rebound_diagnosis::words::{self, short_span};
 use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::scenario::programs::requests::DroppedJob;
 use rebound_scenario::scenario::truncate;
 
 use super::recovery::RecoveryDoubt;
@@ -59,6 +60,7 @@ impl TrialReason {
                 words::count(*dials, "connection attempt")
             ),
             Self::BusyLoop(found) => found.to_string(),
+            Self::DroppedJob(job) => describe_dropped_job(job),
             Self::GaveUpInStall(timeouts) => format!(
                 "The node only stalled, but the program gave up at least {}, after {} or less. The \
                  node can still execute such a command.",
@@ -114,6 +116,7 @@ impl TrialReason {
             Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
             Self::DialStorm(_) => Some("connection storm".into()),
             Self::BusyLoop(_) => Some("retries without a pause".into()),
+            Self::DroppedJob(_) => Some("leaves a popped job unfinished".into()),
             Self::GaveUpInStall(_) => Some("times out too early".into()),
             Self::EndedUnserved(_) => Some("ends before it recovers".into()),
             Self::ChecksOff(checks) => Some(format!("not checked for {}", list(checks))),
@@ -229,6 +232,17 @@ fn describe_outage(outage: Option<&MeasuredOutage>, is_cut_short: bool) -> Strin
         text += " The test ended before a request like the failed one was served.";
     }
     text
+}
+
+fn describe_dropped_job(job: &DroppedJob) -> String {
+    format!(
+        "A worker popped a job from {} at {}, and popped again without a {} that took effect. It \
+         sent one for each of its {}.",
+        job.queue,
+        short_span(job.popped_at.0),
+        job.missing_command,
+        words::count(job.other_jobs, "other job")
+    )
 }
 
 fn describe_new_errors(example: &NewMessage, harm: MessageHarm) -> String {

@@ -57,6 +57,11 @@ impl ProgramRemedy {
                 .flat_map(move |recipe| recipe.limits_in_fault(cause, profile.has_met_freeze))
         };
         let has_option_for = |cause| recipes.iter().any(|recipe| recipe.has_option_for(cause));
+        let has_written_option_for = |cause| {
+            recipes
+                .iter()
+                .any(|recipe| recipe.has_written_option_for(cause))
+        };
 
         let mut sentences: Vec<String> = recipes.iter().filter_map(FittedRecipe::upgrade).collect();
         let mut limits: Vec<&str> = Vec::new();
@@ -72,6 +77,8 @@ impl ProgramRemedy {
                 // A framework's user can only set its options. A limit says what to do without one.
                 let is_replaced = if has_option_for(cause) {
                     recipes.iter().all(FittedRecipe::is_of_framework)
+                } else if has_written_option_for(cause) {
+                    true
                 } else {
                     // A limit about another fault still shows that the library lacks the option.
                     let has_other_options = recipes.iter().filter_map(point_to_options).count() > 0;
@@ -98,6 +105,7 @@ impl ProgramRemedy {
             sentences.extend(name_settings_in_place(&recipes));
         }
 
+        sentences.extend(recipes.iter().filter_map(name_written_options));
         sentences.extend(recipes.iter().filter_map(point_to_options));
         sentences.extend(limits.into_iter().map(str::to_owned));
         sentences.into_iter().unique().join(" ")
@@ -137,11 +145,37 @@ fn point_to_options(recipe: &FittedRecipe) -> Option<String> {
         return None;
     }
 
-    let marks = purposes.iter().map(|tag| format!("[{tag}]")).join(", ");
-    Some(format!(
-        "In {}, set the options marked {marks}.",
-        recipe.name()
-    ))
+    let mut advice = format!(
+        "In {}, set the options marked {}.",
+        recipe.name(),
+        marks(&purposes)
+    );
+    if recipe.is_compiled() {
+        advice += " If they are set already, no known option removes this.";
+    }
+    Some(advice)
+}
+
+/// A run does not show whether the options in a program's code reach the client that failed.
+fn name_written_options(recipe: &FittedRecipe) -> Option<String> {
+    let purposes = recipe.written_purposes();
+    if purposes.is_empty() {
+        return None;
+    }
+
+    let mut sentence = format!(
+        "The program's code already has {}'s options for {}.",
+        recipe.name(),
+        marks(&purposes)
+    );
+    if recipe.printed_purposes().is_empty() {
+        sentence += " If they reach every client, no known option removes this.";
+    }
+    Some(sentence)
+}
+
+fn marks(purposes: &BTreeSet<RecipeTag>) -> String {
+    purposes.iter().map(|tag| format!("[{tag}]")).join(", ")
 }
 
 fn describe_untested(change: &SuggestedScenarioChange) -> String {

@@ -172,6 +172,8 @@ impl ClientAdviser<'_> {
             Some(ProgramRemedy::PauseBetweenRedirects)
         } else if matches!(reason, TrialReason::IgnoredRedirects { .. }) {
             Some(ProgramRemedy::Diagnosed(ClientRemedy::FollowRedirects))
+        } else if matches!(reason, TrialReason::DroppedJob(_)) {
+            Some(ProgramRemedy::FinishJobs)
         } else if matches!(reason, TrialReason::DialStorm(_)) {
             Some(ProgramRemedy::Diagnosed(ClientRemedy::ReuseConnections))
         } else if matches!(reason, TrialReason::EndedUnserved(_)) {
@@ -230,7 +232,7 @@ impl ClientAdviser<'_> {
         let mut remedies = Vec::new();
         for outage in outages {
             if !advised_roles.contains(&outage.of_consumer)
-                && let Some(remedy) = self.first_needed(&outage.remedies())
+                && let Some(remedy) = self.first_needed(&self.candidates(outage))
             {
                 advised_roles.push(outage.of_consumer);
                 remedies.push(remedy);
@@ -238,6 +240,24 @@ impl ClientAdviser<'_> {
         }
 
         remedies.dedup();
+        remedies
+    }
+
+    /// Returns the diagnosed remedies of an outage.
+    ///
+    /// A cluster's client stays with a former primary only by an old slot map. The diagnosis misses
+    /// that if another client of the same process has fetched a new one.
+    fn candidates(&self, outage: &ExplainedOutage) -> Vec<ClientRemedy> {
+        let remedies = outage.remedies();
+        let is_stale = outage.phases.iter().any(|phase| {
+            phase.cause == OutagePhaseCause::StaleClient
+                && phase.owner == Some(Owner::Client)
+                && phase.length_ns >= NEGLIGIBLE_DELAY.as_nanos()
+        });
+
+        if remedies.is_empty() && is_stale && self.run.plan.cluster.is_some() {
+            return vec![ClientRemedy::RefreshSlotMap];
+        }
         remedies
     }
 
@@ -428,13 +448,11 @@ fn is_exit(reason: &TrialReason) -> bool {
 
 /// Returns whether each request with which the program takes a job keeps it in another list.
 fn only_moves_jobs(run: &TrialRun) -> bool {
-    const MOVES: [&str; 4] = ["LMOVE", "BLMOVE", "RPOPLPUSH", "BRPOPLPUSH"];
-
     let recordings = run.plan.visit.iter();
     recordings
         .flat_map(|recording| recording.program_requests())
         .filter(|request| request.risk == RequestRisk::Consumes)
-        .all(|request| MOVES.contains(&request.command.as_str()))
+        .all(|request| request.moves_element())
 }
 
 /// Node.js ends the report of an uncaught error or an unhandled rejection with its own version.

@@ -12,6 +12,7 @@ use rebound_sim::scenario::{ActionKind, Plan};
 use rebound_trial::observation::TrialRun;
 use serde::{Deserialize, Serialize};
 
+use super::NEGLIGIBLE_DELAY;
 use super::timeouts::settings_in_place;
 
 /// A program's libraries and workloads, as one or more runs show them, and the causes of its harm.
@@ -36,6 +37,9 @@ impl ClientProfile {
     pub fn of_control(mode: &str, plan: &Plan, used: &ProgramDependencies) -> ClientProfile {
         let mut profile = ClientProfile::new(mode);
         profile.observe(plan, used, Time::NEVER);
+        profile.usage.written = profile
+            .libraries
+            .written_purposes(&profile.usage, &used.files);
         profile
     }
 
@@ -43,6 +47,8 @@ impl ClientProfile {
     pub fn add_run(&mut self, run: &TrialRun) {
         let mut actions = run.plan.actions();
         self.has_met_freeze = actions.any(|action| action.kind() == ActionKind::Pause);
+
+        self.usage.has_waited = Some(has_met_silence(run));
 
         for execution in run.executions() {
             self.observe(&run.plan, &execution.dependencies, run.began_at());
@@ -99,6 +105,8 @@ impl ClientProfile {
         let usage = &mut self.usage;
         usage.causes.extend(&other.usage.causes);
         usage.in_place.extend(&other.usage.in_place);
+        usage.written.extend(&other.usage.written);
+        usage.has_waited = usage.has_waited.max(other.usage.has_waited);
         usage.subscribes |= other.usage.subscribes;
         usage.blocks_endlessly |= other.usage.blocks_endlessly;
         usage.longest_command = usage.longest_command.max(other.usage.longest_command);
@@ -138,4 +146,21 @@ impl ClientProfile {
         let recipes = self.libraries.recipes(&self.usage);
         recipes.iter().filter_map(FittedRecipe::excerpt).collect()
     }
+}
+
+/// Returns whether a server may have left the program without an answer. A subscriber awaits no
+/// reply, so only the kind of fault shows its wait.
+fn has_met_silence(run: &TrialRun) -> bool {
+    use ActionKind::{Command, Crash, Restart, Terminate};
+
+    let mut waits = run
+        .executions()
+        .flat_map(|execution| &execution.dependencies.waits);
+    let has_stalled = waits.any(|waits| {
+        let stall = waits.longest_stall.as_ref();
+        stall.is_some_and(|stall| stall.length() >= NEGLIGIBLE_DELAY)
+    });
+
+    let is_announced = |kind| matches!(kind, Command | Crash | Restart | Terminate);
+    has_stalled || !run.plan.actions().all(|action| is_announced(action.kind()))
 }

@@ -36,6 +36,8 @@ pub enum ProgramRemedy {
     /// The program repeats a refused request or connection attempt without a pause.
     BackOff,
     KeepJobs,
+    /// A worker has received a job, and has given it up after an error.
+    FinishJobs,
     /// The program's pops already keep each job in another list.
     RereadMovedJobs,
     MakeRequestsUnique,
@@ -146,6 +148,11 @@ impl ProgramRemedy {
                  until it is done, with LMOVE or a consumer group, and read the unfinished ones \
                  again after an error.",
                 &[RecipeTag::Job],
+            ),
+            Self::FinishJobs => (
+                "After an error, finish the job before you pop the next one: repeat the failed \
+                 request, if it may run twice.",
+                &[],
             ),
             Self::RereadMovedJobs => (
                 "The failover interrupted the move of a job. If one is missing, it may be in the \

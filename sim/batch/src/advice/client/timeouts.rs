@@ -86,8 +86,9 @@ impl MissingTimeouts {
         }
 
         // A client that stops waiting for a silent node dials it next, so it needs both timeouts.
-        let may_lack_connect =
-            read == TimeoutEvidence::Missing && connect == TimeoutEvidence::Unknown;
+        let may_lack_connect = read == TimeoutEvidence::Missing
+            && connect == TimeoutEvidence::Unknown
+            && !usage.written.contains(&RecipeTag::Connect);
         let queued = evidence(stalls, &[StallKind::QueuedReplies], read_timeout);
 
         Some(MissingTimeouts {

@@ -74,12 +74,30 @@ pub struct ProgramRequest {
     pub error: Option<String>,
 }
 
+/// A popped job after which a worker did not send what it sent after each of its other jobs.
+#[derive(Clone, Debug)]
+pub struct DroppedJob {
+    pub popped_at: Time,
+    pub queue: String,
+    /// The first command that followed each of the other jobs.
+    pub missing_command: String,
+    pub other_jobs: u64,
+}
+
 impl ProgramRequest {
     /// Returns whether its error has this code or text, which `EXEC` or a script may have wrapped.
     pub fn failed_with(&self, code: &str) -> bool {
         self.error
             .as_ref()
             .is_some_and(|error| error.contains(code))
+    }
+
+    /// Returns whether it takes an element from one list, and keeps it in another.
+    pub fn moves_element(&self) -> bool {
+        matches!(
+            &*self.command,
+            "LMOVE" | "BLMOVE" | "RPOPLPUSH" | "BRPOPLPUSH"
+        )
     }
 
     /// Returns a text such as `RPUSH orders in MULTI`, with `key` in place of its own.

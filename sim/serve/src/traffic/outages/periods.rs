@@ -15,6 +15,7 @@ use rebound_sim::valkey::NodeId;
 use super::{
     ClientDialHistory, ClientRole, Setback, SetbackKind, ShardCommands, served_at, shard_of,
 };
+use crate::classify::is_subscription;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::traffic::commands::ClientCommands;
 use crate::traffic::resends::MAX_RESEND_DELAY;
@@ -508,6 +509,20 @@ impl OutagePeriodFinder<'_> {
             .and_then(|number| facts.connection(number).node);
         let is_at_last_node = node.is_some() && node == gap.previous.and_then(node_of);
         let is_foreign = !is_at_last_node && node.is_some_and(|node| !self.is_in_shard(node));
+
+        // A subscriber needs no connection while its subscription lasts at another node.
+        let is_subscribed = gap.previous.is_some_and(|previous| {
+            let subscribed_until = facts.end_of(self.all.connection_of(previous));
+            is_subscription(previous.kind) && subscribed_until > setback.until + MAX_RESEND_DELAY
+        });
+        if is_subscribed
+            && node.is_some()
+            && !is_at_last_node
+            && !is_in_outage
+            && gap.next.is_some_and(RequestAttempt::is_wait)
+        {
+            return false;
+        }
 
         // Dials in the background do not explain why a busy client has stopped using their shard.
         let is_dial_in_vain = setback
