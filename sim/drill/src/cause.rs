@@ -218,7 +218,9 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
     } else if is_failover {
         Some(RiskCause::TwoPrimaries)
     } else {
-        (cause == Cause::Crash).then(|| of_crash(run))
+        // The links of the replicas are compared only when one of them takes over.
+        let has_successor = !run.extent.promotions.is_empty();
+        (cause == Cause::Crash && has_successor).then(|| of_crash(run))
     }
 }
 

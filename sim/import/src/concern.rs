@@ -39,6 +39,8 @@ pub(crate) struct ImportWarning {
     pub text: String,
     pub concern: Concern,
     pub defect: Option<DefectKind>,
+    /// The names of the processes whose settings show the defect.
+    pub subjects: Vec<String>,
 }
 
 impl ImportWarning {
@@ -48,6 +50,7 @@ impl ImportWarning {
             text: text.into(),
             concern: Concern::of_caller(),
             defect: None,
+            subjects: Vec::new(),
         }
     }
 
@@ -57,6 +60,11 @@ impl ImportWarning {
             defect: Some(kind),
             ..ImportWarning::new(text)
         }
+    }
+
+    pub fn about(mut self, process: &str) -> ImportWarning {
+        self.subjects.push(process.to_owned());
+        self
     }
 
     pub fn with_figures(mut self, figures: impl Into<Vec<u64>>) -> ImportWarning {

@@ -37,4 +37,15 @@ pub struct DeploymentDefect {
     pub kind: DefectKind,
     /// The evidence and the fix, which are also among the warnings or the assumptions.
     pub text: String,
+    /// The origin of the facts about each process that it concerns.
+    pub origins: Vec<FactOrigin>,
+}
+
+/// The source of what is known about a process.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub enum FactOrigin {
+    /// A file, with its line if it describes several processes.
+    Read(String),
+    /// No input has the settings of the process with this name.
+    Assumed(String),
 }

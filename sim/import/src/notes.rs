@@ -9,7 +9,7 @@ use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::platform::Platform;
 
 use crate::concern::{Concern, ImportWarning};
-use crate::defect::{DefectKind, DeploymentDefect};
+use crate::defect::{DefectKind, DeploymentDefect, FactOrigin};
 use crate::directive::ConfigDirective;
 use crate::options::FailoverKind;
 use crate::process::ProcessConfig;
@@ -393,25 +393,41 @@ impl ImportNotes {
         self.add_warning(ImportWarning::new(text));
     }
 
+    /// Notes a defect that the input at `place` shows.
     #[track_caller]
-    pub(crate) fn defect(&mut self, kind: DefectKind, text: impl Into<String>) {
-        self.add_warning(ImportWarning::of_defect(kind, text));
+    pub(crate) fn defect(&mut self, kind: DefectKind, place: &InputPlace, text: impl Into<String>) {
+        let origins = vec![FactOrigin::Read(place.to_string())];
+        self.add_warning_from(ImportWarning::of_defect(kind, text), origins);
     }
 
     pub(crate) fn add_warning(&mut self, warning: ImportWarning) {
+        self.add_warning_from(warning, Vec::new());
+    }
+
+    fn add_warning_from(&mut self, warning: ImportWarning, origins: Vec<FactOrigin>) {
         if let Some(kind) = warning.defect {
             let text = warning.text.clone();
-            self.defects.push(DeploymentDefect { kind, text });
+            self.defects.push(DeploymentDefect {
+                kind,
+                text,
+                origins,
+            });
         }
         self.concerns.push(warning.concern);
         self.warnings.push(warning.text);
     }
 
-    /// Puts `warnings` before all others.
-    pub(crate) fn prepend_warnings(&mut self, warnings: Vec<ImportWarning>) {
+    /// Puts `warnings` before all others. `origin_of` takes the name of a process.
+    pub(crate) fn prepend_warnings(
+        &mut self,
+        warnings: Vec<ImportWarning>,
+        origin_of: impl Fn(&str) -> Option<FactOrigin>,
+    ) {
         let later = std::mem::take(&mut self.warnings);
         for warning in warnings {
-            self.add_warning(warning);
+            let subjects = warning.subjects.iter();
+            let origins = subjects.filter_map(|name| origin_of(name)).collect();
+            self.add_warning_from(warning, origins);
         }
         self.warnings.extend(later);
     }

@@ -8,6 +8,7 @@ use rebound_batch::files;
 use rebound_drill::advice::{
     ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
 };
+use rebound_drill::risk::DrillRisk;
 use rebound_drill::settings::DrillCommand;
 
 use super::InitReport;
@@ -28,6 +29,10 @@ const ORDER: &str = "Follow the sections in this order. Each change was measured
 
 const OPTIONAL: &str = "This is a trade-off, so weigh its costs. No plain fix needs it. If you skip it, \
     also skip the later changes, and go on with any last section.";
+
+const DEFECTS: &str = "The files show these defects, and no drill has tested their fixes. Back up the \
+    data before any change that restarts a server. A running server takes a new password or other \
+    setting only with `CONFIG SET`, and a Sentinel with `SENTINEL SET`. Then run the drills again.";
 
 /// A change, or the rollout that follows all changes.
 struct StepsSection<'a> {
@@ -123,16 +128,36 @@ impl<'a> StepsSection<'a> {
     }
 }
 
+/// Returns the section about the defects that no measured change removes, if there are any.
+fn defects_section(report: &InitReport) -> String {
+    let has_change = |risk: &DrillRisk| {
+        let advice = report.advice.iter();
+        let own = advice.filter(|advice| risk.drills.first() == Some(&advice.drill));
+        distinct_changes(own).next().is_some()
+    };
+    let risks = report.risks.iter();
+    let items = risks
+        .filter(|risk| risk.defect.is_some() && !has_change(risk))
+        .map(|risk| format!("- {}\n", markdown::readable_paragraph(&risk.why)))
+        .join("");
+
+    if items.is_empty() {
+        return items;
+    }
+    format!("\n### First: the defects in the files\n\n{DEFECTS}\n\n{items}")
+}
+
 /// Writes `changes.md`, and returns its path if it has a change. The drills need no writable folder.
 pub fn save(command: DrillCommand, report: &InitReport) -> Option<String> {
     let folder = Path::new(command.folder());
     let path = folder.join("changes.md");
     let existing = writer::recognise(&path);
-    let has_changes = report.procedure.is_some();
+    let defects = defects_section(report);
+    let has_changes = report.procedure.is_some() || !defects.is_empty();
 
     let body = if has_changes {
         format!(
-            "{ORDER}\n{}",
+            "{ORDER}\n{defects}{}",
             markdown(report, markdown::readable_paragraph)
         )
     } else if existing == FileContent::Report {

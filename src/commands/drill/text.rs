@@ -117,6 +117,22 @@ impl InitReport {
         }
     }
 
+    /// Returns the warnings that the opening or a risk has.
+    fn stated_warnings(&self) -> Vec<&String> {
+        let notes = &self.notes;
+        let mut stated = notes.leading.iter().collect_vec();
+        stated.extend(notes.problems.first().map(|problem| &problem.warning));
+
+        // A risk stands for the same defect in each server, but each lack of access has its own fix.
+        let (access, others): (Vec<_>, Vec<_>) = notes
+            .defects
+            .iter()
+            .partition(|defect| defect.kind == DefectKind::Access);
+        let defects = access.into_iter().take(1).chain(others);
+        stated.extend(defects.map(|defect| &defect.text));
+        stated
+    }
+
     /// Returns the caveats that neither the opening nor a risk has stated.
     fn brief_caveats(&self) -> String {
         let mut text = String::new();
@@ -124,14 +140,10 @@ impl InitReport {
             .platform
             .as_ref()
             .map(|platform| platform.sentences().join(" "));
+        let stated = self.stated_warnings();
         let problems = self.notes.problems.iter().map(|problem| &problem.warning);
         for warning in problems.chain(&self.notes.warnings).unique() {
-            // A risk stands for all defects of its kind, such as the same one in each server.
-            let mut defects = self.notes.defects.iter();
-            let is_stated = self.risks.iter().any(|risk| warning.starts_with(&risk.why))
-                || self.notes.leading.contains(warning)
-                || defects
-                    .any(|defect| defect.kind != DefectKind::Access && defect.text == *warning);
+            let is_stated = stated.contains(&warning);
             if !is_stated && Some(warning) != of_platform.as_ref() {
                 text += &note("warning:", warning);
             }

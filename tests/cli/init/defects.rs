@@ -373,3 +373,47 @@ fn servers_at_one_address_are_not_said_to_be_on_separate_hosts() {
     assert!(text.contains("one host"), "{text}");
     assert!(!text.contains("separate hosts"), "{text}");
 }
+
+#[test]
+fn a_defect_names_its_files_and_its_assumptions_and_has_its_change_saved() {
+    let lab = Lab::empty();
+    lab.write("primary.conf", "appendonly yes\nrequirepass secret\n");
+    lab.write(
+        "replica.conf",
+        "appendonly yes\nrequirepass secret\nmasterauth secret\nreplicaof 10.0.0.1 6379\n",
+    );
+    let report = |inputs: &str| {
+        let options = "--replicas 1 --clients 1 --seeds 1 --drill quick-restart --json";
+        let ended = lab.shell(&format!("rebound drill {inputs} {options}"));
+        serde_json::from_str::<serde_json::Value>(&ended.stdout).expect(&ended.stderr)
+    };
+    let cause_of_defect = |inputs: &str| {
+        let report = report(inputs);
+        assert_eq!(report["risks"][0]["defect"], "access", "{report}");
+        report["risks"][0]["why"].as_str().unwrap().to_owned()
+    };
+
+    let read = cause_of_defect("primary.conf replica.conf");
+    assert!(
+        read.ends_with("See primary.conf and replica.conf."),
+        "{read}"
+    );
+    let changes = lab.shell("cat rebound-drill/changes.md").stdout;
+    assert!(changes.contains("has no `masterauth`"), "{changes}");
+
+    let assumed = cause_of_defect("primary.conf");
+    assert!(assumed.contains("rests on an assumption"), "{assumed}");
+}
+
+#[test]
+fn a_client_is_not_blamed_for_a_pinned_service() {
+    let manifest = format!("{KUBERNETES}{PINNED_SERVICE}");
+    let (_, text) = drill(
+        &[("k.yaml", &manifest)],
+        "planned-failover --client redis-py",
+    );
+
+    assert!(text.contains("found 1 risk"), "{text}");
+    assert!(text.contains("selects only kv-0"), "{text}");
+    assert!(!text.contains("the client was not"), "{text}");
+}

@@ -1,7 +1,9 @@
 //! The risks that the files show without any run.
 
-use rebound_batch::explain::ClientRemedy;
-use rebound_import::defect::{DefectKind, DeploymentDefect};
+use itertools::Itertools;
+use rebound_import::defect::{DefectKind, DeploymentDefect, FactOrigin};
+
+use rebound_sim::scenario::Plan;
 
 use super::{DrillRisk, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
@@ -41,13 +43,42 @@ pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
         defect: Some(defect.kind),
         drills: Vec::new(),
         title: title.to_owned(),
-        why: defect.text.clone(),
+        why: describe(defect),
         fix: None,
+        is_rare: false,
     }
 }
 
-/// Returns whether a drill's `cause` is this defect, so that one risk stands for both.
-pub(super) fn is_shown_by(defect: DefectKind, cause: &RiskCause) -> bool {
+/// Returns a defect's evidence and fix, with the places that show it and the assumptions behind it.
+pub(super) fn describe(defect: &DeploymentDefect) -> String {
+    let mut places = Vec::new();
+    let mut assumed = Vec::new();
+    for origin in defect.origins.iter().unique() {
+        match origin {
+            FactOrigin::Read(place) => places.push(place.as_str()),
+            FactOrigin::Assumed(process) => assumed.push(process.as_str()),
+        }
+    }
+
+    let mut text = defect.text.clone();
+    if !places.is_empty() {
+        text += &format!(" See {}.", places.join(" and "));
+    }
+    if !assumed.is_empty() {
+        text += &format!(
+            " This rests on an assumption: no input has the settings of {}.",
+            assumed.join(" and ")
+        );
+    }
+    text
+}
+
+/// Returns whether a drill's `risk` has this defect as its cause, so that one risk stands for both.
+pub(super) fn is_shown_by(defect: DefectKind, risk: &DrillRisk, plan: &Plan) -> bool {
+    let Some(cause) = &risk.cause else {
+        return false;
+    };
+
     let restarts_from =
         |wanted| matches!(cause, RiskCause::Restart { source, .. } if *source == wanted);
     match defect {
@@ -58,13 +89,17 @@ pub(super) fn is_shown_by(defect: DefectKind, cause: &RiskCause) -> bool {
             cause,
             RiskCause::ImpossibleQuorum { .. } | RiskCause::FewVoters { .. }
         ),
-        DefectKind::PinnedService => matches!(
-            cause,
-            RiskCause::Obstacle {
-                client_remedy: Some(ClientRemedy::FindPrimary),
-                ..
-            }
-        ),
+        // Without Sentinel, that Service is the clients' only way to the primary.
+        DefectKind::PinnedService => {
+            let is_stale = matches!(
+                cause,
+                RiskCause::Obstacle {
+                    is_of_client: true,
+                    ..
+                }
+            );
+            is_stale && risk.kind == RiskKind::NoRecovery && plan.sentinel.is_none()
+        }
         DefectKind::FailedOwner
         | DefectKind::RefusedWrites
         | DefectKind::Access

@@ -65,6 +65,23 @@ pub struct DrillRisk {
     pub why: String,
     /// The change and its effect, or why no fix was found. Null if no search has run.
     pub fix: Option<String>,
+    /// True if it takes several failures at once.
+    #[serde(skip)]
+    is_rare: bool,
+}
+
+/// A group of risks, the most urgent first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum RiskTier {
+    Misconfigured,
+    /// The deployment cannot serve, keep its data or fail over.
+    Defect(DefectKind),
+    /// One failure, or one command of an operator, loses old data.
+    OldDataLost,
+    /// This defect stops only writes, and only after a failover.
+    PinnedService,
+    /// A sound deployment can have these too.
+    Other(RiskKind),
 }
 
 /// One harm of one drill.
@@ -95,8 +112,11 @@ impl RiskExample<'_> {
         };
 
         // Several failures at once are rare, so their outage must not displace that of every crash.
-        let is_rare = self.row.failover.stops() == StoppedProcesses::MostVoters;
-        (self.kind, is_rare, Reverse(amount))
+        (self.kind, self.is_rare(), Reverse(amount))
+    }
+
+    fn is_rare(&self) -> bool {
+        self.row.failover.stops() == StoppedProcesses::MostVoters
     }
 
     fn is_same_risk(&self, other: &Self) -> bool {
@@ -224,6 +244,7 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
         title: words::MISCONFIGURED.to_owned(),
         why: text.clone(),
         fix: None,
+        is_rare: false,
     });
     let measured = groups.iter().map(|group| DrillRisk {
         kind: group[0].kind,
@@ -237,11 +258,15 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
         title: group[0].title(),
         why: group[0].why(plan),
         fix: None,
+        is_rare: group[0].is_rare(),
     });
 
     let mut risks = mistakes.chain(measured).collect_vec();
-    add_defects(&mut risks, &notes.defects);
-    for risk in &mut risks {
+    add_defects(&mut risks, &notes.defects, plan);
+    for risk in risks
+        .iter_mut()
+        .filter(|risk| risk.defect != Some(DefectKind::PinnedService))
+    {
         assumptions::state_basis(risk, &notes.assumptions);
     }
     risks.sort_by_key(DrillRisk::tier);
@@ -249,41 +274,39 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
 }
 
 /// Adds the first defect of each kind, to the risk that shows it or else as a risk of its own.
-fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect]) {
+fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect], plan: &Plan) {
     for defect in all.iter().unique_by(|defect| defect.kind) {
-        let shown = risks.iter_mut().find(|risk| {
-            let cause = risk.cause.as_ref();
-            cause.is_some_and(|cause| defects::is_shown_by(defect.kind, cause))
-        });
-        match shown {
-            Some(risk) => {
-                risk.defect = Some(defect.kind);
-                // The run's own words would blame the client for where the Service leads.
-                let is_pinned = defect.kind == DefectKind::PinnedService;
-                risk.why = if is_pinned || defect.text.starts_with(&risk.why) {
-                    defect.text.clone()
-                } else {
-                    format!("{} {}", risk.why, defect.text)
-                };
-            }
-            None => risks.push(defects::risk_of(defect)),
-        }
+        let mut others = risks.iter_mut();
+        let Some(risk) = others.find(|risk| defects::is_shown_by(defect.kind, risk, plan)) else {
+            risks.push(defects::risk_of(defect));
+            continue;
+        };
+
+        // The run's own words would blame the client for a Service, or repeat the quorum.
+        let replaces_cause = matches!(
+            defect.kind,
+            DefectKind::PinnedService | DefectKind::NoMajority
+        );
+        let text = defects::describe(defect);
+        risk.defect = Some(defect.kind);
+        risk.why = if replaces_cause {
+            text
+        } else {
+            format!("{} {text}", risk.why)
+        };
     }
 }
 
 impl DrillRisk {
-    /// Returns a key by which the defects precede the risks that a sound deployment has too.
-    fn tier(&self) -> impl Ord + use<> {
-        // Only an operator's own command loses an unnamed volume, so it ranks by its harm alone.
-        let defect = self
-            .defect
-            .filter(|kind| *kind != DefectKind::UnnamedVolume);
-        (
-            self.kind != RiskKind::Misconfigured,
-            defect.is_none(),
-            defect,
-            self.kind,
-        )
+    fn tier(&self) -> RiskTier {
+        match (self.kind, self.defect) {
+            (RiskKind::Misconfigured, _) => RiskTier::Misconfigured,
+            (_, Some(DefectKind::PinnedService)) => RiskTier::PinnedService,
+            (_, Some(DefectKind::UnnamedVolume)) => RiskTier::OldDataLost,
+            (_, Some(defect)) => RiskTier::Defect(defect),
+            (RiskKind::OldDataLost, None) if !self.is_rare => RiskTier::OldDataLost,
+            (kind, None) => RiskTier::Other(kind),
+        }
     }
 }
 
@@ -319,6 +342,32 @@ mod tests {
             [LongOutage]
         );
         assert_eq!(found(OutageLength::UntilHealed, false), [NoRecovery]);
+    }
+
+    #[test]
+    fn a_defect_precedes_a_common_risk_but_a_pinned_service_no_loss_of_all_data() {
+        let tier = |kind, defect, is_rare| {
+            let risk = DrillRisk {
+                kind,
+                cause: None,
+                defect,
+                drills: Vec::new(),
+                title: String::new(),
+                why: String::new(),
+                fix: None,
+                is_rare,
+            };
+            risk.tier()
+        };
+
+        let ranking = [
+            tier(NoFailover, Some(DefectKind::Access), false),
+            tier(OldDataLost, None, false),
+            tier(NoRecovery, Some(DefectKind::PinnedService), false),
+            tier(OldDataLost, None, true),
+            tier(RecentWritesLost, None, false),
+        ];
+        assert!(ranking.is_sorted_by(|earlier, later| earlier < later));
     }
 
     #[test]

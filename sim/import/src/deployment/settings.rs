@@ -29,6 +29,8 @@ pub struct ImportedSettings {
     pub has_hidden_users: bool,
     /// Whether a reply shows them.
     pub is_observed: bool,
+    /// Whether they are those of another server, because this one has no file.
+    pub is_assumed: bool,
     /// The place from which a restart takes its role, if the inputs show that.
     pub role_source: Option<SettingSource>,
     pub network: NetworkSettings,

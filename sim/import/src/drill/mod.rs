@@ -141,7 +141,7 @@ pub fn build(
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
         let warnings = warnings::of_plan(&plan, parameters.sentinels_down);
-        notes.prepend_warnings(warnings);
+        notes.prepend_warnings(warnings, |name| servers.origin_of(name));
     }
 
     let mut timeline = steps::timeline(drill, &plan, &parameters)?;

@@ -3,10 +3,11 @@
 use rebound_host::cluster_nodes::ClusterNodesLine;
 
 use crate::notes::ImportNotes;
-use crate::source::InputLine;
+use crate::source::{InputLine, InputPlace};
 
 /// A valid line of `CLUSTER NODES`.
 pub struct ClusterNodesEntry {
+    pub place: InputPlace,
     pub id: String,
     /// Empty if the node has not learnt its own address.
     pub ip: String,
@@ -41,16 +42,18 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<Cluster
                     times, epoch, link state and slots from 0 to 16383";
     let entries = lines.filter_map(|line| {
         notes.accept(
-            parse_entry(line.text.trim()).ok_or_else(|| format!("{}: {expected}", line.place)),
+            parse_entry(&line.place, line.text.trim())
+                .ok_or_else(|| format!("{}: {expected}", line.place)),
         )
     });
     is_node_id(id).then(|| entries.collect())
 }
 
-fn parse_entry(text: &str) -> Option<ClusterNodesEntry> {
+fn parse_entry(place: &InputPlace, text: &str) -> Option<ClusterNodesEntry> {
     let line = ClusterNodesLine::parse(text).filter(|line| is_node_id(line.id))?;
     let (ip, port) = line.address()?;
     Some(ClusterNodesEntry {
+        place: place.clone(),
         id: line.id.to_owned(),
         ip: ip.to_owned(),
         port,

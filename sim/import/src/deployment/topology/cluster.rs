@@ -272,7 +272,7 @@ fn listed_shards(entries: &[ClusterNodesEntry], notes: &mut ImportNotes) -> Vec<
                 .slots
                 .iter()
                 .map(|(first, last)| format!("{first}-{last}"));
-            notes.defect(DefectKind::FailedOwner, format!(
+            notes.defect(DefectKind::FailedOwner, &owner.place, format!(
                 "The slots {} belong to {}, which has failed and has no working replica. Nothing \
                  serves them until that node returns.",
                 ranges.collect::<Vec<_>>().join(", "),

@@ -350,6 +350,7 @@ fn complete_parents(
         } else if workload(index) == workload(primary) && shows_everything {
             notes.defect(
                 DefectKind::NoReplica,
+                &servers[index].place,
                 format!(
                     "No instance of {} gets replicaof, so each is a primary with its own data. Add \
                  replicaof to the start script of the others, which erases their data.",

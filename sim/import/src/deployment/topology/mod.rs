@@ -104,6 +104,7 @@ fn apply_info_settings(node: &mut ImportedNode, deployment: &ImportedDeployment)
 
     // The `INFO` of another server only fills the gaps.
     let declared = std::mem::take(&mut node.settings);
+    node.settings.is_assumed = declared.is_assumed && of_node.is_empty();
     for (info, shown) in of_others {
         if info.server().is_none() || of_node.is_empty() {
             node.settings.overlay(shown);

@@ -93,10 +93,13 @@ fn assumed_settings(
     notes: &mut ImportNotes,
 ) -> ImportedSettings {
     let Some(replica) = deployment.replicas.first() else {
-        return deployment.primary.clone().unwrap_or_default();
+        let mut settings = deployment.primary.clone().unwrap_or_default();
+        settings.is_assumed = true;
+        return settings;
     };
 
     let mut settings = deployment.primary.as_ref().unwrap_or(replica).clone();
+    settings.is_assumed = true;
     let mut exception = "";
     if deployment.primary.is_none() && settings.config.remove("replica-priority").is_some() {
         exception = ", except replica-priority";

@@ -18,6 +18,7 @@ use rebound_sim::scenario::RestartRole;
 use rebound_trial::catalogue::StoppedProcesses;
 
 use crate::concern::ImportWarning;
+use crate::defect::FactOrigin;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::sentinel::ImportedSentinel;
 use crate::deployment::settings::ImportedSettings;
@@ -137,6 +138,21 @@ impl DrillServers {
         let nodes = self.nodes.iter().map(|node| node.name.clone());
         let sentinels = (0..self.sentinels.len()).map(|index| format!("sentinel/{index}"));
         nodes.chain(sentinels).zip(self.settings())
+    }
+
+    /// Returns the source of the settings of the process with this name in the scenario.
+    pub fn origin_of(&self, process: &str) -> Option<FactOrigin> {
+        let (name, settings) = self.named().find(|(name, _)| name == process)?;
+
+        if let Some(facts) = &settings.container {
+            Some(FactOrigin::Read(facts.place.to_string()))
+        } else if settings.is_assumed {
+            Some(FactOrigin::Assumed(name))
+        } else if settings.place.file.is_empty() {
+            None
+        } else {
+            Some(FactOrigin::Read(settings.place.file.to_string()))
+        }
     }
 
     /// Returns the container of each process that has one, with the process's name.

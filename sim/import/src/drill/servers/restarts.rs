@@ -5,7 +5,7 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
 
 use super::DrillServers;
-use crate::defect::{DefectKind, DeploymentDefect};
+use crate::defect::{DefectKind, DeploymentDefect, FactOrigin};
 use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
@@ -247,7 +247,7 @@ pub(super) fn loses_data(
 
         // A replica copies its primary again.
         if node.replica_of.is_none() {
-            notes.defect(DefectKind::NoVolume, text);
+            notes.defect(DefectKind::NoVolume, &facts.place, text);
         } else {
             notes.warn(text);
         }
@@ -285,6 +285,7 @@ pub(super) fn check_unnamed_volume(node: &ImportedNode, notes: &mut ImportNotes)
         notes.assume(&text);
         notes.defects.push(DeploymentDefect {
             kind: DefectKind::UnnamedVolume,
+            origins: vec![FactOrigin::Read(facts.place.to_string())],
             text,
         });
     }

@@ -54,6 +54,7 @@ impl DrillServers {
         };
         notes.defect(
             DefectKind::PinnedService,
+            &primary.place,
             format!(
                 "The Service {service} selects only {}. While a replica is the primary, writes \
                  through it fail, or get READONLY. {way_out}. If no client writes through it, pass \

@@ -145,8 +145,8 @@ pub fn warnings(plan: &Plan) -> Vec<ImportWarning> {
                 .iter()
                 .cartesian_product(senders)
                 .filter(|(to, from)| to.name != from.name);
-            let Some((problem, mut fix)) = pairs.find_map(|(to, from)| check(&login, from, to))
-            else {
+            let found = pairs.find_map(|(to, from)| Some((from, to, check(&login, from, to)?)));
+            let Some((from, to, (problem, mut fix))) = found else {
                 continue;
             };
 
@@ -158,10 +158,9 @@ pub fn warnings(plan: &Plan) -> Vec<ImportWarning> {
             if fix.contains(setting) && !passwords.all_equal() {
                 fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
             }
-            warnings.push(ImportWarning::of_defect(
-                DefectKind::Access,
-                format!("{problem}, so {}. {fix}.", login.consequence),
-            ));
+            let text = format!("{problem}, so {}. {fix}.", login.consequence);
+            let warning = ImportWarning::of_defect(DefectKind::Access, text);
+            warnings.push(warning.about(&from.name).about(&to.name));
         }
     }
     warnings

@@ -7,7 +7,6 @@ use itertools::Itertools;
 use rebound_batch::advice::server::PROMPT_RISE;
 use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
-use rebound_sim::valkey::Config;
 use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
@@ -41,7 +40,7 @@ fn of_quorum(plan: &Plan, down: usize) -> Option<ImportWarning> {
             format!(
                 "The quorum is {quorum}, so {sentinels} can never fail over. Add Sentinels, or lower the quorum to {majority}."
             ),
-        )
+        ).about("sentinel/0")
     } else if down > 0 {
         ImportWarning::new(format!(
             "Only {running} of {sentinels} can be reached, also in the drill, and a failover needs {}. \
@@ -129,12 +128,12 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
         .iter()
         .enumerate()
         .filter(|(index, node)| node.replica_of.is_none() && has_slots(*index));
-    let shards: Vec<(&NodePlan, Vec<&Config>)> = primaries
+    let shards: Vec<(&NodePlan, Vec<&NodePlan>)> = primaries
         .map(|(index, primary)| {
             let is_replica =
                 |node: &&NodePlan| node.replica_of.is_some_and(|id| usize::from(id.0) == index);
             let replicas = plan.nodes.iter().filter(is_replica);
-            (primary, replicas.map(|replica| &replica.config).collect())
+            (primary, replicas.collect())
         })
         .collect();
 
@@ -154,9 +153,16 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
     }
 
     for check in [of_candidates, of_min_replicas, of_persistence] {
-        let first = shards
-            .iter()
-            .find_map(|(primary, replicas)| check(plan, primary, replicas));
+        let first = shards.iter().find_map(|(primary, replicas)| {
+            let warning = check(plan, primary, replicas)?;
+            let is_about_replicas = warning.defect == Some(DefectKind::NoCandidate);
+            let subject = if is_about_replicas {
+                replicas[0]
+            } else {
+                primary
+            };
+            Some(warning.about(&subject.name))
+        });
         warnings.extend(first);
     }
     warnings
@@ -168,12 +174,13 @@ fn fails_over(plan: &Plan) -> bool {
 }
 
 /// Reports a primary that none of its replicas can replace.
-fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<ImportWarning> {
+fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&NodePlan]) -> Option<ImportWarning> {
     let name = &primary.name;
-    let never_stands = |replica: &&Config| {
-        replica.cluster_replica_no_failover && !replica.cluster_replica_no_failover_if_empty
+    let never_stands = |replica: &&NodePlan| {
+        replica.config.cluster_replica_no_failover
+            && !replica.config.cluster_replica_no_failover_if_empty
     };
-    let has_no_priority = |replica: &&Config| replica.replica_priority == 0;
+    let has_no_priority = |replica: &&NodePlan| replica.config.replica_priority == 0;
 
     if fails_over(plan) && replicas.is_empty() {
         Some(ImportWarning::of_defect(
@@ -202,11 +209,15 @@ fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Optio
 }
 
 /// Reports a `min-replicas-to-write` that the primary or its successor cannot meet.
-fn of_min_replicas(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<ImportWarning> {
+fn of_min_replicas(
+    plan: &Plan,
+    primary: &NodePlan,
+    replicas: &[&NodePlan],
+) -> Option<ImportWarning> {
     let name = &primary.name;
     // A successor has one replica fewer, because it was one itself.
     let needs_too_many =
-        |successor: &&Config| successor.min_replicas_to_write as usize >= replicas.len();
+        |successor: &&NodePlan| successor.config.min_replicas_to_write as usize >= replicas.len();
 
     if primary.config.min_replicas_to_write as usize > replicas.len() {
         Some(ImportWarning::of_defect(
@@ -227,7 +238,11 @@ fn of_min_replicas(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Opt
 }
 
 /// Reports a primary that would restart empty, and then empty its replicas.
-fn of_persistence(plan: &Plan, primary: &NodePlan, replicas: &[&Config]) -> Option<ImportWarning> {
+fn of_persistence(
+    plan: &Plan,
+    primary: &NodePlan,
+    replicas: &[&NodePlan],
+) -> Option<ImportWarning> {
     let config = &primary.config;
     let never_saves = config
         .save
