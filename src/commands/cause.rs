@@ -1,13 +1,16 @@
-//! `rebound cause`: finds the steps, lost packets and random choices that a finding depends on.
+//! `rebound cause`: finds the steps, lost packets, delays and random choices that a finding depends on.
+
+use std::time::Duration;
 
 use clap::Args;
-use rebound_batch::cause::{Continuations, RootCauseAnalysis};
+use rebound_batch::cause::{Continuations, DelayConclusion, RootCauseAnalysis};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 
-use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, session};
+use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wall_time, session};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
+use crate::progress;
 use crate::render::text::format::{instant, wrap};
 use crate::render::text::root_cause::statements;
 
@@ -21,11 +24,23 @@ pub struct Arguments {
     check: Option<CheckId>,
     #[command(flatten)]
     jobs: JobsArgument,
+    /// Stop the search for the delays of a program without a scenario after this much wall time
+    #[arg(long, value_name = "DURATION", value_parser = parse_wall_time)]
+    max_time: Option<Duration>,
 }
 
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     arguments.run.trace().verify(&case)?;
+
+    if case.plan.is_self_contained() {
+        return find_delays(arguments, &case, out);
+    }
+    if arguments.max_time.is_some() {
+        return Err(Failure::usage(
+            "--max-time applies only to a program without a scenario: leave it out",
+        ));
+    }
 
     // Only JSON reports the continuations.
     let continuations = if out.json_wanted() {
@@ -40,11 +55,26 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     Ok(Exit::Clean)
 }
 
+fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Result<Exit, Failure> {
+    let analysis = progress::delays(case, arguments.check, arguments.max_time, out)?;
+    out.report(&analysis, |_| text(&analysis))?;
+
+    let mut conclusions = analysis.delays.iter().map(|delays| delays.conclusion);
+    if conclusions.any(|conclusion| conclusion == DelayConclusion::OutOfTime) {
+        return Ok(Exit::Inconclusive);
+    }
+    Ok(Exit::Clean)
+}
+
 /// Analyses the run's most harmful finding, for the `--cause` option of other commands.
 ///
 /// # Errors
 /// If the run has no finding, or the model panics.
 pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseAnalysis, Failure> {
+    if case.plan.is_self_contained() {
+        return progress::delays(case, None, None, out);
+    }
+
     let threads = rebound_batch::available_threads();
     analyse(case, None, Continuations::Skip, threads, out)
 }
@@ -63,6 +93,11 @@ fn analyse(
 }
 
 fn text(analysis: &RootCauseAnalysis) -> String {
+    if let Some(delays) = &analysis.delays {
+        let sentences = delays.sentences();
+        return sentences.iter().map(|text| wrap(text, "")).collect();
+    }
+
     let report = &analysis.report;
     let title = format!(
         "{} under {}, seed {}: root cause of {}, found at {}",

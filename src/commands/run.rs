@@ -67,7 +67,10 @@ pub struct Arguments {
 /// Runs the scenario and prints the result. With `--fail-on`, only the findings of those owners
 /// decide the exit code.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let case = arguments.run.case(arguments.seed)?;
+    let mut case = arguments.run.case(arguments.seed)?;
+    if arguments.html.is_some() {
+        case = case.with_journal();
+    }
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     arguments.run.trace.verify(&case)?;
@@ -219,6 +222,10 @@ fn next_command(case: &RunSpec, report: &RunReport, replay: &str) -> Option<Stri
             case.behaviour.options()
         )),
         Verdict::Inconclusive if report.stopped.is_some() => None,
+        Verdict::Flagged if case.schedule.is_none() => {
+            let cause = command_line::to_find_delays(&case.plan, case.seed, case.behaviour);
+            Some(format!("{cause}To see the events:\n{replay}\n"))
+        }
         Verdict::Flagged | Verdict::Inconclusive => Some(format!("To see the events:\n{replay}\n")),
     }
 }

@@ -13,7 +13,7 @@ use crate::arguments::{JobsArgument, SeededRunArguments, check_parser, parse_wal
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
-use crate::render::text::format::{count, grouped, row};
+use crate::render::text::format::{count, grouped, row, wrap};
 use crate::render::text::format::{server_options, story_lines};
 use crate::writer::{self, OutputKind};
 
@@ -63,7 +63,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// the saved scenario, or with the scenario itself if there is no `--out`.
 fn text(arguments: &Arguments, case: &RunSpec, report: &ShrinkReport, quiet: bool) -> String {
     let mut text = String::new();
-    if !quiet {
+    if !quiet && case.plan.is_self_contained() {
+        // Its nodes and clients are placeholders, and its description has the answer.
+        let answer = report.shrunk["description"].as_str().unwrap_or_default();
+        text = format!("{}\n", wrap(answer, ""));
+    } else if !quiet {
         text = format!(
             "{} under {}, seed {}: {}\n",
             report.scenario,

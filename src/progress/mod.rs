@@ -5,6 +5,7 @@ use std::ops::ControlFlow;
 use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
+use rebound_batch::cause::{DelaySearchProgress, RootCauseAnalysis, analyse_delays};
 use rebound_batch::check::{
     CheckOmissions, CheckSubject, KeptSeedChanges, RegressionCheckError, RegressionCheckProgress,
     RegressionCheckResults, RetestedSeed,
@@ -12,12 +13,14 @@ use rebound_batch::check::{
 use rebound_batch::compare::{CompareProgress, ComparisonSoFar, compare_or_stop};
 use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
 use rebound_batch::trials::TrialProgress;
+use rebound_batch::verify::RunSpec;
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
     ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
+use rebound_sim::results::CheckId;
 use rebound_sim::results::{OwnerTally, SweepExtensions};
 use rebound_sim::scenario::escape;
 
@@ -74,11 +77,11 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
             return (0, 0);
         }
 
-        let found = match progress.regressions.first() {
-            Some(symptom) => format!("worse: {symptom}"),
-            None => "nothing confirmed yet".to_owned(),
-        };
-        let status = format!("{}, {found}", count(progress.runs, "run"));
+        let status = format!(
+            "{}, {}",
+            count(progress.runs, "run"),
+            found_so_far(progress)
+        );
         let seeds = count(progress.resumed + progress.seeds, "seed");
         lines.update(began.elapsed(), &format!("{seeds} finished, {status}"));
         // There is no estimate before the first seed has finished.
@@ -97,6 +100,17 @@ pub fn audit(options: &AuditOptions, out: &Output) -> Result<AuditResult, Failur
     let bar = out.progress(length, "{bar:24} {percent}%  {wide_msg}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
     Ok(rebound_batch::audit::audit(options, &mut observer)?)
+}
+
+fn found_so_far(progress: &AuditProgress) -> String {
+    match (progress.regressions.first(), &progress.suspect) {
+        (Some(symptom), _) => match progress.regression_seed {
+            Some(seed) => format!("worse in seed {seed}: {symptom}"),
+            None => format!("worse: {symptom}"),
+        },
+        (None, Some(suspect)) => format!("suspect in seed {}: {}", suspect.seed, suspect.symptom),
+        (None, None) => "nothing confirmed yet".to_owned(),
+    }
 }
 
 /// Calls `run` with a listener for trials, which the bar calls `parts`. The first Ctrl-C stops them.
@@ -165,17 +179,47 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar
     Ok(compare_or_stop(options, &mut observer)?)
 }
 
+/// Searches the delays of a program without a scenario. The first Ctrl-C ends the search.
+pub fn delays(
+    case: &RunSpec,
+    check: Option<CheckId>,
+    max_time: Option<std::time::Duration>,
+    out: &Output,
+) -> Result<RootCauseAnalysis, Failure> {
+    interrupts::enable_graceful_stop()?;
+    let lines = MinutelyLines::new(out);
+    let show = |bar: &ProgressBar, progress: &DelaySearchProgress| {
+        // The bar stays empty until the seed's delays have been counted.
+        let expected = match progress.expected_runs {
+            0 => u64::MAX,
+            runs => runs.max(progress.runs + 1),
+        };
+        let status = format!("turning delays off, {}", count(progress.runs, "run"));
+        lines.update(bar.elapsed(), &status);
+        bar.set_message(status);
+        (0, 100 * progress.runs / expected)
+    };
+
+    let bar = out.progress(100, "{bar:24} {percent}%  {msg}  {elapsed}");
+    let mut observer = ProgressBarUpdater::new(bar, &show);
+    Ok(analyse_delays(case, check, max_time, &mut observer)?)
+}
+
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.
 pub fn shrink(options: &ShrinkOptions, out: &Output) -> Result<ShrinkReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &ShrinkProgress| {
-        let status = format!(
-            "smallest so far: {}, {}, {}",
-            count(progress.size.clients, "client"),
-            count(progress.size.steps, "step"),
-            count(progress.size.choices, "choice")
-        );
+        let status = if options.case.plan.is_self_contained() {
+            "turning delays off".to_owned()
+        } else {
+            format!(
+                "smallest so far: {}, {}, {}",
+                count(progress.size.clients, "client"),
+                count(progress.size.steps, "step"),
+                count(progress.size.choices, "choice")
+            )
+        };
         let runs = count(progress.trials, "run");
         lines.update(bar.elapsed(), &format!("{runs} tried, {status}"));
         bar.set_message(status);

@@ -92,6 +92,18 @@ impl RunSpec {
         }
     }
 
+    /// Returns the run whose recording has the journal of a program that starts its own servers.
+    #[doc(hidden)]
+    pub fn with_journal(&self) -> RunSpec {
+        if !self.plan.is_self_contained() {
+            return self.clone();
+        }
+
+        let mut case = self.unrecorded();
+        Arc::make_mut(&mut case.plan).extensions_mut().keeps_journal = true;
+        case
+    }
+
     fn runner(&self) -> ScenarioRunner {
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.behaviour);
         if let Some(progress) = PROGRESS.with_borrow(Clone::clone) {

@@ -327,9 +327,13 @@ impl ClientRemedy {
 
         // Any other finding is a symptom of the outage that the client had at that time.
         let at = finding.at_ns;
-        let (since, until) = data
+        let (since, mut until) = data
             .period
             .map_or((at, at), |(since, until)| (since.0, until.0));
+        if finding.check == CheckId::LostMessage {
+            // It has the time of the first loss, which can precede the part that the client owns.
+            until = u64::MAX;
+        }
         let has_stopped = data.cause == Cause::NeverResumed;
         let of_consumer = has_stopped || finding.check == CheckId::LostMessage;
 
@@ -347,6 +351,10 @@ impl ClientRemedy {
             (Some(remedy), _) => vec![remedy],
             (None, Some(remedies)) if !remedies.is_empty() => remedies,
             (None, _) if has_stopped => vec![RestartConsumer],
+            // One connection of a pool can stay at a demoted primary without causing an outage.
+            (None, _) if data.cause == Cause::Error("READONLY") && plan.cluster.is_none() => {
+                vec![FindPrimary]
+            }
             (None, _) => Vec::new(),
         }
     }

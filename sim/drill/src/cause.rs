@@ -64,6 +64,10 @@ pub enum RiskCause {
     },
     /// A mistake in the inputs that no run reproduces, with its fix.
     Mistake { text: String },
+    /// A node accepted writes as a replica, which `replica-read-only no` permits.
+    WritableReplica { replica: String },
+    /// Two nodes accepted writes, although the run had no promotion.
+    RivalPrimary,
 }
 
 impl RiskCause {
@@ -216,11 +220,31 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
     } else if cause == Cause::Snapshot || (is_old && (is_failover || cause == Cause::Crash)) {
         Some(RiskCause::StalePrimary)
     } else if is_failover {
-        Some(RiskCause::TwoPrimaries)
+        let mut findings = run.report.findings.iter();
+        let example =
+            findings.find(|found| found.check == CheckId::LostWrite && found.cause == *name);
+        of_two_writers(run, example?.node.as_ref()?)
     } else {
         // The links of the replicas are compared only when one of them takes over.
         let has_successor = !run.extent.promotions.is_empty();
         (cause == Cause::Crash && has_successor).then(|| of_crash(run))
+    }
+}
+
+/// Explains writes that `writer` has acknowledged, and that another primary never had.
+fn of_two_writers(run: &TrialRun, writer: &str) -> Option<RiskCause> {
+    let index = run.plan.nodes.iter().position(|node| node.name == writer)?;
+    let node = &run.plan.nodes[index];
+    let promotions = &run.extent.promotions;
+    let was_promoted = promotions.contains(&NodeId(index as u16));
+
+    if node.replica_of.is_some() && !was_promoted && !node.config.replica_read_only {
+        let replica = writer.to_owned();
+        Some(RiskCause::WritableReplica { replica })
+    } else if promotions.is_empty() {
+        Some(RiskCause::RivalPrimary)
+    } else {
+        Some(RiskCause::TwoPrimaries)
     }
 }
 

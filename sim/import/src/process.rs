@@ -37,6 +37,8 @@ pub struct ContainerFacts {
     pub namespace: Option<String>,
     /// Further names and addresses that lead to it.
     pub aliases: Vec<String>,
+    /// The definition of each of those that is a Service.
+    pub service_places: Vec<(String, InputPlace)>,
     /// Whether those are Kubernetes Services, which can forward to another port.
     pub is_pod: bool,
     /// `host`, or the Compose service whose network namespace it joins.

@@ -18,6 +18,8 @@ pub mod diagram;
 mod flagged;
 mod focus;
 mod format;
+#[doc(hidden)]
+pub mod journal;
 mod large_cluster;
 mod run;
 mod story;

@@ -96,7 +96,7 @@ fn kind_parser() -> impl TypedValueParser<Value = StoryKind> {
 
 /// Replays a run. If `test` has saved it, the output ends with the result of their comparison.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let case = arguments.run.case()?;
+    let case = arguments.run.case()?.with_journal();
     // Any programs are executed here. The runs below replay their recorded traffic.
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     let comparison = arguments.run.trace().compare(&case)?;
@@ -243,14 +243,25 @@ fn print_story(
     verify: impl FnOnce(&RunReport) -> Result<(), Failure>,
 ) -> Result<Exit, Failure> {
     // A mark is an extra story line at a step or a random choice that decided the finding.
-    let marks = if arguments.cause {
+    let mut marks = if arguments.cause {
         cause::of(case, out)?.marks()
     } else {
         Vec::new()
     };
+
+    // The events within a program's machine are no part of the trace, so they are merged in too.
+    let mut width = name_width(case, filter);
+    if let Some(journal) = case.plan.machine_journal() {
+        marks.extend(rebound_view::journal::story(&journal, filter));
+        marks.sort_by_key(|mark| mark.at_ns);
+
+        let widths = marks.iter().map(|mark| mark.who.chars().count());
+        width = widths.fold(width, usize::max);
+    }
+
     let printer = StoryPrinter {
         marks: marks.into_iter().peekable(),
-        width: name_width(case, filter),
+        width,
         remaining: arguments.limit.unwrap_or(u64::MAX),
         omitted: 0,
         printed: 0,

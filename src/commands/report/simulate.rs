@@ -219,7 +219,7 @@ fn run_document(
         trace: arguments.trace.clone(),
         programs: arguments.programs.clone(),
     };
-    let case = run.case(arguments.seed)?;
+    let case = run.case(arguments.seed)?.with_journal();
     let window = arguments.window.window()?;
     let cause = arguments.cause.then(|| cause::of(&case, out)).transpose()?;
     let case = out.with_spinner(&case.title(), || case.recorded())?;

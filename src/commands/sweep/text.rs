@@ -156,6 +156,7 @@ fn add_next_commands(
         return layout.required(explain);
     }
     layout.optional(PartRank::NextCommand, explain);
+    layout.required(command_line::to_find_delays(plan, seed, finished.behaviour));
 
     if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.behaviour) {
         let mut commands = format!("To keep it for CI:\n{keep}\n");

@@ -49,3 +49,17 @@ pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
     }
     to_keep_seed(&case.plan, case.seed, case.behaviour)
 }
+
+/// Returns the command that searches the delays of a seed, with its heading. Returns nothing unless
+/// the program starts its own servers.
+pub fn to_find_delays(plan: &Plan, seed: u64, behaviour: &Behaviour) -> String {
+    if !plan.is_self_contained() {
+        return String::new();
+    }
+
+    let scenario = plan.arguments();
+    let options = behaviour.options();
+    format!(
+        "To find the delay that the failure needs:\nrebound cause {scenario} --seed {seed} {options}\n"
+    )
+}

@@ -33,12 +33,11 @@ pub fn verdict(report: &AuditReport) -> (Verdict, &'static str) {
 pub fn headline(report: &AuditReport) -> String {
     let mut text = verdict(report).1.to_owned();
     if report.regressions.is_empty() {
-        if !report.unconfirmed.is_empty() {
+        if let Some(suspects) = name_suspects(report) {
             if report.verdict == AuditVerdict::NothingFound {
                 "nothing confirmed".clone_into(&mut text);
             }
-            let symptoms = report.unconfirmed.iter().map(|finding| &finding.symptom);
-            text += &format!(", but suspected of {}", symptoms.unique().join(" and "));
+            text += &format!(", but suspected of {suspects}");
         }
         if let Some(suite) = &report.coverage.suite
             && let Some(why) = &suite.doubt
@@ -47,6 +46,11 @@ pub fn headline(report: &AuditReport) -> String {
         }
     }
 
+    let (reached, lines) = reached_changed_lines(report);
+    if reached < lines {
+        let missed = grouped(lines - reached);
+        text += &format!("; {missed} of {} not reached", count(lines, "changed line"));
+    }
     if !report.changed_replies.is_empty() {
         text += &format!(
             "; changed behaviour in {}",
@@ -57,6 +61,26 @@ pub fn headline(report: &AuditReport) -> String {
         text += " (interrupted)";
     }
     text
+}
+
+/// Names each symptom that is neither confirmed nor dismissed, with its seed.
+fn name_suspects(report: &AuditReport) -> Option<String> {
+    let unconfirmed = report.unconfirmed.iter();
+    let unconfirmed = unconfirmed.map(|finding| (&finding.symptom, &finding.evidence.first_seed));
+    let open = report.suspects.iter();
+    let open = open.map(|suspect| (&suspect.symptom, &suspect.seed));
+
+    let names = (unconfirmed.chain(open).unique_by(|(symptom, _)| *symptom))
+        .map(|(symptom, seed)| format!("{symptom} in seed {seed}"))
+        .join(" and ");
+    (!names.is_empty()).then_some(names)
+}
+
+/// Returns the number of changed lines that a run reached, and that of all changed lines with code.
+fn reached_changed_lines(report: &AuditReport) -> (u64, u64) {
+    let files = &report.coverage.changed_lines;
+    let reached = files.iter().map(|file| file.reached).sum();
+    (reached, files.iter().map(|file| file.lines).sum())
 }
 
 /// The heading of the replies that differ between the builds.
@@ -248,8 +272,7 @@ pub fn coverage_rows(report: &AuditReport, all: bool) -> Vec<(&'static str, Stri
             ),
         ));
     }
-    // These inputs were drawn more often, because the patch mentions them or the baseline lacks
-    // them.
+    // These inputs were drawn more often, because the baseline lacks them.
     if !coverage.preferred_inputs.is_empty() {
         rows.push(("preferred", list(&coverage.preferred_inputs)));
     }
@@ -357,7 +380,7 @@ pub fn changed_lines(file: &SourceFileCoverage, list: impl Fn(&[String]) -> Stri
     }
 }
 
-/// Returns a warning if the suite has failed, or if the audit says little about the patch.
+/// Returns a warning if the suite has failed, if a suspect is open, or if the audit says little about the patch.
 pub fn caveat(report: &AuditReport) -> Option<String> {
     if let Some(why) = report
         .coverage
@@ -367,10 +390,19 @@ pub fn caveat(report: &AuditReport) -> Option<String> {
     {
         return Some(escape(&format!("On the audited build, the suite {why}")));
     }
-    let files = report.coverage.changed_lines.iter();
-    let (reached, lines) = files.fold((0, 0), |(reached, lines), file| {
-        (reached + file.reached, lines + file.lines)
-    });
+
+    // With a corpus, the setup of a seed depends on the first seed of the range.
+    if let Some(suspect) = report.suspects.first()
+        && report.coverage.kept_runs.is_none()
+        && let Ok(seed) = suspect.seed.parse::<u64>()
+    {
+        return Some(format!(
+            "To confirm or dismiss the suspect, repeat the audit with --seeds {seed}..{}.",
+            seed.saturating_add(1)
+        ));
+    }
+
+    let (reached, lines) = reached_changed_lines(report);
     (reached == 0 && lines > 0 && report.regressions.is_empty()).then(|| {
         "No run reached a line of the patch, so this audit says little about it.".to_owned()
     })
@@ -400,7 +432,7 @@ mod tests {
             .push(serde_json::from_value(finding).unwrap());
         assert_eq!(
             headline(&report),
-            "nothing confirmed, but suspected of server-crash"
+            "nothing confirmed, but suspected of server-crash in seed 0"
         );
         assert_eq!(verdict(&report).0, Verdict::Clean);
         (report.verdict, report.regressions) = (AuditVerdict::Worse, report.unconfirmed.clone());

@@ -22,6 +22,14 @@ pub struct CauseEvent {
 
 /// Returns the statements about the steps, the lost packets and the other choices, in that order.
 pub fn statements(analysis: &RootCauseAnalysis) -> Vec<CauseStatement> {
+    if let Some(delays) = &analysis.delays {
+        return vec![CauseStatement {
+            opening: delays.sentences().join(" "),
+            events: Vec::new(),
+            effect: None,
+        }];
+    }
+
     let mut statements = Vec::new();
     let steps = &analysis.report.steps;
     if !analysis.needed_steps.is_empty() {

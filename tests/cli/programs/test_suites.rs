@@ -1,5 +1,7 @@
 //! A program without a scenario, whose exit code is the verdict.
 
+use serde_json::Value;
+
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
 
@@ -38,6 +40,57 @@ fn a_flaky_test_fails_by_seed_and_its_printed_command_fails_again() {
             .stdout,
         "up\n"
     );
+}
+
+/// Returns a lab with [`FLAKY_TEST`], and a seed in which it fails.
+fn failing_seed() -> (Lab, u64) {
+    let lab = Lab::empty();
+    lab.write("test.sh", FLAKY_TEST);
+    let fails = |seed: &u64| {
+        let command = format!("rebound run --seed {seed} -- sh test.sh");
+        lab.shell(&command).code == 1
+    };
+    let seed = (0..40).find(fails).expect("a seed fails");
+    (lab, seed)
+}
+
+#[test]
+#[ignore = "large: searches seeds and delays"]
+fn the_delays_that_shrink_keeps_are_those_that_the_failure_needs() {
+    let (lab, seed) = failing_seed();
+    let delays = &report(&lab, &format!("cause --seed {seed} -- sh test.sh"))["delays"];
+    assert_eq!(delays["conclusion"], "isolated", "{delays}");
+    assert_eq!(delays["passes_without"], true);
+
+    let shrink = format!("shrink --seed {seed} --out only.json -- sh test.sh");
+    output(&lab, &shrink, 0);
+    output(&lab, "run only.json -- sh test.sh", 1);
+
+    let mut scenario: Value = serde_json::from_str(&lab.shell("cat only.json").stdout).unwrap();
+    scenario["choices"]["program delays 1"] = 0.into();
+    lab.write("none.json", &scenario.to_string());
+    output(&lab, "run none.json -- sh test.sh", 0);
+}
+
+#[test]
+fn cause_says_if_no_delay_is_needed_or_if_its_time_has_ended() {
+    let lab = Lab::empty();
+    assert!(output(&lab, "cause -- false", 0).starts_with("No delay is needed"));
+    assert!(output(&lab, "cause --max-time 1ms -- false", 3).contains("ran out of time"));
+}
+
+#[test]
+#[ignore = "large: runs 40 seeds"]
+fn only_a_slow_machine_stalls_a_test_for_seconds() {
+    let lab = Lab::empty();
+    lab.write(
+        "test.sh",
+        "for _ in 1 2 3 4; do echo | cat; done; [ $SECONDS -lt 5 ]",
+    );
+    let sweep = |options: &str| format!("sweep --seeds 0..20 {options} -- bash test.sh");
+
+    output(&lab, &sweep(""), 0);
+    output(&lab, &sweep("--set slow-machine=yes"), 1);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 
-use super::exercise::server_without;
+use super::exercise::{server_with_jump, server_without};
 use super::{Workspace, assert_has, server};
 
 /// Parts of the log messages from which Rebound learns of elections, failovers and resyncs.
@@ -156,6 +156,23 @@ fn a_settled_node_must_agree_with_its_keys_and_its_file() {
             report["findings"]
         );
     }
+}
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn dbsize_must_count_the_keys_and_may_count_expired_ones() {
+    let workspace = Workspace::new();
+    let writes = ["DEBUG SET-ACTIVE-EXPIRE 0", "SET a 1", "SET b 1 PX 10"];
+    workspace.write(
+        "s.json",
+        &single_node(&[step("20ms", "send", "a", &writes)]),
+    );
+    let sound = workspace.json("run s.json", &server("9.1.0"));
+    assert_eq!(causes(&sound), [""; 0]);
+
+    let altered = server_with_jump("dbsizeCommand", "lastsaveCommand", &workspace);
+    let report = workspace.json("run s.json", &altered);
+    assert_eq!(causes(&report), ["wrong-key-count"]);
 }
 
 #[test]

@@ -1,9 +1,14 @@
 //! `rebound audit`. A wrapper script that changes a setting stands in for a patch.
 
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
+use rebound_batch::audit::{AuditOptions, AuditProgress, audit};
+use rebound_batch::{ProgressListener, Seeds};
+use rebound_host::ServerBinarySelection;
+use rebound_sim::scenario;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
@@ -168,6 +173,37 @@ fn a_known_hazard_is_named_and_fails_only_against_a_baseline_without_it() {
     let command = format!("{command} --baseline {}", server("9.0.3").display());
     let compared = workspace.json(&command, &server("9.1.0"));
     assert_eq!(compared["regressions"][0]["known_as"], hazard, "{compared}");
+}
+
+/// Interrupts an audit as soon as its progress has a suspect.
+struct StopAtSuspect;
+
+impl ProgressListener<AuditProgress> for StopAtSuspect {
+    fn progress(&mut self, progress: &AuditProgress) -> ControlFlow<()> {
+        match progress.suspect {
+            Some(_) => ControlFlow::Break(()),
+            None => ControlFlow::Continue(()),
+        }
+    }
+
+    fn warn(&mut self, message: &str) {
+        panic!("{message}");
+    }
+}
+
+#[test]
+#[ignore = "needs real servers"]
+fn an_interrupted_audit_names_its_suspect_and_the_seed() {
+    let (_workspace, patched, sound) = patched();
+    let build = |path| ServerBinarySelection::new(path).behaviour().unwrap();
+    let mut options = AuditOptions::new(build(patched));
+    options.baseline = Some(build(sound));
+    options.scenarios = vec![scenario::parse(BROKEN_LINK, "link.json").unwrap().into()];
+    options.seeds = Some(Seeds(7..8));
+
+    let report = audit(&options, &mut StopAtSuspect).unwrap().report;
+    let suspect = &report.suspects[0];
+    assert_eq!((&*suspect.symptom, &*suspect.seed), ("full-resyncs", "7"));
 }
 
 #[test]

@@ -88,7 +88,9 @@ fn a_server_starts_with_the_drawn_settings_and_parses_the_drawn_commands() {
         let mut document = setup::generate(number, (9, 1), &inputs).scenario;
         document["clients"] = json!([]);
         let steps = document["timeline"].as_array_mut().unwrap();
+        // The commands that are cut short have another connection.
         steps.retain(|step| step["do"].get("send").is_some());
+        steps.retain(|step| step["do"]["send"].get("connection").is_none());
         let plan = scenario::parse(&document.to_string(), "setup.json").unwrap();
         ScenarioRunner::new(plan.into(), build)
             .try_run(0, &mut replies)

@@ -57,19 +57,35 @@ pub(super) fn server_without(function: &str, workspace: &Workspace) -> PathBuf {
 /// Returns a copy of Valkey 9.1.0 in which `function` begins with these instructions.
 pub(super) fn server_with_code(function: &str, code: &[u8], workspace: &Workspace) -> PathBuf {
     let (original, copy) = (server("9.1.0"), workspace.path().join("server"));
-    let mut objdump = Command::new("objdump");
-    objdump.args(["-F", &format!("--disassemble={function}")]);
-    let listing = String::from_utf8(objdump.arg(&original).output().unwrap().stdout).unwrap();
-    let header = listing
-        .lines()
-        .find(|line| line.contains(&format!(" <{function}")));
-    let (_, offset) = header.unwrap().split_once("File Offset: 0x").unwrap();
-    let offset = usize::from_str_radix(offset.trim_end_matches([')', ':']), 16).unwrap();
+    let offset = file_offset(function);
     let mut bytes = std::fs::read(&original).unwrap();
     bytes[offset..][..code.len()].copy_from_slice(code);
     std::fs::copy(&original, &copy).unwrap();
     std::fs::write(&copy, bytes).unwrap();
     copy
+}
+
+/// Returns a copy of Valkey 9.1.0 in which a function jumps to another.
+pub(super) fn server_with_jump(from: &str, to: &str, workspace: &Workspace) -> PathBuf {
+    let distance = file_offset(to) as i32 - file_offset(from) as i32;
+    let code = if cfg!(target_arch = "aarch64") {
+        Vec::from((0x1400_0000 | ((distance / 4) & 0x03ff_ffff)).to_le_bytes())
+    } else {
+        [&[0xe9][..], &(distance - 5).to_le_bytes()].concat()
+    };
+    server_with_code(from, &code, workspace)
+}
+
+fn file_offset(function: &str) -> usize {
+    let mut objdump = Command::new("objdump");
+    objdump.args(["-F", &format!("--disassemble={function}")]);
+    let output = objdump.arg(server("9.1.0")).output().unwrap();
+    let listing = String::from_utf8(output.stdout).unwrap();
+    let header = listing
+        .lines()
+        .find(|line| line.contains(&format!(" <{function}")));
+    let (_, offset) = header.unwrap().split_once("File Offset: 0x").unwrap();
+    usize::from_str_radix(offset.trim_end_matches([')', ':']), 16).unwrap()
 }
 
 #[test]

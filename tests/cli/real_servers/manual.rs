@@ -79,3 +79,9 @@ fn page_test_a_client() {
 fn page_investigate_a_finding() {
     check_page("docs/how-to/investigate-a-finding.md");
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn page_reproduce_a_flaky_test() {
+    check_page("docs/how-to/reproduce-a-flaky-test.md");
+}

@@ -29,17 +29,6 @@ impl WatchedSourceFile {
         }
     }
 
-    /// Returns the kind of deployment that alone runs this file, if the patch changes it.
-    pub(super) fn changed_deployment(&self) -> Option<&'static str> {
-        if !self.changed || self.lines.is_empty() {
-            return None;
-        }
-        let name = self.path.rsplit('/').next()?;
-        ["cluster", "sentinel"]
-            .into_iter()
-            .find(|kind| name.starts_with(kind))
-    }
-
     /// Returns the ID of each line, with a name such as `src/aof.c:17`.
     pub(super) fn named_lines(&self) -> impl Iterator<Item = (u32, String)> {
         self.lines

@@ -251,7 +251,8 @@ impl BuildPair<'_> {
     }
 
     /// Returns the evidence for a suspect. Returns `None` if it is not wanted, or if the run does
-    /// not repeat, as when a server reads uninitialized memory.
+    /// not repeat, as when a server reads uninitialized memory. `announce` is called as soon as
+    /// further seeds have confirmed the suspect, because shrinking can take minutes.
     ///
     /// # Errors
     /// If Rebound panics.
@@ -261,6 +262,7 @@ impl BuildPair<'_> {
         symptom: &Symptom,
         scope: ExaminationScope,
         stop: &StopFlag,
+        announce: impl FnOnce(),
     ) -> Result<Option<AuditEvidence>, Error> {
         let mut scenario = suspect.scenario.clone();
         let mut showing_seeds = vec![suspect.seed];
@@ -272,7 +274,9 @@ impl BuildPair<'_> {
         };
         // Without a second build there is no difference to confirm.
         let confirmed = self.other.is_none() || seeds.is_significant(symptom.is_severe());
-        if !confirmed && !scope.keeps_unconfirmed {
+        if confirmed {
+            announce();
+        } else if !scope.keeps_unconfirmed {
             return Ok(None);
         }
 

@@ -48,6 +48,8 @@ pub(super) struct RunHistory {
     pub(super) states: ProcessStateLog,
     pub(super) exchanges: Vec<CommandExchange>,
     pub(super) streams: BTreeMap<(HostId, HostId), Vec<ReplicatedCommand>>,
+    /// The IDs of the watched lines that ran.
+    pub(super) reached_lines: BTreeSet<u32>,
     /// The times at which a Sentinel saw that the replica of its choice had been promoted.
     pub(super) sentinel_promotions: Vec<Time>,
     /// `None` for a run that is not traced.
@@ -120,6 +122,7 @@ impl Sink for RunHistory {
     fn server_coverage(&mut self, coverage: &ServerCoverage) {
         self.exchanges.clone_from(&coverage.exchanges);
         self.streams.clone_from(&coverage.streams);
+        self.reached_lines.clone_from(&coverage.lines);
     }
 
     fn step(&mut self, at: Time, index: usize) {

@@ -19,6 +19,7 @@ mod info_fields;
 mod legacy_keys;
 mod logs;
 mod outline;
+mod patch_survey;
 pub(crate) mod pinned;
 mod recent_lines;
 mod replies;
@@ -27,6 +28,7 @@ mod search;
 mod setups;
 mod state;
 mod streams;
+mod suspects;
 mod symptom;
 mod test_suite;
 mod variants;
@@ -49,6 +51,8 @@ pub use evidence::{BuildStories, recognize_hazard};
 pub use report::{AuditCoverage, AuditFinding, AuditReport, AuditVerdict};
 pub(crate) use state::AuditCheckpointState;
 #[doc(hidden)]
+pub use suspects::OpenSuspect;
+#[doc(hidden)]
 pub use test_suite::SuiteCoverage;
 
 use crate::checkpoint::Checkpointer;
@@ -59,7 +63,9 @@ use crate::seeds::Seeds;
 use corpus::AuditCorpus;
 use search::{AuditContext, LiveAuditProgress, SearchedSeed};
 use setups::AuditSetups;
-use state::AuditTally;
+use state::{AuditDirection, AuditTally};
+use suspects::OpenSuspects;
+use symptom::Symptom;
 use test_suite::SuiteAudit;
 
 /// Returns the part of a time limit in which an audit starts new runs. The rest is reserved for
@@ -131,6 +137,12 @@ impl AuditOptions {
         }
     }
 
+    /// Returns whether a confirmed difference is a regression. Without a baseline, a known hazard is none.
+    fn would_regress(&self, direction: AuditDirection, symptom: &Symptom) -> bool {
+        direction == AuditDirection::Worse
+            && (self.baseline.is_some() || symptom.known_hazard().is_none())
+    }
+
     /// Returns the first seed of all shards.
     fn first_seed(&self) -> u64 {
         self.part_of
@@ -157,6 +169,12 @@ pub struct AuditProgress {
     /// True while the test suite runs, before the first seed.
     #[doc(hidden)]
     pub is_in_suite: bool,
+    /// The most serious symptom that is being examined.
+    #[doc(hidden)]
+    pub suspect: Option<OpenSuspect>,
+    /// The seed of the first of `regressions`, if this process has confirmed it.
+    #[doc(hidden)]
+    pub regression_seed: Option<u64>,
 }
 
 /// The result of [`audit`].
@@ -232,6 +250,7 @@ pub fn audit(
         live: LiveAuditProgress {
             runs: state.tally.runs.into(),
             first_regression: OnceLock::new(),
+            suspects: OpenSuspects::default(),
         },
     };
     let mut collector = AuditCollector {
@@ -291,11 +310,12 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
         let state = &self.checkpointer.state;
         self.progress.runs = self.live.runs.load(Ordering::Relaxed);
         self.progress.regressions = state.regressed_symptom_names().map(str::to_owned).collect();
-        if self.progress.regressions.is_empty() {
-            self.progress
-                .regressions
-                .extend(self.live.first_regression.get().cloned());
+        if let Some((symptom, seed)) = self.live.first_regression.get() {
+            self.progress.regressions.retain(|other| other != symptom);
+            self.progress.regressions.insert(0, symptom.clone());
+            self.progress.regression_seed = Some(*seed);
         }
+        self.progress.suspect = self.live.suspects.list(|_| true).into_iter().next();
     }
 
     /// Saves the checkpoint, and returns the report.
@@ -311,6 +331,12 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
         state.tally.append(self.unfinished.unwrap_or_default());
         let mut report = state.report(rebound_sim::results::MODEL, complete);
         report.interrupted = self.interrupted && !complete;
+
+        // Chance explains most mild differences, and a time limit cuts some examination short in any audit.
+        if report.regressions.is_empty() {
+            let is_wanted = |symptom: &Symptom| report.interrupted || symptom.is_severe();
+            report.suspects = self.live.suspects.list(is_wanted);
+        }
         (report, self.checkpointer.finish())
     }
 }

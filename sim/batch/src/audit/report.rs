@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::coverage::SourceFileCoverage;
 use super::evidence::{AuditEvidence, SeedComparison};
 use super::state::{AuditCheckpointState, AuditDirection, SymptomTally};
+use super::suspects::OpenSuspect;
 use super::test_suite::SuiteCoverage;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
@@ -62,6 +63,11 @@ pub struct AuditReport {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub interrupted: bool,
+    /// Without a regression: the symptoms that the audit was still examining when it was stopped, the
+    /// most serious first. Missing if there are none.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub suspects: Vec<OpenSuspect>,
     /// The guarantees that the audited build broke after the baseline had failed in another way, each
     /// with that failure. Missing if there are none.
     #[doc(hidden)]
@@ -182,8 +188,8 @@ pub struct AuditCoverage {
     pub changed_lines: Vec<SourceFileCoverage>,
     /// The source files that were watched whole.
     pub files: Vec<SourceFileCoverage>,
-    /// The settings and commands that were drawn more often, because the patch mentions them or the
-    /// baseline lacks them. Missing if there are none.
+    /// The settings and commands that were drawn more often, because the baseline lacks them.
+    /// Missing if there are none.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub preferred_inputs: Vec<String>,
@@ -257,6 +263,7 @@ impl AuditCheckpointState {
             expected: tally.expected.clone(),
             coverage: self.coverage(),
             interrupted: false,
+            suspects: Vec::new(),
             masked: tally.masked.clone(),
             changed_replies: tally.changed_replies.clone(),
         }

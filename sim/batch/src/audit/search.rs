@@ -13,9 +13,11 @@ use super::AuditOptions;
 use super::corpus::{self, CorpusRun};
 use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
 use super::history::RunHistory;
+use super::patch_survey::{PatchReach, PatchSurvey};
 use super::replies::ReplyComparison;
 use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
+use super::suspects::OpenSuspects;
 use super::symptom::{RunOutcome, Symptom};
 use crate::error::{Error, RunError};
 use crate::pool::StopFlag;
@@ -25,9 +27,15 @@ use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 /// The most runs of one seed's search.
 const MAX_RUNS: usize = 24;
 
-/// With a patch, a search ends after this many runs if none has reached a changed line. It gets
-/// this many more whenever an injection reaches a changed line for the first time.
+/// A search gets this many more runs whenever an injection reaches a changed line for the first time.
 const GUIDED_RUNS: usize = 3;
+
+/// A search gets this many more if its setup reaches a changed line that a plain failover does not.
+const RARE_LINE_RUNS: usize = 9;
+
+/// A search ends if its setup misses the patch. One seed in this many still tries its injections,
+/// because the patch may need a fault.
+const PERSISTENT_ONCE_IN: u64 = 4;
 
 /// The most differences of one seed that are tried on further seeds. Builds of different releases
 /// differ by chance in many runs.
@@ -51,7 +59,9 @@ pub(super) struct AuditContext<'a> {
 /// The progress of all seeds, including unfinished ones. It depends on timing, so no report has it.
 pub(super) struct LiveAuditProgress {
     pub(super) runs: AtomicU64,
-    pub(super) first_regression: OnceLock<String>,
+    /// The symptom of the first regression, and its seed.
+    pub(super) first_regression: OnceLock<(String, u64)>,
+    pub(super) suspects: OpenSuspects,
 }
 
 /// The result of one seed.
@@ -71,8 +81,7 @@ struct SetupSearch<'a> {
     fuzzer: Fuzzer,
     tally: AuditTally,
     runs: Vec<CorpusRun>,
-    /// The IDs of the patch's lines.
-    changed_lines: BTreeSet<u32>,
+    survey: &'a PatchSurvey,
     /// The commands for which the baseline has been run again.
     rerun_commands: BTreeSet<String>,
     /// The first run with each difference.
@@ -86,7 +95,7 @@ impl AuditContext<'_> {
     /// If Rebound panics.
     pub(super) fn search(&self, seed: u64, stop: &StopFlag) -> Result<SearchedSeed, Error> {
         let mut search = match self.setups.of_seed(seed) {
-            Ok(setup) => SetupSearch::new(self.options, setup, seed),
+            Ok(setup) => SetupSearch::new(self, setup, seed),
             // A build's own lists go into a setup, so one that is invalid must not end the audit.
             Err(error) => {
                 let tally = AuditTally {
@@ -107,7 +116,7 @@ impl AuditContext<'_> {
         let is_search_cut = stop.is_set();
         // The search has an earlier time limit, so that its differences can still be examined.
         let stop = &self.stop_examining;
-        let mut tally = search.tally;
+        let mut tally = std::mem::take(&mut search.tally);
 
         // Breaking a guarantee often shortens an outage. Such an improvement is not confirmed.
         let mut differences = search.suspects.keys();
@@ -118,9 +127,7 @@ impl AuditContext<'_> {
         // Regressions sort before improvements, and serious symptoms first, so they get the few
         // confirmations.
         for (index, ((direction, symptom), suspect)) in search.suspects.iter().enumerate() {
-            // A seed that has a difference in both directions shows only that it is noisy.
-            let opposite = (direction.opposite(), symptom.clone());
-            if search.suspects.contains_key(&opposite) || stop.is_set() {
+            if search.is_noise(*direction, symptom) || stop.is_set() {
                 continue;
             }
             tally.count_difference(*direction, symptom);
@@ -138,20 +145,29 @@ impl AuditContext<'_> {
             };
             let builds = BuildPair::new(self.options, *direction);
 
-            if let Some(evidence) = builds.examine(suspect, symptom, scope, stop)? {
-                self.remember_evidence(key(evidence.confirmed), seed);
-                // Without a baseline, a known hazard is not a regression.
-                let is_regression = evidence.confirmed
-                    && *direction == AuditDirection::Worse
-                    && (self.options.baseline.is_some() || symptom.known_hazard().is_none());
-                if is_regression {
-                    self.live.first_regression.get_or_init(|| symptom.name());
+            let would_regress = self.options.would_regress(*direction, symptom);
+            self.live
+                .suspects
+                .set(seed, would_regress.then_some(symptom));
+            let announce = || {
+                if would_regress {
+                    let first = &self.live.first_regression;
+                    first.get_or_init(|| (symptom.name(), seed));
                 }
+            };
+
+            if let Some(evidence) = builds.examine(suspect, symptom, scope, stop, announce)? {
+                self.remember_evidence(key(evidence.confirmed), seed);
+                let is_regression = evidence.confirmed && would_regress;
                 tally.add_evidence(*direction, symptom, evidence);
                 if is_regression && self.options.fail_fast {
                     break;
                 }
             }
+        }
+
+        if !stop.is_set() {
+            self.live.suspects.set(seed, None);
         }
 
         let stopped = is_search_cut || stop.is_set();
@@ -182,7 +198,8 @@ impl AuditContext<'_> {
 }
 
 impl<'a> SetupSearch<'a> {
-    fn new(options: &'a AuditOptions, setup: AuditSetup, seed: u64) -> SetupSearch<'a> {
+    fn new(context: &'a AuditContext<'_>, setup: AuditSetup, seed: u64) -> SetupSearch<'a> {
+        let options = context.options;
         // Many injections reach rare states, and few leave a difference easy to see.
         let budget = Draw::of(seed, "audit").between(1, FaultSearchOptions::BUDGET.into());
         // Each seed of the audit has its own range of search seeds. The modulo prevents overflow.
@@ -202,12 +219,7 @@ impl<'a> SetupSearch<'a> {
             tally: AuditTally::default(),
             rerun_commands: BTreeSet::new(),
             runs: Vec::new(),
-            changed_lines: options
-                .watched
-                .iter()
-                .filter(|file| file.changed)
-                .flat_map(|file| file.ids())
-                .collect(),
+            survey: &context.setups.survey,
             suspects: BTreeMap::new(),
         }
     }
@@ -218,24 +230,51 @@ impl<'a> SetupSearch<'a> {
         let mut done = 0;
         while done < limit && !stop.is_set() {
             live.runs.fetch_add(1, Ordering::Relaxed);
-            if !self.run_next()? {
+            let can_continue = self.run_next()?;
+            live.suspects.set(self.audit_seed, self.worst_suspect());
+            if !can_continue {
                 break;
             }
             done += 1;
+
+            let changed = self.survey.changed_lines();
             let before = reached;
-            reached = self
-                .tally
-                .reached_lines
-                .intersection(&self.changed_lines)
-                .count();
-            // The first run has no injections, so the lines that it reaches earn no further runs.
-            if reached > before && done > 1 {
+            reached = self.tally.reached_lines.intersection(changed).count();
+            if done == 1 {
+                limit = self.runs_by_coverage();
+            } else if reached > before {
                 limit += GUIDED_RUNS;
-            } else if reached == 0 && !self.changed_lines.is_empty() {
-                limit = limit.min(GUIDED_RUNS);
             }
         }
         Ok(())
+    }
+
+    /// Returns the length of the search, given the coverage of its first run, which has no injections.
+    fn runs_by_coverage(&self) -> usize {
+        let is_chosen_by_user = self.setup.origin == SetupOrigin::User;
+        let persists = Draw::of(self.audit_seed, "persistence").once_in(PERSISTENT_ONCE_IN);
+
+        match self.survey.reach_of(&self.tally.reached_lines) {
+            PatchReach::Missed if persists || is_chosen_by_user => self.setup.runs.min(GUIDED_RUNS),
+            PatchReach::Missed => 1,
+            PatchReach::Rare if !is_chosen_by_user => self.setup.runs + RARE_LINE_RUNS,
+            PatchReach::Usual | PatchReach::Rare => self.setup.runs,
+        }
+    }
+
+    /// Returns the most serious symptom that would be a regression if it were confirmed.
+    fn worst_suspect(&self) -> Option<&Symptom> {
+        let mut differences = self.suspects.keys();
+        let (_, symptom) = differences.find(|(direction, symptom)| {
+            self.options.would_regress(*direction, symptom) && !self.is_noise(*direction, symptom)
+        })?;
+        Some(symptom)
+    }
+
+    /// A seed that has a difference in both directions shows only that it is noisy.
+    fn is_noise(&self, direction: AuditDirection, symptom: &Symptom) -> bool {
+        let opposite = (direction.opposite(), symptom.clone());
+        self.suspects.contains_key(&opposite)
     }
 
     /// Executes the next run on both builds. Returns whether the search can continue.
@@ -253,8 +292,7 @@ impl<'a> SetupSearch<'a> {
                 history.exchanges = std::mem::take(&mut servers.exchanges);
                 history.streams = std::mem::take(&mut servers.streams);
                 misses_patch = self.options.changes_only_code
-                    && !self.changed_lines.is_empty()
-                    && servers.lines.is_disjoint(&self.changed_lines);
+                    && self.survey.reach_of(&servers.lines) == PatchReach::Missed;
                 if self.options.corpus.is_some() {
                     features = corpus::features(&executed.coverage, &self.options.watched);
                 }

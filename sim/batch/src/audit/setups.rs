@@ -1,6 +1,6 @@
 //! The choice of the scenario that each seed of an audit searches.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -14,7 +14,8 @@ use rebound_sim::valkey::{Behaviour, ServerBuild};
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
-use super::{AuditOptions, WatchedSourceFile, corpus, hangs, variants};
+use super::patch_survey::PatchSurvey;
+use super::{AuditOptions, corpus, hangs, variants};
 use crate::error::Error;
 
 /// The runs of a seed that searches one of the user's scenarios.
@@ -83,8 +84,7 @@ pub(super) struct AuditSetups {
     pub(super) inputs: BuildInputs,
     /// The commands that hang both builds, and are not among the inputs.
     pub(super) hanging_inputs: Vec<String>,
-    /// The kind of deployment whose own source files the patch changes, if there is only one.
-    focus: Option<&'static str>,
+    pub(super) survey: PatchSurvey,
     /// The files of the corpus's runs.
     pub(super) kept_runs: Vec<PathBuf>,
     first_seed: u64,
@@ -124,21 +124,9 @@ impl AuditSetups {
             BuildInputs::default()
         });
 
-        // If the patch changes the code of only one kind of deployment, most seeds use that kind.
-        let changed: BTreeSet<_> = options
-            .watched
-            .iter()
-            .filter_map(WatchedSourceFile::changed_deployment)
-            .collect();
-        let focus = if changed.len() == 1 {
-            changed.first().copied()
-        } else {
-            None
-        };
-
         Ok(AuditSetups {
             hanging_inputs: hangs::remove_shared(&mut inputs, release, options)?,
-            focus,
+            survey: PatchSurvey::run(options, release)?,
             user: options.scenarios.clone(),
             kept_runs: Vec::new(),
             first_seed: options.first_seed(),
@@ -210,11 +198,14 @@ impl AuditSetups {
 
         // The other seeds must not repeat the setups of the audit that has filled the corpus.
         let seed = (seed - turn.min(kept)).wrapping_add(kept << 20);
-        match self.focus {
-            None => self.choose(seed, |_| true),
+        let preferred = &self.survey.preferred_kinds;
+        if preferred.is_empty() {
+            self.choose(seed, |_| true)
+        } else if seed % 4 == 3 {
             // One seed in four is left for the patch's effects on the other kinds.
-            Some(focus) if seed % 4 == 3 => self.choose(seed / 4, |kind| kind != focus),
-            Some(focus) => self.choose(seed - seed / 4, |kind| kind == focus),
+            self.choose(seed / 4, |kind| !preferred.contains(&kind))
+        } else {
+            self.choose(seed - seed / 4, |kind| preferred.contains(&kind))
         }
     }
 
@@ -308,9 +299,7 @@ fn release_of(behaviour: &Behaviour) -> Result<ValkeyRelease, Error> {
 pub(super) fn valkey_release(build: &ServerBuild) -> ValkeyRelease {
     /// The last release that Redis and Valkey have in common.
     const FORK: ValkeyRelease = (7, 2);
-    let mut numbers = build.version.split('.').map(|part| part.parse().ok());
-    let mut next = || numbers.next().flatten().unwrap_or(0);
-    let own = (next(), next());
+    let own = build.release();
     if build.product == "valkey" {
         own
     } else {
@@ -343,14 +332,14 @@ mod tests {
             library: plans(&["x", "y", "z"]),
             release: (9, 1),
             inputs: BuildInputs::default(),
-            focus: None,
+            survey: PatchSurvey::default(),
             kept_runs: Vec::new(),
             first_seed: 0,
         };
         let (mixed, digest) = (names(&setups), setups.digest());
         let expected = "standalone-failover x y cluster-manual-failover sentinel-crash z x";
         assert_eq!(mixed.join(" "), expected);
-        setups.focus = Some("cluster");
+        setups.survey.preferred_kinds = vec!["cluster"];
         let expected =
             "cluster-manual-failover cluster-crash cluster-partition standalone-failover";
         assert_eq!(names(&setups)[..4].join(" "), expected);

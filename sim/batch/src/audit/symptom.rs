@@ -113,7 +113,10 @@ impl Symptom {
             }
             // No fault makes a node contradict itself.
             (CheckId::InconsistentSlots, _)
-                if matches!(cause, Some(Cause::StrayKeys | Cause::UnsavedSlots)) =>
+                if matches!(
+                    cause,
+                    Some(Cause::StrayKeys | Cause::UnsavedSlots | Cause::SlotsOnReplica)
+                ) =>
             {
                 vec![guarantee(true)]
             }

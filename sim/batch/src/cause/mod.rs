@@ -3,18 +3,22 @@
 //!
 //! Each step is removed and some choices are reset to their defaults, one at a time, to see whether
 //! the finding survives. Lost packets are removed in groups, to see which of them decide the extent
-//! of the harm.
+//! of the harm. A program that starts its own servers has neither, so `delays` searches its
+//! machine's schedule instead.
 //!
 //! A [`RootCauseReport`] also counts how often the finding recurs when the run is continued from an
 //! instant with fresh random choices. That sample is too small to support a conclusion.
 
 mod choices;
 mod curve;
+mod delay_report;
+mod delays;
 mod losses;
 mod report;
 mod variations;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
 use rebound_sim::results::{CheckId, Finding, FindingIdentity, FindingSignature, RunReport};
@@ -27,9 +31,16 @@ pub use report::{
 };
 
 #[doc(hidden)]
-pub use report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis};
+pub use {
+    delay_report::{DelayAblation, DelayConclusion, NeededDelay},
+    delays::DelaySearchProgress,
+    report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis},
+};
+
+pub(crate) use delays::find_delays;
 
 use crate::error::Error;
+use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
 use crate::shrink::{describe_step, select_finding};
 use crate::summary;
@@ -76,6 +87,10 @@ pub fn analyse(
     continuations: Continuations,
     threads: usize,
 ) -> Result<RootCauseAnalysis, Error> {
+    if case.plan.is_self_contained() {
+        return analyse_delays(case, check, None, &mut ());
+    }
+
     let case = &case.unrecorded();
     let given = case.given_choices().cloned();
     let mut step_times = StepTimes::default();
@@ -123,6 +138,44 @@ pub fn analyse(
         losses,
         needed_steps,
         needed_choices,
+        delays: None,
+    })
+}
+
+/// Finds the delays that a program needs to fail, if it starts its own servers. It has no steps
+/// or packets.
+///
+/// # Errors
+/// If the run has no such finding, or does not reproduce.
+#[doc(hidden)]
+pub fn analyse_delays(
+    case: &RunSpec,
+    check: Option<CheckId>,
+    max_time: Option<Duration>,
+    listener: &mut dyn ProgressListener<DelaySearchProgress>,
+) -> Result<RootCauseAnalysis, Error> {
+    let found = find_delays(case, check, max_time, listener)?;
+    let run = found.original;
+
+    let report = RootCauseReport {
+        schema: RootCauseReport::SCHEMA.to_owned(),
+        scenario: run.scenario,
+        behaviour: run.behaviour,
+        seed: run.seed,
+        same: FindingSignature::of(&found.finding),
+        found_ns: found.finding.at_ns,
+        futures: 0,
+        curve: Vec::new(),
+        turns: Vec::new(),
+        choices: Vec::new(),
+        steps: Vec::new(),
+    };
+    Ok(RootCauseAnalysis {
+        report,
+        losses: None,
+        needed_steps: Vec::new(),
+        needed_choices: Vec::new(),
+        delays: Some(found.ablation),
     })
 }
 

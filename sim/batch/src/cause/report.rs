@@ -7,6 +7,8 @@ use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::delay_report::DelayAblation;
+
 /// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "CauseReport", deny_unknown_fields)]
@@ -25,6 +27,9 @@ pub struct RootCauseAnalysis {
     /// Some other random choices of which the same is true. Missing if the search found none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub needed_choices: Vec<NeededEvent>,
+    /// The effect of the seed's delays. Missing unless the program starts its own servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub delays: Option<DelayAblation>,
 }
 
 /// A step or a random choice without which the finding disappears.
@@ -126,6 +131,8 @@ impl RootCauseAnalysis {
         });
         let mut marks: Vec<StoryLine> = steps.chain(self.needed_choices.iter().map(mark)).collect();
 
+        marks.extend(self.delays.iter().flat_map(DelayAblation::marks));
+
         if let Some(losses) = &self.losses
             && let Some(effect) = losses.describe_effect()
         {
@@ -139,7 +146,7 @@ impl RootCauseAnalysis {
     }
 }
 
-fn mark_at(at_ns: u64, words: String) -> StoryLine {
+pub(super) fn mark_at(at_ns: u64, words: String) -> StoryLine {
     StoryLine {
         at_ns,
         kind: StoryKind::Cause,
@@ -169,7 +176,7 @@ pub struct RootCauseReport {
     /// The time of the finding, in nanoseconds of virtual time.
     pub found_ns: u64,
     /// The number of random continuations tried from each instant. Zero if a schedule fixes every
-    /// choice of the run. It is at most 16, so a count cannot show that a finding is certain.
+    /// choice of the run, or if it has no scenario. It is at most 16, so a count cannot show that a finding is certain.
     pub futures: u64,
     /// The number of continuations that reproduce the finding, in order of time. The first point is
     /// for other seeds.

@@ -4,6 +4,7 @@
 mod candidate;
 mod choices;
 mod coarse;
+mod delays;
 mod edits;
 mod output;
 mod search;
@@ -105,6 +106,10 @@ pub fn shrink(
     options: &ShrinkOptions,
     observer: &mut dyn ProgressListener<ShrinkProgress>,
 ) -> Result<ShrinkReport, Error> {
+    if options.case.plan.is_self_contained() {
+        return delays::shrink(options, observer);
+    }
+
     let case = &options.case.unrecorded();
     let plan = &*case.plan;
     let (report, recorded) = case.record(&mut NoTrace)?;

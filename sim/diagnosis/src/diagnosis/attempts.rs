@@ -573,6 +573,16 @@ impl<'a> AttemptScan<'a> {
             return;
         };
 
+        // An error that the client overcomes at once is a healthy server's answer, as is `NOSCRIPT`
+        // before a script is loaded.
+        if let Some((rejected_at, failure)) = progress.rejection.take()
+            && outcome == CommandOutcome::Served
+            && failure.error() == Some(ErrorKind::Other)
+            && at <= rejected_at + self.latency.times(2)
+        {
+            self.withdraw(rejected_at, &failure);
+        }
+
         if let Some((over, sent_at)) = self.end_wait(at, &mut progress) {
             let (decided_at, failure) = match outcome {
                 CommandOutcome::Served | CommandOutcome::Redirect => return,
@@ -595,12 +605,6 @@ impl<'a> AttemptScan<'a> {
         {
             // The client gave up on the last redirect instead of following it.
             self.add(redirect, kind);
-        } else if let Some((at, failure)) = progress.rejection
-            && outcome == CommandOutcome::Served
-            && self.is_external
-        {
-            // The error was a healthy server's answer, as is `NOSCRIPT` before a script is loaded.
-            self.withdraw(at, &failure);
         }
     }
 }

@@ -33,6 +33,8 @@ fn deciding_fact(cause: &RiskCause) -> Option<AssumedSubject> {
         RiskCause::Obstacle { is_of_client, .. } => is_of_client.then_some(AssumedSubject::Library),
         RiskCause::StalePrimary
         | RiskCause::TwoPrimaries
+        | RiskCause::RivalPrimary
+        | RiskCause::WritableReplica { .. }
         | RiskCause::Unreplicated
         | RiskCause::DetachedSuccessor { .. }
         | RiskCause::RepeatedFailovers { .. }

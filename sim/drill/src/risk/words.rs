@@ -128,6 +128,12 @@ impl RiskExample<'_> {
             RiskCause::TwoPrimaries => {
                 "The old primary still accepts writes while a replica takes over, and later discards them."
             }
+            RiskCause::RivalPrimary => {
+                "Two servers accept writes although no replica is promoted, and one of them later discards its own."
+            }
+            RiskCause::WritableReplica { replica } => &format!(
+                "The replica {replica} accepts writes, because replica-read-only is off. No other server gets them."
+            ),
             RiskCause::Unreplicated => {
                 "The primary dies before it has sent its last writes to the replica that takes over."
             }

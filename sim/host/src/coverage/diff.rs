@@ -19,8 +19,6 @@ pub(super) struct ChangedFile {
     pub(super) added_statements: BTreeSet<u32>,
     /// Such lines of the old version, by their old numbers, wherever it deletes more than it adds.
     pub(super) deleted_statements: BTreeSet<u32>,
-    /// The old and new lines of all hunks, with their context and the names of their functions.
-    pub(super) hunk_text: String,
 }
 
 fn is_statement(line: &str) -> bool {
@@ -60,11 +58,8 @@ impl ChangedFile {
         }
     }
 
-    /// Records the text of a hunk, and the lines that it changes by their numbers in the new file.
+    /// Records the lines that a hunk changes, by their numbers in the new file.
     fn add_hunk(&mut self, hunk: &Hunk<'_, str>) {
-        self.hunk_text
-            .extend([hunk.function_context().unwrap_or_default(), "\n"]);
-
         self.add_deletions(hunk);
 
         let range = hunk.new_range();
@@ -73,8 +68,6 @@ impl ChangedFile {
         let mut number = u32::try_from(first).unwrap_or(u32::MAX);
         let mut lines = hunk.lines().iter().peekable();
         while let Some(line) = lines.next() {
-            let (Line::Context(text) | Line::Delete(text) | Line::Insert(text)) = line;
-            self.hunk_text += text;
             if let Line::Delete(_) = line {
                 if matches!(lines.peek(), None | Some(Line::Context(_))) {
                     self.after_deletions.insert(number);
@@ -82,7 +75,7 @@ impl ChangedFile {
                 continue;
             }
 
-            if let Line::Insert(_) = line {
+            if let Line::Insert(text) = line {
                 self.added_lines.insert(number);
                 if is_statement(text) {
                     self.added_statements.insert(number);
@@ -134,7 +127,6 @@ impl ChangedLines {
                 path: SourcePath::of_diff(old, new),
                 added_lines: BTreeSet::new(),
                 after_deletions: BTreeSet::new(),
-                hunk_text: String::new(),
                 added_statements: BTreeSet::new(),
                 deleted_statements: BTreeSet::new(),
             };

@@ -9,7 +9,6 @@ mod arch;
 mod diff;
 mod error;
 mod joins;
-mod patch_words;
 mod source_path;
 mod watched;
 

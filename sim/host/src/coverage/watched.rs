@@ -6,8 +6,8 @@ use std::path::Path;
 
 use super::diff::{ChangedFile, ChangedLines};
 use super::error::CoverageError;
+use super::joins;
 use super::source_path::SourcePath;
-use super::{joins, patch_words};
 use crate::debug_info::{Executable, LineRow, LineTable};
 use crate::program;
 
@@ -105,8 +105,6 @@ pub struct WatchedLines {
     pub(crate) lines_at: Vec<Vec<u32>>,
     /// The indices of the breakpoints at changed lines.
     pub(crate) changed_breakpoints: Vec<usize>,
-    /// The words in the changed functions.
-    pub(crate) patch_words: BTreeSet<String>,
     files: Vec<WatchedFile>,
 }
 
@@ -185,13 +183,6 @@ impl WatchedLines {
             require_source(file, "the files to watch")?;
         }
 
-        let patch_words = (selection.changed.iter())
-            .flat_map(|changed| changed.files.iter().zip(&changes))
-            .filter_map(|(change, file)| {
-                Some(patch_words::of_file(change, &table.files[file.source?]))
-            })
-            .flatten()
-            .collect();
         let changes_only_code = selection.changed.as_ref().is_some_and(|changed| {
             changed
                 .files
@@ -226,7 +217,6 @@ impl WatchedLines {
             changed_breakpoints,
             changes_only_code,
             event_loop_offset: event_loop.wrapping_sub(entry).cast_signed(),
-            patch_words,
             hash: program::binary_hash(bytes).map_err(|error| error.to_string())?,
             offsets: breakpoints.keys().copied().collect(),
             lines_at: breakpoints.into_values().collect(),

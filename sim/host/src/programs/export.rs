@@ -7,7 +7,10 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use rebound_kernel::traced::TracedKernel;
+use rebound_sim::scenario::programs::journal::MachineJournal;
 use rebound_sim::text::mask_secret_bytes;
+
+use super::journal::server_logs;
 
 /// A file is masked in memory, and a sparse one can have any size.
 const MAX_MEBIBYTES: u64 = 64;
@@ -50,6 +53,19 @@ pub(super) fn export_files(
         )));
         if let Err(error) = source.and_then(|source| copy_masked(&source, &copy)) {
             failures.push((copy, error));
+        }
+    }
+    failures
+}
+
+/// Writes the log of each server below `directory`, whether or not the program has kept it. Returns
+/// each log that could not be written, with the reason.
+pub(super) fn export_logs(journal: &MachineJournal, directory: &Path) -> Vec<(PathBuf, io::Error)> {
+    let mut failures = Vec::new();
+    for (name, text) in server_logs(journal) {
+        let path = directory.join("servers").join(name);
+        if let Err(error) = write_masked(&path, text.as_bytes()) {
+            failures.push((path, error));
         }
     }
     failures

@@ -9,21 +9,23 @@ use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
-    FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerProfile, ServerSubstitute,
-    StandardStream, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions, TracedOutput,
-    WORKING_DIRECTORY,
+    DelayRules, FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerProfile,
+    ServerSubstitute, StandardStream, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions,
+    TracedOutput, WORKING_DIRECTORY,
 };
 use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 use rebound_sim::scenario::programs::ProgramExecution;
+use rebound_sim::scenario::programs::journal::{DelaySelection, MachineJournal};
 
 use super::history::ProgramHistory;
+use super::journal::JournalWriter;
 use super::{
     ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramListener,
     ProgramMachineOptions, ProgramOutput, ProgramSocket,
 };
 
-const SERVER_NAMES: &[&str] = &[
+pub(super) const SERVER_NAMES: &[&str] = &[
     "valkey-server",
     "valkey-sentinel",
     "redis-server",
@@ -151,6 +153,14 @@ fn chosen_directory(command: &ProgramCommand) -> Option<PathBuf> {
     directory.is_dir().then_some(directory)
 }
 
+fn delay_rules(selection: Option<&DelaySelection>) -> DelayRules {
+    let named = selection.iter().flat_map(|selection| &selection.named);
+    DelayRules {
+        departures: selection.map_or(u64::MAX, |selection| selection.departures),
+        named: named.map(|delay| (delay.place, delay.length)).collect(),
+    }
+}
+
 /// A simulated host that runs one program with its descendants. Dropping it kills them.
 ///
 /// Linux ties a traced process to one thread, so only the thread that has started a machine can use
@@ -158,6 +168,9 @@ fn chosen_directory(command: &ProgramCommand) -> Option<PathBuf> {
 pub struct ProgramMachine {
     kernel: TracedKernel,
     history: ProgramHistory,
+    /// The journal while the machine runs, and once it has been summarized.
+    journal_writer: Option<JournalWriter>,
+    journal: Option<Arc<MachineJournal>>,
     listener: Option<Arc<dyn ProgramListener>>,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
@@ -201,6 +214,8 @@ impl ProgramMachine {
             // The load sets scheduling delays. `Throttled` also slows a thread that never waits.
             load: if substitute.is_some() {
                 MachineLoad::Throttled
+            } else if options.is_slow {
+                MachineLoad::Overloaded
             } else if options.is_self_contained {
                 MachineLoad::Heavy
             } else {
@@ -222,6 +237,9 @@ impl ProgramMachine {
         if let Some(substitute) = substitute {
             kernel.substitute_servers(substitute);
         }
+        if options.keeps_journal || options.delays.is_some() {
+            kernel.track_delays(delay_rules(options.delays.as_ref()));
+        }
         if let Some(directory) = chosen_directory(command) {
             kernel.start_in(&directory);
         }
@@ -237,6 +255,8 @@ impl ProgramMachine {
         Ok(ProgramMachine {
             kernel,
             history: ProgramHistory::default(),
+            journal_writer: options.keeps_journal.then(JournalWriter::default),
+            journal: None,
             listener: command.listener.clone(),
             connections: BTreeSet::new(),
             resetting: None,
@@ -299,7 +319,17 @@ impl ProgramMachine {
                 }
                 TracedOutput::Logged { path, bytes } => self.history.on_append(path, &bytes),
                 TracedOutput::Substitute(..) => {}
-                TracedOutput::Process(pid, change) => self.history.on_change(pid, change),
+                TracedOutput::Observed(pid, observation) => {
+                    if let Some(writer) = &mut self.journal_writer {
+                        writer.on_observation(now, pid, observation);
+                    }
+                }
+                TracedOutput::Process(pid, change) => {
+                    if let Some(writer) = &mut self.journal_writer {
+                        writer.on_change(pid, &change);
+                    }
+                    self.history.on_change(pid, change)
+                }
                 TracedOutput::InterceptedExec(arguments) => {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())
                 }
@@ -570,6 +600,12 @@ impl ProgramMachine {
         self.record_remaining_lines();
         let mut execution = self.history.summarize();
         execution.dependencies.files = self.kernel.opened_files();
+
+        if let Some(writer) = self.journal_writer.take() {
+            let (departures, delays) = self.kernel.take_delays();
+            self.journal = Some(Arc::new(writer.finish(departures, delays)));
+        }
+        execution.dependencies.journal = self.journal.clone();
         execution
     }
 
@@ -586,7 +622,12 @@ impl ProgramMachine {
     /// Copies its output and the files that it has written to `directory`, with secrets masked. Returns
     /// each copy that could not be made, with the reason.
     pub fn export_files(&self, directory: &Path) -> Vec<(PathBuf, io::Error)> {
-        super::export::export_files(&self.kernel, self.history.output(), directory)
+        let mut failures =
+            super::export::export_files(&self.kernel, self.history.output(), directory);
+        if let Some(journal) = &self.journal {
+            failures.extend(super::export::export_logs(journal, directory));
+        }
+        failures
     }
 
     /// Returns the system calls that have failed because Rebound does not simulate them.

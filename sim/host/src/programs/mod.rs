@@ -8,10 +8,14 @@ mod command;
 mod export;
 #[cfg(virtual_time)]
 mod history;
+#[cfg(virtual_time)]
+mod journal;
 mod listener;
 mod log_files;
 #[cfg_attr(not(virtual_time), path = "unavailable.rs")]
 mod machine;
+#[cfg(virtual_time)]
+mod messages;
 #[cfg(virtual_time)]
 mod output_lines;
 #[cfg(all(test, virtual_time))]
@@ -23,6 +27,7 @@ use std::path::PathBuf;
 
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
+use rebound_sim::scenario::programs::journal::DelaySelection;
 
 pub use command::ProgramCommand;
 #[doc(hidden)]
@@ -60,6 +65,15 @@ pub struct ProgramMachineOptions {
     /// True if the program starts its own servers. Its machine then has no network, and the delays of
     /// a busy one.
     pub is_self_contained: bool,
+    /// True if such a machine also stalls its processes for seconds, or slows them throughout.
+    #[doc(hidden)]
+    pub is_slow: bool,
+    /// True if the summary of such a machine has its journal.
+    #[doc(hidden)]
+    pub keeps_journal: bool,
+    /// The delays that replace those of the seed.
+    #[doc(hidden)]
+    pub delays: Option<DelaySelection>,
     /// Replaces the caller's directories and account.
     #[cfg(virtual_time)]
     pub container: Option<rebound_kernel::container::ContainerView>,
@@ -79,6 +93,9 @@ impl ProgramMachineOptions {
             volume: None,
             intercepts_servers: false,
             is_self_contained: false,
+            is_slow: false,
+            keeps_journal: false,
+            delays: None,
             #[cfg(virtual_time)]
             container: None,
         }

@@ -212,6 +212,7 @@ impl TracedKernel {
         ));
         self.discard_old_image()?;
         self.assign_role(role, &image.real_path);
+        self.track_exec(program.file_name().unwrap_or_default());
         self.prepare_image(&program, image.path)?;
         Ok(CallDisposition::Reschedule)
     }

@@ -7,6 +7,7 @@
 mod caller;
 mod calls;
 mod credentials;
+mod delays;
 mod descriptors;
 mod exec;
 mod filesystem;
@@ -40,6 +41,8 @@ use rebound_net::TcpTimeLimits;
 pub use self::watchdog::cancel_all;
 
 use self::credentials::Credentials;
+use self::delays::DelayTracker;
+pub use self::delays::{DelayRules, MachineObservation, ThreadDelay};
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;
 use self::filesystem::followed::FollowedFile;
@@ -121,6 +124,8 @@ pub enum TracedOutput {
     Process(u32, ProcessChange),
     InterceptedExec(Vec<String>),
     Substitute(u32, SubstituteEvent),
+    /// A process has done this on a machine that [tracks its delays](TracedKernel::track_delays).
+    Observed(u32, MachineObservation),
     /// The first process has ended with this wait status.
     Exited(i32),
 }
@@ -176,6 +181,7 @@ pub struct TracedKernel {
     segments: SharedSegments,
     entropy: SeededEntropy,
     schedule: ScheduleVariation,
+    delays: Option<DelayTracker>,
     costs: CallCostMeter,
     host_name: String,
     jvm_machine_bytes: u64,
@@ -252,6 +258,7 @@ impl TracedKernel {
             segments: SharedSegments::default(),
             standard_output,
             schedule,
+            delays: None,
             entropy,
             costs: CallCostMeter::default(),
             host_name: options.host_name.to_owned(),

@@ -290,6 +290,7 @@ impl TracedKernel {
         }
 
         self.processes.insert(pid, child);
+        self.track_fork(pid);
         self.output
             .push(TracedOutput::Process(pid, ProcessChange::Forked { parent }));
         Ok(())
@@ -366,6 +367,7 @@ impl TracedKernel {
             return Ok(());
         };
         let TracedProcess { parent, group, .. } = ended;
+        self.track_exit(pid, parent);
 
         if pid != self.first_pid {
             let now = simulated_time(self.clock());

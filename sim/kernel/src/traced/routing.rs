@@ -29,6 +29,7 @@ impl TracedKernel {
             }
 
             self.report_local_write(&output);
+            self.track_output(&output);
             if self.files.deliver_locally(&output).is_some() {
                 continue;
             }

@@ -25,6 +25,7 @@ const STREAMS: [StandardStream; 2] = [StandardStream::Output, StandardStream::Er
 pub(super) struct StandardOutputReader {
     /// Each pipe with its incomplete last line.
     pipes: [(FileId, Vec<u8>); 2],
+    writers: [FileId; 2],
     total_bytes: usize,
     total_lines: usize,
 }
@@ -39,10 +40,15 @@ impl StandardOutputReader {
         let [output, error] = pipes.map(|[_, writer]| DescriptorTarget::Emulated(writer));
         let reader = StandardOutputReader {
             pipes: pipes.map(|[reader, _]| (reader, Vec::new())),
+            writers: pipes.map(|[_, writer]| writer),
             total_bytes: 0,
             total_lines: 0,
         };
         (reader, (0..).zip([input, output, error]).collect())
+    }
+
+    pub(super) fn has_writer(&self, file: FileId) -> bool {
+        self.writers.contains(&file)
     }
 
     fn read_lines(

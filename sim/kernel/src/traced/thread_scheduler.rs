@@ -76,6 +76,11 @@ impl TracedKernel {
         }
     }
 
+    /// Returns whether only a delay can keep a thread from running at `now`.
+    pub(super) fn is_unblocked(&self, thread: &TracedThread, now: u64) -> bool {
+        self.unblocked_at(thread) <= now && !self.processes[&thread.pid].is_stopped
+    }
+
     fn unblocked_at(&self, thread: &TracedThread) -> u64 {
         match &thread.state {
             TracedThreadState::Runnable => 0,
@@ -100,6 +105,10 @@ impl TracedKernel {
             .clock
             .advance(start.saturating_sub(self.clock()));
         let end = start + TIME_SLICE;
+        if let Some(tracker) = &mut self.delays {
+            tracker.turn = now;
+        }
+
         while self.clock() < end {
             self.fire_timers()?;
             self.route_output()?;
@@ -119,21 +128,44 @@ impl TracedKernel {
 
     /// Returns the IDs of a random ready thread and of its process.
     fn choose_thread(&mut self) -> Option<(u32, u32)> {
+        self.track_ready_threads();
+
         let now = self.clock();
         let ready: Vec<(u32, u32)> = (self.threads.iter())
             .filter(|(_, thread)| self.ready_at(thread) <= now)
             .map(|(tid, thread)| (*tid, thread.pid))
             .collect();
-        self.schedule.choose(&ready)
+        let calm = self.calm_choice(&ready);
+        if !self.follows_seed() {
+            return calm;
+        }
+
+        let chosen = self.schedule.choose(&ready);
+        if let Some((passed_over, _)) = calm
+            && calm != chosen
+        {
+            self.track_departure(passed_over);
+        }
+        chosen
     }
 
     /// Keeps a thread that has become ready off the processor for a moment. Returns whether it does.
     pub(super) fn delay_wake_up(&mut self, tid: u32) -> bool {
+        self.track_wake_up(tid);
+        if !self.follows_seed() {
+            return false;
+        }
+
         let now = self.clock();
         let thread = self.threads.get_mut(&tid).expect("the thread is alive");
         let slowness = self.processes[&thread.pid].slowness;
         thread.not_before = now + self.schedule.draw_wake_up_delay(slowness);
-        thread.not_before > now
+
+        let is_delayed = thread.not_before > now;
+        if is_delayed {
+            self.track_departure(tid);
+        }
+        is_delayed
     }
 
     /// Decides whether the current thread loses the processor after a call that others can notice.
@@ -165,22 +197,39 @@ impl TracedKernel {
         let calls = thread.calls_without_waiting;
         let may_stall = now >= thread.no_stall_before;
 
+        let place = self.track_call();
+        if place.is_some_and(|names| self.stall_if_named(names)) {
+            return true;
+        }
+
         // `throttle` slows a thread that never waits, such as a load generator. A server is exempt:
         // it generates no load, and a test waits only seconds for it to write a snapshot.
         let pause = self.schedule.throttle(calls);
-        let stall = if pause > 0 && !self.is_in_server() {
-            pause
-        } else if let Some(stall) = self.schedule.draw_preemption(may_stall) {
-            stall
-        } else {
+        if pause > 0 && !self.is_in_server() {
+            self.stall(now, pause);
+            return true;
+        }
+        if !self.follows_seed() {
+            return false;
+        }
+
+        let slowness = self.process().slowness;
+        let Some(stall) = self.schedule.draw_preemption(may_stall, slowness) else {
             return false;
         };
+        self.stall(now, stall);
+        if let Some(names) = place {
+            self.track_stall(names);
+            self.track_departure(self.current_tid);
+        }
+        true
+    }
 
+    fn stall(&mut self, now: u64, length: u64) {
         // Stalls take at most a fifth of a thread's time, so that it still makes progress.
         let thread = self.thread();
-        thread.not_before = now + stall;
-        thread.no_stall_before = thread.no_stall_before.max(now + 5 * stall);
-        true
+        thread.not_before = now + length;
+        thread.no_stall_before = thread.no_stall_before.max(now + 5 * length);
     }
 
     /// Runs the current thread up to its next stop. Returns `None` if it spins instead.
@@ -217,6 +266,8 @@ impl TracedKernel {
             self.thread().was_delayed = true;
             return Ok(());
         }
+        self.track_run();
+
         for thread in self
             .threads
             .values_mut()
@@ -312,6 +363,7 @@ impl TracedKernel {
         self.process_mut().processor_time += self.clock() - start;
 
         self.report_log_line();
+        self.track_log_line();
         Ok(())
     }
 

@@ -15,7 +15,15 @@ pub enum MachineLoad {
     Throttled,
     /// Delays are like those on a busy CI machine.
     Heavy,
+    /// As on such a machine, a process may also stall for seconds, or be slow in each call.
+    Overloaded,
 }
+
+/// The shortest and the longest stall for seconds, which only an overloaded machine has.
+const LONG_STALLS: std::ops::Range<u64> = 500_000_000..8_000_000_000;
+
+/// The share of its wake-up delay that a slow process also loses in each call, if it is overloaded.
+const CALLS_PER_WAKE_UP: u64 = 4;
 
 impl MachineLoad {
     /// Returns the bounds of a wake-up delay, of that of a slow process, and of a stall.
@@ -23,6 +31,7 @@ impl MachineLoad {
         match self {
             MachineLoad::Light | MachineLoad::Throttled => [20_000, 50_000, 200_000],
             MachineLoad::Heavy => [500_000, 20_000_000, 400_000_000],
+            MachineLoad::Overloaded => [500_000, 100_000_000, 400_000_000],
         }
     }
 }
@@ -37,6 +46,7 @@ pub(super) struct ScheduleVariation {
     /// The mean number of calls between two stalls, and between two switches. Zero means never.
     calls_per_stall: u64,
     calls_per_switch: u64,
+    calls_per_long_stall: u64,
     /// The readings of the clock after which a thread gives up the processor.
     pub(super) readings_per_switch: u64,
 }
@@ -47,16 +57,23 @@ impl ScheduleVariation {
         let [wake_up_delay, slow_process_delay, stall] = load
             .longest_delays()
             .map(|longest| none_or_up_to(&mut random, longest));
-        ScheduleVariation {
+        let mut schedule = ScheduleVariation {
             wake_up_delay,
             slow_process_delay,
             stall,
             calls_per_stall: 8 << random.below(5),
             calls_per_switch: none_or_up_to(&mut random, 32),
             readings_per_switch: 32 << random.below(4),
+            calls_per_long_stall: 0,
             random,
             load,
+        };
+
+        // The seeds of other machines must keep their draws.
+        if load == MachineLoad::Overloaded {
+            schedule.calls_per_long_stall = none_or_up_to(&mut schedule.random, 4_096);
         }
+        schedule
     }
 
     pub(super) fn choose<T: Copy>(&mut self, ready: &[T]) -> Option<T> {
@@ -85,8 +102,17 @@ impl ScheduleVariation {
         }
     }
 
-    /// Returns for how long a thread loses the processor after a call, if it does.
-    pub(super) fn draw_preemption(&mut self, may_stall: bool) -> Option<u64> {
+    /// Returns for how long a thread loses the processor after a call, if it does. `slowness` is that
+    /// of its process.
+    pub(super) fn draw_preemption(&mut self, may_stall: bool, slowness: u64) -> Option<u64> {
+        if self.calls_per_long_stall > 0 && self.random.below(self.calls_per_long_stall) == 0 {
+            let longest = LONG_STALLS.end >> self.random.below(4);
+            return Some(LONG_STALLS.start + self.random.below(longest - LONG_STALLS.start));
+        }
+        if self.load == MachineLoad::Overloaded && slowness > self.wake_up_delay {
+            return Some(self.random.below(slowness / CALLS_PER_WAKE_UP));
+        }
+
         if may_stall && self.stall > 0 && self.random.below(self.calls_per_stall) == 0 {
             return Some(self.random.below(self.stall));
         }

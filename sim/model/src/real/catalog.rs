@@ -11,8 +11,6 @@ pub struct BuildCatalog {
     pub node_commands: BTreeMap<String, DocumentedCommand>,
     /// The commands of a Sentinel.
     pub sentinel_commands: BTreeMap<String, DocumentedCommand>,
-    /// The words in the functions that the build's patch changes, if the patch is known.
-    pub patch_words: BTreeSet<String>,
 }
 
 /// A setting, with values that the build has not rejected.

@@ -4,6 +4,7 @@ use rebound_engine::{Duration, RandomChooser, RandomStreamName, StopReason, Stre
 use rebound_net::HostId;
 use rebound_scenario::results::FindingDetail;
 use rebound_scenario::results::{Cause, Owner};
+use rebound_scenario::scenario::programs::journal::{DelaySelection, NamedDelay};
 use rebound_scenario::scenario::programs::{NO_SCENARIO, OPERATOR, ProgramEvent, ProgramInput};
 use rebound_scenario::scenario::{Plan, ProgramAction, RequiredProcessState};
 
@@ -50,6 +51,27 @@ impl ProgramHost {
     }
 }
 
+/// Returns the delays that a schedule gives to a machine. A seed gives it none but its own.
+fn choose_delays(chooser: &mut RandomChooser, stream: StreamId) -> Option<DelaySelection> {
+    const MAX_NAMED: u64 = 100;
+    const LONGEST: Duration = Duration::secs(3_600);
+
+    if chooser.number(stream, DelaySelection::IS_CALM, 1, |_| 0) == 0 {
+        return None;
+    }
+
+    let departures = chooser.number(stream, DelaySelection::DEPARTURES, u64::MAX, |_| 0);
+    let count = chooser.number(stream, DelaySelection::COUNT, MAX_NAMED, |_| 0);
+    let named = (0..count).map(|_| NamedDelay {
+        place: chooser.number(stream, DelaySelection::PLACE, u64::MAX, |_| 0),
+        length: chooser.between(stream, DelaySelection::LENGTH, Duration::ZERO, LONGEST),
+    });
+    Some(DelaySelection {
+        departures,
+        named: named.collect(),
+    })
+}
+
 impl ActiveRun<'_> {
     /// Schedules the start of each program, as that of its first client.
     pub(super) fn plan_programs(&mut self, sched: &mut Scheduler) {
@@ -76,8 +98,18 @@ impl ActiveRun<'_> {
         let seed = sched
             .chooser
             .below(host.stream, "machine-seed", MACHINE_SEEDS);
-        let wall_clock = self.real_wall_clock();
-        self.control_program(program, ProgramInput::Start { seed, wall_clock }, sched);
+        let delays = if self.state.plan.is_self_contained() {
+            choose_delays(&mut sched.chooser, host.stream)
+        } else {
+            None
+        };
+
+        let start = ProgramInput::Start {
+            seed,
+            wall_clock: self.real_wall_clock(),
+            delays,
+        };
+        self.control_program(program, start, sched);
     }
 
     pub(super) fn program_host(&self, program: usize) -> HostId {

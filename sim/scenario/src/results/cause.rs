@@ -363,6 +363,10 @@ pub enum Cause {
     BusyLoop,
     /// A program that was served again kept dialling an address that refused it, without a pause.
     DialLoop,
+    /// A node of a settled cluster says that it is a replica, and that it owns slots.
+    SlotsOnReplica,
+    /// A node's reply to `DBSIZE` contradicts its keys.
+    WrongKeyCount,
 }
 
 impl From<StallReason> for Cause {
@@ -514,6 +518,7 @@ impl Cause {
             | Cause::CorruptBusMessage
             | Cause::InternalError
             | Cause::SurplusReply
+            | Cause::WrongKeyCount
             | Cause::SplitTransaction => CheckId::BrokenInvariant,
             Cause::ReplyBeforeWrite
             | Cause::ReplyBeforeSync
@@ -542,6 +547,7 @@ impl Cause {
             | Cause::UnreportedSlots
             | Cause::StrayKeys
             | Cause::SharedShardId
+            | Cause::SlotsOnReplica
             | Cause::UnsavedSlots => CheckId::InconsistentSlots,
             Cause::NodeDemoted | Cause::SlotLost | Cause::ConditionHolds => CheckId::StillBlocked,
             Cause::ReadonlyError => CheckId::MissingRedirect,

@@ -43,6 +43,10 @@ pub struct PlanExtensions {
     pub request_names: RequestNames,
     /// The value of `on_request`: the program asks for its failovers at the control address.
     pub is_on_request: bool,
+    /// The value of `slow_machine`.
+    pub has_slow_machine: bool,
+    /// True if the machine of a program that starts its own servers keeps a journal.
+    pub keeps_journal: bool,
     /// The managed service that the servers imitate.
     pub platform: Option<ManagedService>,
     /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.

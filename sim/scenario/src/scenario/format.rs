@@ -140,6 +140,10 @@ pub struct ScenarioFile {
     /// The limits at which a run is stopped as inconclusive.
     #[serde(default)]
     pub budget: RunBudgetSection,
+    /// True if a program that starts its own servers runs on a machine that also stalls processes
+    /// for seconds, or slows them throughout.
+    #[serde(default)]
+    pub slow_machine: bool,
     /// The order of events at the same nanosecond.
     #[serde(default)]
     pub tie_break: TieBreakSpec,

@@ -148,8 +148,13 @@ impl Plan {
         if !saves_configuration {
             return None;
         }
+        // A Sentinel may have a volume, and still get a fresh file at each start.
+        let lost = match process {
+            InstanceId::Node(_) => "a volume",
+            InstanceId::Sentinel(_) => "its saved configuration",
+        };
         Some(format!(
-            "{} restarts without a volume",
+            "{} restarts without {lost}",
             self.names().quoted().party(process)
         ))
     }

@@ -66,6 +66,7 @@ enum OverrideField {
     Client(Vec<String>),
     /// A field of `network`.
     Network,
+    SlowMachine,
     /// A key of `server_config`.
     RealServer,
 }
@@ -212,6 +213,9 @@ impl ScenarioOverride {
         if self.target.is_none() && matches!(key, "loss" | "loss_ppm" | "latency") {
             return OverrideField::Network;
         }
+        if self.target.is_none() && setting == "slow-machine" {
+            return OverrideField::SlowMachine;
+        }
         (key.strip_prefix("sentinel.").and_then(sentinel_field))
             .or_else(|| client_field(key))
             .or_else(|| sentinel_field(key))
@@ -245,7 +249,7 @@ impl ScenarioOverride {
         ];
         let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
-        known.extend(["version", "library"]);
+        known.extend(["version", "library", "slow-machine"]);
 
         let near = nearest(&self.key, &known);
         let near = near.map_or(String::new(), |name| {
@@ -292,6 +296,14 @@ impl ScenarioOverride {
                     remove(document, &["live"]);
                 }
                 set(document, &["network", &self.key], value);
+            }
+            OverrideField::SlowMachine => {
+                let is_slow = match &*self.value {
+                    "yes" | "true" => true,
+                    "no" | "false" => false,
+                    _ => return Err("expected yes or no".to_owned()),
+                };
+                set(document, &["slow_machine"], is_slow.into());
             }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {

@@ -24,6 +24,10 @@ pub(super) struct EndedExecutions {
 }
 
 impl EndedExecutions {
+    pub(super) fn keeps_files(&self) -> bool {
+        self.kept_files.is_some()
+    }
+
     pub(super) fn on_dial(&self, route: ProgramRoute) {
         let is_fixed = matches!(route, ProgramRoute::Server { is_direct, .. } if !is_direct);
         self.dials_fixed_port.fetch_or(is_fixed, Ordering::Relaxed);

@@ -303,13 +303,20 @@ impl RealClientIo for ProgramClientIo<'_> {
 
     fn control_program(&mut self, now: Time, program: usize, input: ProgramInput) {
         match (input, &mut self.instances[program]) {
-            (ProgramInput::Start { seed, wall_clock }, _) => {
+            (
+                ProgramInput::Start {
+                    seed,
+                    wall_clock,
+                    delays,
+                },
+                _,
+            ) => {
                 if !self.is_targeted(program) {
                     // The scenario will not restart this program, so the run need not wait for it.
                     self.may_start_until[program] = now;
                 }
                 let listed = (program, &self.programs[program]);
-                match ProgramInstance::start(self.config, listed, now, seed, wall_clock) {
+                match ProgramInstance::start(self.config, listed, now, seed, wall_clock, delays) {
                     Ok(instance) => self.instances[program] = Some(instance),
                     Err(error) => self.fail(program, &error),
                 }

@@ -12,6 +12,7 @@ use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
 use rebound_sim::results::FindingDetail;
 use rebound_sim::scenario::escape;
+use rebound_sim::scenario::programs::journal::DelaySelection;
 use rebound_sim::scenario::programs::sockets::{EndpointAction, ProgramEndpoint};
 use rebound_sim::scenario::programs::{EXIT_GRACE, NO_SCENARIO, ProgramEvent, ProgramReport};
 
@@ -69,6 +70,7 @@ impl<'a> ProgramInstance<'a> {
         now: Time,
         seed: u64,
         wall_clock: Option<Duration>,
+        delays: Option<DelaySelection>,
     ) -> Result<ProgramInstance<'a>, ProgramError> {
         let starts_at = now.max(config.start_time());
         let program_config = SessionConfig {
@@ -81,7 +83,12 @@ impl<'a> ProgramInstance<'a> {
         options.host_name = config.plan.program_name(index).to_owned();
         // Without a scenario, the program starts its own servers.
         options.is_self_contained = config.plan.name == NO_SCENARIO;
-        if !options.is_self_contained {
+        if options.is_self_contained {
+            let extensions = config.plan.extensions();
+            options.is_slow = extensions.has_slow_machine;
+            options.keeps_journal = extensions.keeps_journal || program.ended.keeps_files();
+            options.delays = delays;
+        } else {
             options.variables =
                 ServerAddresses::of(&program_config, starts_at, 1.0).variables(&config.plan);
         }

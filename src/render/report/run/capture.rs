@@ -102,7 +102,7 @@ pub fn capture_with_focus(
         names: case.names(),
         builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
         affected: DiagramClientPicker::default(),
-        logs: RunLogs::default(),
+        logs: RunLogs::of(&case.plan),
         chart: ChartCollector::new(case, None),
     };
     let (report, extensions) = case.run_extended(&mut sink)?;

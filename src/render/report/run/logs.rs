@@ -2,7 +2,8 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{DisplayNames, escape};
+use rebound_sim::scenario::{DisplayNames, Plan, escape};
+use rebound_view::{StoryFilter, StoryLine, journal};
 
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::{count, instant};
@@ -15,12 +16,28 @@ const MAX_LINES: usize = 5_000;
 pub struct RunLogs {
     programs: LogTable,
     servers: LogTable,
+    /// The events within the machine of a program that starts its own servers, with its output.
+    machine: Vec<(Time, String, String)>,
 }
 
 impl RunLogs {
+    /// Begins with the journal of the plan's machine, if it has one.
+    pub fn of(plan: &Plan) -> RunLogs {
+        let mut logs = RunLogs::default();
+        if let Some(journal) = plan.machine_journal() {
+            let lines = journal::story(&journal, &StoryFilter::story(Vec::new()));
+            let row = |line: StoryLine| (Time(line.at_ns), line.who, line.words);
+            logs.machine = lines.into_iter().map(row).collect();
+        }
+        logs
+    }
+
     /// Adds a line from a host.
     pub fn push(&mut self, names: DisplayNames<'_>, at: Time, host: HostId, text: &str) {
         match names.program(host) {
+            Some(program) if !self.machine.is_empty() => {
+                self.machine.push((at, program.to_owned(), escape(text)));
+            }
             Some(program) => self.programs.push(at, program.to_owned(), text),
             None => self.servers.push(at, names.host(host), text),
         }
@@ -28,11 +45,28 @@ impl RunLogs {
 
     /// Returns the sections that have any lines.
     pub fn section(&self) -> Markup {
+        if !self.machine.is_empty() {
+            return self.machine_section();
+        }
+
         markup!(
             "{}{}",
             self.programs.section("output", "Program output", "program"),
             self.servers.section("logs", "Server logs", "server")
         )
+    }
+
+    /// A test's failure is usually near its end, so a long run loses its first lines.
+    fn machine_section(&self) -> Markup {
+        let mut lines = self.machine.clone();
+        lines.sort_by_key(|(at, ..)| *at);
+
+        let omitted = lines.len().saturating_sub(MAX_LINES);
+        let table = LogTable {
+            lines: lines.split_off(omitted),
+            omitted: omitted as u64,
+        };
+        table.section("output", "Output, logs, commands and delays", "process")
     }
 }
 
@@ -68,7 +102,7 @@ impl LogTable {
         let omitted = match self.omitted {
             0 => Markup::default(),
             more => markup!(
-                "<p class=\"note\">{} did not fit. <code>rebound replay --kind log</code> prints all.</p>\n",
+                "<p class=\"note\">{} did not fit. <code>rebound replay</code> prints all.</p>\n",
                 count(more, "more line")
             ),
         };

@@ -5,10 +5,10 @@ use rebound_sim::scenario::validate_document;
 use serde_json::{Value, json};
 
 use super::arguments::{ArgumentWriter, CommandCall, key_creations, key_expirations};
-use super::{DrawableInput, waiters};
+use super::{DrawableInput, edge_cases, waiters};
 use crate::setup::script::SetupScript;
 
-type DrawableCommand = DrawableInput<DocumentedCommand>;
+pub(super) type DrawableCommand = DrawableInput<DocumentedCommand>;
 
 /// The steps with ordinary commands in one setup, and the commands in each.
 const STEPS: usize = 16;
@@ -17,8 +17,8 @@ const COMMANDS_PER_STEP: usize = 16;
 /// The most administrative commands in one setup. Some of them take the deployment apart.
 const MAX_ADMIN_COMMANDS: u64 = 8;
 
-/// The steps with a preferred command in one setup.
-const PREFERRED_STEPS: usize = 6;
+/// The steps with a command that the baseline lacks in one setup.
+const NEW_COMMAND_STEPS: usize = 6;
 
 /// The commands that only make a context for others, or that would log the operator out.
 const CONNECTION_COMMANDS: [&str; 6] = ["MULTI", "EXEC", "DISCARD", "SELECT", "RESET", "QUIT"];
@@ -42,7 +42,7 @@ pub(super) fn hash_tag(script: &SetupScript<'_>, node: &str) -> &'static str {
     }
 }
 
-fn has_flag(command: &DrawableCommand, flag: &str) -> bool {
+pub(super) fn has_flag(command: &DrawableCommand, flag: &str) -> bool {
     command.definition.flags.contains(flag)
 }
 
@@ -82,6 +82,7 @@ pub(super) fn add_steps(
         let sentinels = [0, 1, 2].map(|index| format!("sentinel/{index}"));
         add_steps_at(script, &sentinels, for_sentinels, 1);
     }
+    edge_cases::add_steps(script, &for_nodes);
 }
 
 /// Sends every read to a primary whose keys or hash fields have expired, while a pause keeps it from
@@ -149,7 +150,7 @@ fn reads_of_expired_data(
     ]
 }
 
-fn write_call(
+pub(super) fn write_call(
     script: &mut SetupScript<'_>,
     command: &DrawableCommand,
     tag: &str,
@@ -168,8 +169,7 @@ fn write_call(
 }
 
 /// Adds steps at random `processes`: several ordinary commands in a step, and each
-/// administrative or preferred command in a step of its own.
-/// A command is preferred if the patch mentions it, or if it is new.
+/// administrative or new command in a step of its own.
 fn add_steps_at(
     script: &mut SetupScript<'_>,
     processes: &[String],
@@ -177,10 +177,7 @@ fn add_steps_at(
     ordinary_steps: usize,
 ) {
     let commands = commands.iter().copied();
-    let preferred: Vec<_> = commands
-        .clone()
-        .filter(|command| command.is_preferred)
-        .collect();
+    let new: Vec<_> = commands.clone().filter(|command| command.is_new).collect();
     let (admin, ordinary): (Vec<_>, Vec<_>) =
         commands.partition(|command| has_flag(command, "admin") || has_flag(command, "@dangerous"));
 
@@ -188,7 +185,7 @@ fn add_steps_at(
     for (pool, steps, size) in [
         (ordinary, ordinary_steps, COMMANDS_PER_STEP),
         (admin, admin_steps, 1),
-        (preferred, PREFERRED_STEPS, 1),
+        (new, NEW_COMMAND_STEPS, 1),
     ] {
         if pool.is_empty() {
             continue;
@@ -209,11 +206,7 @@ fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCo
         let Some(call) = write_call(script, command, hash_tag(script, process)) else {
             continue;
         };
-        // No release replicates a consumer that a command creates in passing. Both builds would
-        // diverge, which would hide any other divergence.
-        if let Some((key, consumer)) = call.keys.first().zip(call.consumer.as_ref()) {
-            run.push(json!(format!("XGROUP CREATECONSUMER {key} g {consumer}")));
-        }
+        run.extend(consumer_creation(&call));
         if is_node {
             run.extend(in_random_context(script, command, call));
         } else {
@@ -234,6 +227,13 @@ fn add_step(script: &mut SetupScript<'_>, process: &str, commands: &[&DrawableCo
     if commands.iter().any(|command| command.name == "SHUTDOWN") {
         script.restart_once_stopped(process);
     }
+}
+
+/// Returns the command that creates the consumer of `call`. No release replicates a consumer that a
+/// command creates in passing. Both builds would diverge, which would hide any other divergence.
+pub(super) fn consumer_creation(call: &CommandCall) -> Option<Value> {
+    let (key, consumer) = call.keys.first().zip(call.consumer.as_ref())?;
+    Some(json!(format!("XGROUP CREATECONSUMER {key} g {consumer}")))
 }
 
 /// Returns the commands that make the call directly, in a transaction, in a script or in another

@@ -2,7 +2,7 @@
 
 mod arguments;
 mod commands;
-mod patch;
+mod edge_cases;
 mod sequences;
 mod settings;
 #[cfg(test)]
@@ -17,7 +17,6 @@ use serde_json::{Value, json};
 use super::ValkeyRelease;
 use super::script::SetupScript;
 use crate::draw::Draw;
-use patch::PatchMentions;
 pub use sequences::LearnedSequence;
 
 /// One setup in this many has the inputs that the baseline lacks, if there are any.
@@ -28,8 +27,6 @@ const NEW_INPUTS_ONCE_IN: u64 = 4;
 struct DrawableInput<T> {
     name: String,
     definition: T,
-    /// True if the patch mentions it, or if it is new.
-    is_preferred: bool,
     /// True if the baseline lacks it, or lacks these values or arguments.
     is_new: bool,
 }
@@ -48,35 +45,28 @@ pub struct BuildInputs {
 impl BuildInputs {
     /// Combines the catalogs of the audited build and its baseline, which may be the same.
     pub fn new(audited: &BuildCatalog, baseline: &BuildCatalog) -> BuildInputs {
-        let mentions = PatchMentions::new(&audited.patch_words);
         BuildInputs {
             sequences: Vec::new(),
-            settings: drawable_settings(&audited.settings, &baseline.settings, &mentions),
-            node_commands: drawable_commands(
-                &audited.node_commands,
-                &baseline.node_commands,
-                &mentions,
-            ),
+            settings: drawable_settings(&audited.settings, &baseline.settings),
+            node_commands: drawable_commands(&audited.node_commands, &baseline.node_commands),
             sentinel_commands: drawable_commands(
                 &audited.sentinel_commands,
                 &baseline.sentinel_commands,
-                &mentions,
             ),
         }
     }
 
-    /// Returns the names of the settings and commands that are drawn more often than others.
+    /// Returns the names of the settings and commands that the baseline lacks, which are drawn more
+    /// often than others.
     pub fn preferred_names(&self) -> Vec<String> {
         let settings = self
             .settings
             .iter()
-            .map(|input| (&input.name, input.is_preferred));
+            .map(|input| (&input.name, input.is_new));
         let commands = self.node_commands.iter().chain(&self.sentinel_commands);
         let mut names = Vec::new();
-        for (name, is_preferred) in
-            settings.chain(commands.map(|input| (&input.name, input.is_preferred)))
-        {
-            if is_preferred && !names.contains(name) {
+        for (name, is_new) in settings.chain(commands.map(|input| (&input.name, input.is_new))) {
+            if is_new && !names.contains(name) {
                 names.push(name.clone());
             }
         }
@@ -130,7 +120,6 @@ fn available<T>(inputs: &[DrawableInput<T>], with_new: bool) -> Vec<&DrawableInp
 fn drawable_settings(
     audited: &BTreeMap<String, ProbedSetting>,
     baseline: &BTreeMap<String, ProbedSetting>,
-    mentions: &PatchMentions,
 ) -> Vec<DrawableInput<ProbedSetting>> {
     let mut inputs = Vec::new();
     for (name, setting) in audited {
@@ -151,7 +140,6 @@ fn drawable_settings(
                         values,
                         is_mutable,
                     },
-                    is_preferred: is_new || mentions.has_setting(name),
                     is_new,
                 });
             }
@@ -163,7 +151,6 @@ fn drawable_settings(
 fn drawable_commands(
     audited: &BTreeMap<String, DocumentedCommand>,
     baseline: &BTreeMap<String, DocumentedCommand>,
-    mentions: &PatchMentions,
 ) -> Vec<DrawableInput<DocumentedCommand>> {
     let mut inputs = Vec::new();
     for (name, command) in audited
@@ -173,7 +160,6 @@ fn drawable_commands(
         let input = |definition: &DocumentedCommand, is_new| DrawableInput {
             name: name.clone(),
             definition: definition.clone(),
-            is_preferred: is_new || mentions.has_command(name),
             is_new,
         };
         let old = baseline.get(name);

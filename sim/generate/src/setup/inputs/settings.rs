@@ -59,7 +59,7 @@ pub(super) fn maybe_add(
     let is_disruptive = DISRUPTIVE.contains(&name);
     let is_number = definition.default.parse::<i64>().is_ok();
     // A switch selects other code, whereas a number mostly moves a threshold.
-    let once_in = match (setting.is_preferred, is_disruptive, is_number) {
+    let once_in = match (setting.is_new, is_disruptive, is_number) {
         (true, ..) => 2,
         (false, false, false) => 4,
         (false, false, true) => 12,
@@ -98,11 +98,7 @@ pub(super) fn maybe_add(
             }
             script.wait(100, 900);
         }
-    } else if definition.is_mutable
-        && script
-            .draw
-            .once_in(if setting.is_preferred { 5 } else { 10 })
-    {
+    } else if definition.is_mutable && script.draw.once_in(10) {
         let node = script.random_node();
         script.jump_to_random_time();
         script.send(&node, json!([change(value)]));

@@ -95,18 +95,14 @@ fn an_input_that_the_baseline_lacks_marks_its_setup_and_stays_out_of_the_configu
 }
 
 #[test]
-fn the_inputs_that_a_patch_mentions_are_drawn_more_often() {
-    let mut patched = catalog();
-    patched.patch_words = ["getFrobSize", "hfrobCommand", "shutdown", "timeout"]
-        .map(str::to_owned)
-        .into();
-    assert_eq!(
-        BuildInputs::new(&patched, &catalog()).preferred_names(),
-        ["frob-size", "HFROB"]
-    );
-    let [plain, guided] =
-        [catalog(), patched].map(|audited| count(&setups(&audited, &catalog()), "frob-size"));
-    assert!(guided > 3 * plain, "{guided} {plain}");
+fn some_commands_are_cut_short_and_some_use_an_open_slot() {
+    let inputs = BuildInputs::new(&catalog(), &catalog());
+    let setups = Vec::from_iter((0..45).map(|number| generate(number, (9, 1), &inputs)));
+
+    assert!(count(&setups, r#""HFROB","HFROB""#) > 0);
+    let open = count(&setups, r#"3168 MIGRATING <id:b>","H"#);
+    assert!(open > 0);
+    assert_eq!(count(&setups, "3168 STABLE"), open);
 }
 
 #[test]

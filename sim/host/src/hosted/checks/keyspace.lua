@@ -45,8 +45,14 @@ local function read(kind, key)
   return ''
 end
 
+-- INFO omits a database that it counts as empty, which may be wrong.
+local keyspace = redis.call('INFO', 'keyspace')
+if not keyspace:find('db0:') then
+  keyspace = keyspace .. 'db0:keys=0,expires=0'
+end
+
 local databases = {}
-for number, size in redis.call('INFO', 'keyspace'):gmatch('db(%d+):keys=(%d+)') do
+for number, size, expiring in keyspace:gmatch('db(%d+):keys=(%d+),expires=(%d+)') do
   if tonumber(size) > MAX_KEYS then
     return false
   end
@@ -57,7 +63,7 @@ for number, size in redis.call('INFO', 'keyspace'):gmatch('db(%d+):keys=(%d+)') 
     local kind = redis.pcall('TYPE', key).ok
     keys[index] = kind and {key, kind, redis.call(ARGV[1], key), shorten(read(kind, key))} or {key}
   end
-  databases[#databases + 1] = {tonumber(number), tonumber(size), keys}
+  databases[#databases + 1] = {tonumber(number), redis.call('DBSIZE'), keys, tonumber(expiring)}
 end
 local time = redis.call('TIME')
 return {redis.call('INFO', 'replication'), time[1] * 1000 + math.ceil(time[2] / 1000), databases}

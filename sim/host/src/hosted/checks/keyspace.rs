@@ -1,6 +1,7 @@
 //! A real node's data at one replication offset, and the differences between two such snapshots.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use rebound_sim::inspection::KeyDifference;
 use rebound_sim::results::FindingDetail;
@@ -103,6 +104,38 @@ pub(crate) struct KeyspaceSnapshot {
     keys: BTreeMap<(i64, Vec<u8>), Option<KeyContents>>,
     /// The code of each function library, or `None` if the node has not listed them.
     libraries: Option<BTreeMap<String, String>>,
+    /// The first database whose size contradicts its keys.
+    pub(crate) miscount: Option<KeyCounts>,
+}
+
+/// The numbers that a node gives for one database at one instant.
+#[derive(Debug)]
+pub(crate) struct KeyCounts {
+    database: i64,
+    /// The reply to `DBSIZE`.
+    size: i64,
+    /// The keys that `KEYS` lists.
+    listed: i64,
+    /// The keys with an expiry time that `KEYS` may have omitted.
+    most_hidden: i64,
+}
+
+impl KeyCounts {
+    /// `DBSIZE` counts an expired key until it is deleted, whereas `keysCommand` (9.1.0) omits it.
+    fn are_consistent(&self) -> bool {
+        (self.listed..=self.listed + self.most_hidden.max(0)).contains(&self.size)
+    }
+}
+
+impl fmt::Display for KeyCounts {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            formatter,
+            "answers DBSIZE in database {} with {}, but KEYS lists {}, and expired keys do not \
+             explain the difference",
+            self.database, self.size, self.listed
+        )
+    }
 }
 
 fn into_items<const N: usize>(reply: Resp) -> Option<[Resp; N]> {
@@ -154,29 +187,53 @@ impl KeyspaceSnapshot {
         };
 
         for database in databases {
-            let [Resp::Int(number), Resp::Int(size), Resp::Array(keys)] = into_items(database)?
-            else {
+            snapshot.add_database(database)?;
+        }
+        Some(snapshot)
+    }
+
+    fn add_database(&mut self, reply: Resp) -> Option<()> {
+        let [
+            Resp::Int(number),
+            Resp::Int(size),
+            Resp::Array(keys),
+            Resp::Int(expiring),
+        ] = into_items(reply)?
+        else {
+            return None;
+        };
+        self.sizes.insert(number, size);
+        let mut counts = KeyCounts {
+            database: number,
+            size,
+            listed: keys.len() as i64,
+            most_hidden: expiring,
+        };
+
+        for key in keys {
+            let mut items = into_list(key)?.into_iter();
+            let Resp::Bulk(name) = items.next()? else {
                 return None;
             };
-            snapshot.sizes.insert(number, size);
-            for key in keys {
-                let mut items = into_list(key)?.into_iter();
-                let Resp::Bulk(name) = items.next()? else {
-                    return None;
-                };
-                // A key in a slot that the node does not serve has only its name.
-                let contents = match (items.next(), items.next(), items.next()) {
-                    (Some(kind), Some(expiry), Some(value)) => Some(KeyContents {
+            // A key in a slot that the node does not serve has only its name.
+            let contents = match (items.next(), items.next(), items.next()) {
+                (Some(kind), Some(expiry), Some(value)) => {
+                    counts.most_hidden -= i64::from(matches!(expiry, Resp::Int(0..)));
+                    Some(KeyContents {
                         kind: kind.text()?,
                         expiry: Expiry::parse(&expiry),
                         value,
-                    }),
-                    _ => None,
-                };
-                snapshot.keys.insert((number, name), contents);
-            }
+                    })
+                }
+                _ => None,
+            };
+            self.keys.insert((number, name), contents);
         }
-        Some(snapshot)
+
+        if !counts.are_consistent() {
+            self.miscount.get_or_insert(counts);
+        }
+        Some(())
     }
 
     pub(crate) fn key_names(&self) -> impl Iterator<Item = &[u8]> {
@@ -369,10 +426,11 @@ mod tests {
         }
     }
 
-    /// Returns the data of a node whose database 3 counts `size` keys and lists `keys`.
+    /// Returns the data of a node whose database 3 counts `size` keys, one with an expiry time,
+    /// and lists `keys`.
     fn node(size: i64, keys: Value, libraries: Value) -> KeyspaceSnapshot {
         let info = "role:master\nconnected_slaves:1\nmaster_replid:a\nmaster_repl_offset:7";
-        let script = json!([info, NOW, [[3, size, keys]]]);
+        let script = json!([info, NOW, [[3, size, keys, 1]]]);
         KeyspaceSnapshot::parse(vec![resp(&script), resp(&libraries)]).unwrap()
     }
 
@@ -453,6 +511,20 @@ mod tests {
             found.contains(r#"last-delivered-id of group "g""#),
             "{found}"
         );
+    }
+
+    #[test]
+    fn only_an_expired_key_may_be_counted_and_not_listed() {
+        let is_wrong = |size, expiry: i64| {
+            let keys = json!([["k", "string", expiry, "x"]]);
+            node(size, keys, Value::Null).miscount.is_some()
+        };
+
+        assert_eq!(
+            [0, 1, 2, 3].map(|size| is_wrong(size, -1)),
+            [true, false, false, true]
+        );
+        assert!(is_wrong(2, NOW + 1));
     }
 
     #[test]

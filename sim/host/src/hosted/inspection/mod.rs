@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_sim::inspection::ReplicaDataDiff;
-use rebound_sim::real::{Context, FinalNodeState, ServerError};
+use rebound_sim::real::{Context, Effect, FinalNodeState, ServerError};
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::request::key;
 use rebound_sim::valkey::{LinkState, NodeId, Role};
@@ -48,12 +48,22 @@ pub(super) fn run(
             view.judged_causes.push(Cause::UnsavedSlots);
             view.contradictions
                 .extend(own_state::compare_with_file(&plan, node, &reply, &file));
+            if !own_state::may_add_slots(&plan) {
+                view.contradictions
+                    .extend(own_state::find_slots_on_replica(&plan, node, &reply));
+            }
         }
 
-        let is_compared = plan.checks.diverged_replica.enabled && plan.nodes.len() > 1;
+        let is_compared = plan.checks.diverged_replica.enabled;
         if (is_compared || state.inspection.slots.is_some())
             && let Some((status, keys)) = inspected.read_data()?
         {
+            if let Some(miscount) = &keys.miscount {
+                let why = format!("{} {miscount}.", plan.quoted_node(node));
+                let violation = Effect::Violation(Cause::WrongKeyCount, why);
+                context.effects.push(violation);
+            }
+
             // Rebound does not see the commands of scripts.
             if let Some(view) = &mut state.inspection.slots
                 && !deployment.servers().has_scripts()
@@ -63,7 +73,7 @@ pub(super) fn run(
                 view.contradictions
                     .extend(own_state::find_stray_key(&plan, node, &status, &keys));
             }
-            if is_compared {
+            if is_compared && plan.nodes.len() > 1 {
                 datasets.push(NodeData { node, status, keys });
             }
         }

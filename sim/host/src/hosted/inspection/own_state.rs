@@ -65,6 +65,36 @@ pub(super) fn compare_with_file(
     })
 }
 
+/// Returns whether the operator may have given a slot to a replica, which `CLUSTER ADDSLOTS` permits.
+pub(super) fn may_add_slots(plan: &Plan) -> bool {
+    let adds_slots = |command: &RawCommand| {
+        let subcommand = command.argument(1).unwrap_or_default();
+        command.is("CLUSTER") && subcommand.to_ascii_uppercase().starts_with("ADDSLOTS")
+    };
+    plan.visit.is_some() || plan.has_operator_program() || plan.real.commands.iter().any(adds_slots)
+}
+
+/// Looks for slots in a replica's own line of `CLUSTER NODES`. A node gives up its slots before it
+/// becomes a replica (`clusterSetPrimary`, 9.1.0), and would otherwise serve them from another's data.
+pub(super) fn find_slots_on_replica(
+    plan: &Plan,
+    node: NodeId,
+    reply: &str,
+) -> Option<SlotContradiction> {
+    let mut lines = reply.lines().filter_map(ClusterNodesLine::parse);
+    let own = lines.find(|line| line.has_flag("myself") && line.has_flag("slave"))?;
+    let slots = own.slot_words().find(|word| !word.starts_with('['))?;
+
+    Some(SlotContradiction {
+        cause: Cause::SlotsOnReplica,
+        text: format!(
+            "{} is a replica, but its CLUSTER NODES lists it as the owner of {slots}.",
+            plan.quoted_node(node)
+        ),
+        detail: None,
+    })
+}
+
 /// Returns whether the operator can leave keys without their slot in the shard of `node`,
 /// as by abandoning an import.
 pub(super) fn may_strand_keys(plan: &Plan, node: NodeId) -> bool {
@@ -118,4 +148,23 @@ pub(super) fn find_stray_key(
             String::from_utf8_lossy(key).into_owned(),
         )),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_replica_may_know_of_an_open_slot_but_may_not_own_one() {
+        let text = r#"{"name": "s", "nodes": [{"name": "a"}]}"#;
+        let plan = rebound_sim::scenario::parse(text, "s.json").unwrap();
+        let is_flagged = |flags: &str, slots: &str| {
+            let line = format!("a1 10.0.0.1:6379@16379 {flags} b1 0 0 1 connected {slots}");
+            find_slots_on_replica(&plan, NodeId(0), &line).is_some()
+        };
+
+        assert!(is_flagged("myself,slave", "0-99"));
+        assert!(!is_flagged("myself,slave", "[7->-c1]"));
+        assert!(!is_flagged("myself,master", "0-99"));
+    }
 }

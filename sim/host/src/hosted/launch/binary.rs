@@ -29,7 +29,7 @@ use super::modules::ServerModule;
 use super::probe::ProbedProgram;
 use super::run_files::{self, write_error};
 use super::setting_table;
-use crate::build_release::{ReleaseNumber, release_of};
+use crate::build_release::release_of;
 use crate::coverage::WatchedLines;
 use crate::program::{binary_hash, find_server};
 use crate::script_folder::ScriptFolder;
@@ -53,7 +53,6 @@ pub(crate) struct VerifiedServerBinary {
     /// The lines whose coverage its processes measure.
     pub(crate) watched_lines: Option<Arc<WatchedLines>>,
     pub(super) modules: Arc<[ServerModule]>,
-    release: ReleaseNumber,
     reworded_topics: BTreeSet<LogTopic>,
     modified_at: Option<SystemTime>,
     commands: OnceLock<Result<Arc<ServerCommandTable>, String>>,
@@ -188,6 +187,9 @@ impl VerifiedServerBinary {
         let unreadable = |error| problem(format!("cannot be read: {error}"));
         let contents = fs::read(&executable).map_err(unreadable)?;
         build.hash = binary_hash(&contents[..]).map_err(unreadable)?;
+        let release = release_of(version, product == "redis", || &contents);
+        build.dated_as = (release != build.release()).then_some(release);
+
         let binary = VerifiedServerBinary {
             given_path: given.to_owned(),
             modules: Arc::clone(modules),
@@ -198,7 +200,6 @@ impl VerifiedServerBinary {
                 .filter(|lines| lines.hash == build.hash)
                 .cloned(),
             build,
-            release: release_of(version, product == "redis", || &contents),
             reworded_topics: reworded_topics(&contents),
             modified_at: modification_time(&executable),
             executable,
@@ -219,7 +220,7 @@ impl VerifiedServerBinary {
 
     /// Returns whether the binary has the features of that release.
     pub(crate) fn is_at_least(&self, major: u32, minor: u32) -> bool {
-        self.release >= (major, minor)
+        self.build.release() >= (major, minor)
     }
 
     /// Returns the server's commands. The first call asks a process that belongs to no run, so that
@@ -257,14 +258,10 @@ impl VerifiedServerBinary {
         // A build that cannot be a Sentinel shows that in the runs that need one.
         let sentinel =
             ServerCommandTable::query_server(program, &["--sentinel"]).unwrap_or_default();
-        let watched = self.watched_lines.as_ref();
         Ok(BuildCatalog {
             settings,
             node_commands: self.commands()?.documented(),
             sentinel_commands: sentinel.documented(),
-            patch_words: watched
-                .map(|lines| lines.patch_words.clone())
-                .unwrap_or_default(),
         })
     }
 

@@ -150,7 +150,8 @@ impl DrillServers {
                     notes.problem_at(&directive.place, text);
                 } else {
                     notes.warn(format!(
-                        "{}: {text} The drill assumes that everything runs on one machine.",
+                        "{}: {text} The files do not show whether there are other machines, so the \
+                         drills ignore it.",
                         directive.place
                     ));
                 }

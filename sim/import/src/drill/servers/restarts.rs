@@ -194,11 +194,11 @@ fn check_stop(facts: &ContainerFacts, is_node: bool, notes: &mut ImportNotes) {
     match facts.sigterm {
         SigtermReceiver::Nobody if is_node && facts.pre_stop_hook.is_none() => notes.warn(format!(
             "A shell keeps SIGTERM from the server of {name}, which is therefore killed without \
-             a shutdown. Start it with exec."
+             a shutdown. Start it in the foreground, with exec."
         )),
         SigtermReceiver::Nobody | SigtermReceiver::Trap if is_node => notes.unknown(format!(
             "{place}: a shell gets the SIGTERM for {name}, but the drill sends it to the server. \
-             Start the server with exec."
+             Start the server in the foreground, with exec."
         )),
         SigtermReceiver::Server | SigtermReceiver::Nobody | SigtermReceiver::Trap => {}
     }

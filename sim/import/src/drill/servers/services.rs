@@ -39,8 +39,9 @@ impl DrillServers {
             return false;
         }
 
-        let is_pinned = |name: &&String| replicas.iter().all(|pod| !pod.aliases.contains(name));
-        let Some(service) = primary.aliases.iter().find(is_pinned) else {
+        let mut services = primary.service_places.iter();
+        let is_pinned = |name: &String| replicas.iter().all(|pod| !pod.aliases.contains(name));
+        let Some((service, place)) = services.find(|(name, _)| is_pinned(name)) else {
             return false;
         };
         if notes.is_ignored(&format!("Service/{service}")) {
@@ -54,7 +55,7 @@ impl DrillServers {
         };
         notes.defect(
             DefectKind::PinnedService,
-            &primary.place,
+            place,
             format!(
                 "The Service {service} selects only {}. While a replica is the primary, writes \
                  through it fail, or get READONLY. {way_out}. If no client writes through it, pass \

@@ -8,6 +8,7 @@ use rebound_engine::{Duration, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::journal::MachineJournal;
 use super::waits::ConnectionWaits;
 
 /// A program from one start to its end.
@@ -57,6 +58,8 @@ pub struct ProgramDependencies {
     pub printed: Arc<[PrintedLine]>,
     /// True if it appended more text to files than `printed` has.
     pub has_unread_log: bool,
+    /// The events within its machine, if it starts its own servers and the run keeps them.
+    pub journal: Option<Arc<MachineJournal>>,
 }
 
 /// A line of standard output, standard error or a log file, without secrets or colour codes.

@@ -7,6 +7,7 @@ use rebound_engine::{Duration, ReplayFallback, Schedule, Time};
 use rebound_server::valkey::Behaviour;
 
 use super::ProgramReport;
+use super::journal::DelaySelection;
 use super::sockets::{EndpointAction, PeerArrival, ProgramEndpoint};
 use crate::scenario::Plan;
 
@@ -78,6 +79,8 @@ pub enum ProgramInput {
         seed: u64,
         /// The real servers' wall clock at time zero, as the time since 1970.
         wall_clock: Option<Duration>,
+        /// The delays that replace those of the seed.
+        delays: Option<DelaySelection>,
     },
     /// All its processes stop.
     Pause,

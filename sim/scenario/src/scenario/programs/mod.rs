@@ -12,6 +12,8 @@ pub mod busy_loop;
 pub mod control;
 mod execution;
 mod interface;
+#[doc(hidden)]
+pub mod journal;
 mod report;
 #[doc(hidden)]
 pub mod requests;
@@ -220,6 +222,19 @@ impl Plan {
             && self
                 .programs()
                 .is_some_and(|programs| !programs.follows_loops)
+    }
+
+    /// Returns whether the plan has only a program that starts its own servers.
+    #[doc(hidden)]
+    pub fn is_self_contained(&self) -> bool {
+        self.name == NO_SCENARIO && self.programs().is_some()
+    }
+
+    /// Returns the journal of such a program's machine, if the recorded run has kept one.
+    #[doc(hidden)]
+    pub fn machine_journal(&self) -> Option<Arc<journal::MachineJournal>> {
+        let execution = self.programs()?.executions.first()?.last()?;
+        execution.dependencies.journal.clone()
     }
 
     /// Returns the plan whose groups are those of the scenario file.

@@ -113,6 +113,7 @@ fn plan_with_phases(
     real.extensions.restart_roles = nodes::restart_roles(scenario)?;
     real.extensions.max_reconnects = scenario.budget.max_reconnects;
     real.extensions.is_on_request = scenario.on_request;
+    real.extensions.has_slow_machine = has_slow_machine(scenario)?;
     real.extensions.platform = managed_service::resolve(scenario)?;
     if let Some(section) = &scenario.sentinel
         && let Some(shared) = &sentinel
@@ -314,4 +315,16 @@ fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
         max_backlog: MAX_BACKLOG,
         max_memory: MAX_MEMORY,
     })
+}
+
+/// A client that stalls for seconds would fail the checks of a scenario.
+fn has_slow_machine(scenario: &ScenarioFile) -> Result<bool> {
+    if scenario.slow_machine && scenario.name != super::programs::NO_SCENARIO {
+        return Err(FieldError::new(
+            "slow_machine",
+            "this applies only to a program that starts its own servers: leave out the scenario, \
+             or slow a process with a `pause` or `slow` step",
+        ));
+    }
+    Ok(scenario.slow_machine)
 }

@@ -515,12 +515,8 @@ impl OutagePeriodFinder<'_> {
             let subscribed_until = facts.end_of(self.all.connection_of(previous));
             is_subscription(previous.kind) && subscribed_until > setback.until + MAX_RESEND_DELAY
         });
-        if is_subscribed
-            && node.is_some()
-            && !is_at_last_node
-            && !is_in_outage
-            && gap.next.is_some_and(RequestAttempt::is_wait)
-        {
+        let is_only_subscriber = is_subscribed && gap.next.is_none_or(RequestAttempt::is_wait);
+        if is_only_subscriber && node.is_some() && !is_at_last_node && !is_in_outage {
             return false;
         }
 

@@ -28,9 +28,25 @@ pub struct ServerBuild {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Architecture::is_default")]
     pub architecture: Architecture,
+    /// For an older development build: the major and minor number of the release whose features it
+    /// has. Absent for any other build.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dated_as: Option<(u32, u32)>,
 }
 
 impl ServerBuild {
+    /// Returns the major and minor number of the release whose features it has.
+    #[doc(hidden)]
+    pub fn release(&self) -> (u32, u32) {
+        let mut numbers = self
+            .version
+            .split('.')
+            .map(|part| part.parse().unwrap_or(0));
+        let stated = (numbers.next().unwrap_or(0), numbers.next().unwrap_or(0));
+        self.dated_as.unwrap_or(stated)
+    }
+
     /// Returns the first eight digits of the hash.
     pub fn short_hash(&self) -> &str {
         self.hash.get(..8).unwrap_or(&self.hash)

@@ -262,6 +262,10 @@ impl<'m> ContainerReader<'_, 'm> {
                     mount.source = format!("{HOST_PREFIX}{}", volume.text_at("hostPath.path"));
                     mount.kind = MountKind::External;
                 }
+                Some("downwardAPI") => {
+                    mount.kind = MountKind::External;
+                    mount.storage = DataStorage::Pod;
+                }
                 Some(_) => mount.kind = MountKind::External,
             }
         }

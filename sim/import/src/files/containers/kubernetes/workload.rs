@@ -210,9 +210,16 @@ impl<'m> KubernetesWorkload<'m> {
                 self.namespace().unwrap_or("default")
             )
         };
-        let aliases: Vec<String> = self
+        let service_places: Vec<_> = self
             .services(&name)
-            .map(|service| service.text_at("metadata.name").to_owned())
+            .map(|service| {
+                let name = service.text_at("metadata.name");
+                (name.to_owned(), service.place().clone())
+            })
+            .collect();
+        let aliases: Vec<String> = service_places
+            .iter()
+            .map(|(name, _)| name.clone())
             .collect();
         let governing = self
             .object
@@ -262,6 +269,7 @@ impl<'m> KubernetesWorkload<'m> {
                     RestartPolicy::AT_ONCE
                 },
                 aliases,
+                service_places,
                 workload: self.name().to_owned(),
                 storage: DataStorage::Container,
                 unmounted_claim: self.unmounted_claim().map(str::to_owned),

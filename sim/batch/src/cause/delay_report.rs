@@ -1,0 +1,128 @@
+//! The result of a search for delays, and its sentences.
+
+use rebound_diagnosis::words::count;
+use rebound_view::StoryLine;
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::report::mark_at;
+
+/// The effect of turning off a seed's delays.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct DelayAblation {
+    /// The end of the search.
+    pub conclusion: DelayConclusion,
+    /// The delays that were found, in order of time. Only if they are `isolated` do they suffice.
+    pub needed: Vec<NeededDelay>,
+    /// True if a run without any delay has passed.
+    pub passes_without: bool,
+    /// The number of runs that the search took.
+    pub runs: u64,
+}
+
+/// The end of a search for delays.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum DelayConclusion {
+    /// The test fails with only the needed delays, and not without any one of them.
+    Isolated,
+    /// The test also fails without any delay.
+    NoneNeeded,
+    /// The test failed only with some of the seed's earlier delays too.
+    NotIsolated,
+    /// A time limit or a signal ended the search.
+    OutOfTime,
+}
+
+/// A time in which a thread was ready, and the seed kept it from running.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct NeededDelay {
+    /// The process, as a replay names it.
+    pub process: String,
+    /// The start, in nanoseconds of virtual time.
+    pub at_ns: u64,
+    /// The length, in nanoseconds of virtual time.
+    pub length_ns: u64,
+    /// A description of the delay.
+    pub words: String,
+    /// A sentence about the other processes in that time, and about what this one had yet to do.
+    /// Null if there is nothing to say.
+    pub race: Option<String>,
+}
+
+impl DelayAblation {
+    /// Returns the answer, in sentences.
+    pub fn sentences(&self) -> Vec<String> {
+        let runs = count(self.runs, "run");
+        match (self.conclusion, &self.needed[..]) {
+            (DelayConclusion::NoneNeeded, _) => vec![
+                "No delay is needed: the test also fails when every thread runs as soon as it is \
+                 ready."
+                    .to_owned(),
+            ],
+            (DelayConclusion::Isolated, needed) => self.describe_isolated(needed),
+            (DelayConclusion::OutOfTime, _) => vec![format!(
+                "The search ran out of time after {runs}, so the cause is unknown."
+            )],
+            (DelayConclusion::NotIsolated, []) => {
+                vec![format!("The search found no decisive delay in {runs}.")]
+            }
+            (DelayConclusion::NotIsolated, [.., last]) => {
+                let mut sentences = vec![
+                    format!("The search could not reduce the seed to a few delays in {runs}."),
+                    format!(
+                        "The test fails with the seed's delays up to this one, and not with only the \
+                         earlier ones: {}.",
+                        last.words
+                    ),
+                ];
+                sentences.extend(last.race.clone());
+                sentences
+            }
+        }
+    }
+
+    fn describe_isolated(&self, needed: &[NeededDelay]) -> Vec<String> {
+        let mut sentences = Vec::new();
+        let without = if let [only] = needed {
+            sentences.push(format!(
+                "The test fails because of one delay: {}.",
+                only.words
+            ));
+            sentences.extend(only.race.clone());
+            "that delay"
+        } else {
+            let delays = count(needed.len() as u64, "delay");
+            sentences.push(format!("The test fails because of {delays} together."));
+            for (number, delay) in (1..).zip(needed) {
+                sentences.push(format!("Delay {number}: {}.", delay.words));
+                sentences.extend(delay.race.clone());
+            }
+            "those delays"
+        };
+
+        let result = if self.passes_without {
+            "passes"
+        } else {
+            "does not pass either, but ends in another way"
+        };
+        sentences.push(format!("Without {without}, the test {result}."));
+        sentences
+    }
+
+    /// Returns a story line for each delay that is known to cause the failure.
+    pub(crate) fn marks(&self) -> impl Iterator<Item = StoryLine> {
+        let needed = if self.conclusion == DelayConclusion::Isolated {
+            &self.needed[..]
+        } else {
+            &[]
+        };
+        needed
+            .iter()
+            .map(|delay| mark_at(delay.at_ns, format!("DECIDES: {}", delay.words)))
+    }
+}

@@ -1,0 +1,206 @@
+//! Reports the messages between a machine's processes, and the logs of its servers.
+
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+
+use super::Arrival;
+use super::names::{Place, PlaceNames};
+use crate::arch::{self, Sysno};
+use crate::calls::Caller;
+use crate::files::{FileId, KernelOutput};
+use crate::traced::descriptors::DescriptorTarget;
+use crate::traced::substitution::ImageRole;
+use crate::traced::{TracedKernel, TracedOutput};
+
+/// The most bytes of a message that are reported.
+const MAX_MESSAGE_BYTES: usize = 1_024;
+
+/// A longer write of a server is data, and no part of its log.
+const MAX_LOG_BYTES: u64 = 16 << 10;
+
+/// Something that a process has done within its machine. They are numbered from zero.
+pub enum MachineObservation {
+    Listens(u16),
+    /// It has written `length` bytes to a connection, which begin with `start`.
+    Sent {
+        receiver: Option<u32>,
+        start: Vec<u8>,
+        length: usize,
+    },
+    /// It is a server, and has written this to its log, wherever that goes.
+    Logged(Vec<u8>),
+}
+
+impl TracedKernel {
+    fn observe(&mut self, observation: MachineObservation) {
+        if let Some(tracker) = &mut self.delays {
+            tracker.observations += 1;
+            self.output
+                .push(TracedOutput::Observed(self.current_pid, observation));
+        }
+    }
+
+    pub(in crate::traced) fn track_fork(&mut self, child: u32) {
+        if let Some(tracker) = &mut self.delays {
+            tracker
+                .namer
+                .on_fork(self.current_pid, self.current_tid, child);
+        }
+    }
+
+    pub(in crate::traced) fn track_exec(&mut self, program_name: &OsStr) {
+        let is_server = self.process().role == ImageRole::Server;
+        if let Some(tracker) = &mut self.delays {
+            let namer = &mut tracker.namer;
+            namer.on_exec(self.current_pid, program_name.as_bytes(), is_server);
+        }
+    }
+
+    pub(in crate::traced) fn track_exit(&mut self, pid: u32, parent: u32) {
+        if let Some(tracker) = &mut self.delays {
+            tracker.namer.on_exit(pid, parent);
+            tracker.holders.retain(|_, holder| *holder != pid);
+        }
+    }
+
+    /// Observes an output of the current thread's call, before it is delivered.
+    pub(in crate::traced) fn track_output(&mut self, output: &KernelOutput) {
+        let Some(tracker) = &mut self.delays else {
+            return;
+        };
+
+        if let KernelOutput::Listening { port, up: true } = *output {
+            tracker.listeners.insert(port, self.current_pid);
+            self.observe(MachineObservation::Listens(port));
+        } else if let KernelOutput::Connect { to, .. } = output
+            && self.files.is_local(*to.ip())
+            && let Some(&listener) = tracker.listeners.get(&to.port())
+        {
+            self.track_connection(listener);
+        } else if let KernelOutput::Wrote { socket, bytes, .. } = output
+            && let Some(peer) = self.files.local_peer(*socket)
+        {
+            let receiver = self.holder_of(peer);
+            if let Some(receiver) = receiver {
+                self.track_arrival(receiver, bytes);
+            }
+            self.observe(MachineObservation::Sent {
+                receiver,
+                start: bytes[..bytes.len().min(MAX_MESSAGE_BYTES)].to_vec(),
+                length: bytes.len(),
+            });
+        }
+    }
+
+    fn track_arrival(&mut self, receiver: u32, message: &[u8]) {
+        let at = self.clock();
+        if let Some(tracker) = &mut self.delays
+            && tracker.namer.is_server(receiver)
+        {
+            let names = tracker.namer.on_arrival(receiver, message);
+            tracker.unread.entry(receiver).or_insert(Arrival {
+                names,
+                at,
+                observation: tracker.observations,
+            });
+            self.hold_server_if_named(receiver, names);
+        }
+    }
+
+    fn track_connection(&mut self, listener: u32) {
+        let at = self.clock();
+        if let Some(tracker) = &mut self.delays
+            && tracker.namer.is_server(listener)
+        {
+            let names = tracker.namer.on_connect(listener);
+            tracker.unaccepted.entry(listener).or_insert(Arrival {
+                names,
+                at,
+                observation: tracker.observations,
+            });
+            self.hold_server_if_named(listener, names);
+        }
+    }
+
+    /// Delays the main thread of a server, which has the ID of its process.
+    fn hold_server_if_named(&mut self, server: u32, names: PlaceNames) {
+        let now = self.clock();
+        if let Some(tracker) = &mut self.delays
+            && tracker.named_delay(names).is_some()
+            && server != self.current_tid
+        {
+            tracker.begin_wait(server, server, Place::WakeUp, names, now);
+            self.hold_if_named(server, names);
+        }
+    }
+
+    /// Returns the oldest process that has `socket` open, or else the one that has yet to accept it.
+    fn holder_of(&mut self, socket: FileId) -> Option<u32> {
+        let tracker = self.delays.as_mut()?;
+        if let Some(holder) = tracker.holders.get(&socket) {
+            return Some(*holder);
+        }
+
+        let is_socket = |target: &DescriptorTarget| matches!(target, DescriptorTarget::Emulated(id) if *id == socket);
+        let mut processes = self.processes.iter();
+        match processes.find(|(_, process)| process.descriptors.values().any(is_socket)) {
+            Some((pid, _)) => Some(*tracker.holders.entry(socket).or_insert(*pid)),
+            None => {
+                let port = self.files.open(socket)?.local.port();
+                tracker.listeners.get(&port).copied()
+            }
+        }
+    }
+
+    /// Reports the current call if a server writes to its log with it. The program chooses the
+    /// log's file, which may be `/dev/null`, and may delete it.
+    pub(in crate::traced) fn track_log_line(&mut self) {
+        let tracker = self.delays.as_ref();
+        if !tracker.is_some_and(|tracker| tracker.namer.is_server(self.current_pid)) {
+            return;
+        }
+
+        let registers = self.thread().registers;
+        let [fd, buffer, count, ..] = registers.arguments();
+        if arch::call_of(registers.call_number()) != Some(Sysno::write) || count > MAX_LOG_BYTES {
+            return;
+        }
+
+        // The machine's own output is reported already.
+        let is_standard_stream = matches!(fd, 1 | 2);
+        let may_be_log = match self.descriptor(fd as i32) {
+            Ok(DescriptorTarget::Real(_)) => true,
+            Ok(DescriptorTarget::Emulated(id)) => {
+                is_standard_stream && !self.standard_output.has_writer(*id)
+            }
+            Err(_) => false,
+        };
+        if may_be_log
+            && let Ok(bytes) = self.memory().read(buffer, count as usize)
+            && (is_standard_stream || is_signed_by(self.current_pid, &bytes))
+        {
+            self.observe(MachineObservation::Logged(bytes));
+        }
+    }
+}
+
+/// Returns whether `bytes` are a line of a log: text whose first number is the ID of its writer.
+fn is_signed_by(pid: u32, bytes: &[u8]) -> bool {
+    let mut numbers = bytes.split(|byte| !byte.is_ascii_digit());
+    let first = numbers.find(|number| !number.is_empty());
+    first == Some(pid.to_string().as_bytes()) && bytes.ends_with(b"\n") && bytes.contains(&b' ')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_log_line_has_its_writers_id_in_any_format() {
+        assert!(is_signed_by(42, b"42:M 01 Jan 2026 * Ready\n"));
+        assert!(is_signed_by(42, b"pid=42 role=primary message=Ready\n"));
+
+        assert!(!is_signed_by(42, b"*3\r\n$3\r\nSET\r\n$2\r\n42 \r\n"));
+        assert!(!is_signed_by(42, b"42\n"));
+    }
+}

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Tests with one missing wait each. The argument is the name of one.
+set -u
+
+start() {
+    valkey-server --save '' --repl-diskless-sync-delay 0 --port "$@" > /dev/null &
+}
+
+ask() {
+    valkey-cli -p "$@" 2> /dev/null
+}
+
+await() {
+    until [ "$(ask "${@:2}")" = "$1" ]; do sleep 0.1; done
+}
+
+expect() {
+    [ "$(ask "${@:2}")" = "$1" ] || { echo "FAIL: $3 did not return $1"; exit 1; }
+}
+
+stale_read() {
+    start 7001
+    start 7002 --replicaof 127.0.0.1 7001
+    await OK 7001 SET warm 1
+    await 1 7002 GET warm
+
+    ask 7001 SET k v > /dev/null
+    expect v 7002 GET k
+}
+
+slow_start() {
+    start 7001
+    sleep 0.15
+    expect PONG 7001 PING
+}
+
+expiry() {
+    start 7001
+    await PONG 7001 PING
+
+    ask 7001 SET k v PX 30 > /dev/null
+    expect v 7001 GET k
+}
+
+snapshot() {
+    start 7001
+    await PONG 7001 PING
+
+    ask 7001 BGSAVE > /dev/null
+    sleep 0.02
+    [ -s dump.rdb ] || { echo "FAIL: there is no snapshot"; exit 1; }
+}
+
+"$1"
