@@ -30,7 +30,11 @@ pub fn story(journal: &MachineJournal, filter: &StoryFilter) -> Vec<StoryLine> {
     let mut delays = journal.delays.iter().filter(is_shown).peekable();
     let delay_line = |delay: &InjectedDelay| {
         let who = journal.label(delay.process);
-        line(delay.at, StoryKind::Fault, &who, &predicate(delay, false))
+        let mut words = predicate(delay, false);
+        if delay.thread != delay.process {
+            words.insert_str(0, "has a thread that ");
+        }
+        line(delay.at, StoryKind::Fault, &who, &words)
     };
 
     let mut lines = Vec::new();
@@ -89,7 +93,9 @@ fn entry_lines(journal: &MachineJournal, entry: &JournalEntry) -> Vec<StoryLine>
                 .map(|text| own_line(StoryKind::Log, format!("logs: {text}")))
                 .collect()
         }
-        JournalEvent::Sent { receiver, message } => {
+        JournalEvent::Sent {
+            receiver, message, ..
+        } => {
             let kind = match message {
                 JournalMessage::Text(_) => StoryKind::Command,
                 JournalMessage::Binary(_) => StoryKind::Message,
@@ -144,7 +150,10 @@ fn predicate(delay: &InjectedDelay, is_past: bool) -> String {
 
 /// Describes a delay as a clause with its time.
 pub fn describe_delay(journal: &MachineJournal, delay: &InjectedDelay) -> String {
-    let subject = name(journal, Some(delay.process));
+    let mut subject = name(journal, Some(delay.process));
+    if delay.thread != delay.process {
+        subject.insert_str(0, "a thread of ");
+    }
     let seconds = delay.at.nanos() as f64 / 1e9;
     escape(&format!(
         "{subject} {} at {seconds:.3}s",
@@ -166,48 +175,60 @@ pub fn describe_race(journal: &MachineJournal, delay: &InjectedDelay) -> Option<
     Some(escape(&sentence))
 }
 
-/// Returns the most telling event of another process. That is a request of the test, above all one to
-/// the delayed process, or else a line of a log, or else a message of a server.
+/// Returns the most telling message of another thread. That is a request of the test, above all one to
+/// the delayed process, or else a message of a server.
 fn describe_meanwhile(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
     let is_server = |pid| journal.processes.get(&pid).is_some_and(|own| own.is_server);
-    let describe = |entry: &JournalEntry| {
-        let subject = name(journal, Some(entry.process));
-        match &entry.event {
-            JournalEvent::Sent {
-                receiver,
-                message: JournalMessage::Text(text),
-            } => {
-                let is_to_delayed = *receiver == Some(delay.process);
-                let object = if is_to_delayed {
-                    "it".to_owned()
-                } else {
-                    name(journal, *receiver)
-                };
-                let rank = match (is_server(entry.process), is_to_delayed) {
-                    (false, true) => 0,
-                    (false, false) => 1,
-                    (true, _) => 3,
-                };
-                Some((rank, format!("{subject} sent {text} to {object}")))
-            }
-            JournalEvent::Logged(text) => {
-                Some((2, format!("{subject} logged \"{}\"", text.trim())))
-            }
-            JournalEvent::Sent { .. } | JournalEvent::Listens(_) => None,
-        }
-    };
+    let mut messages = Vec::new();
 
     // The message that waits for the process has a clause of its own.
-    let others = delay
+    for index in delay
         .entries
         .clone()
-        .filter(|index| Some(*index) != delay.unread);
-    let entries = others.map(|index| &journal.entries[index]);
-    let (_, clause) = entries
-        .filter(|entry| entry.process != delay.process)
-        .filter_map(describe)
-        .min_by_key(|(rank, _)| *rank)?;
-    Some(clause)
+        .filter(|index| Some(*index) != delay.unread)
+    {
+        let entry = &journal.entries[index];
+        let JournalEvent::Sent {
+            thread,
+            receiver,
+            message: JournalMessage::Text(text),
+        } = &entry.event
+        else {
+            continue;
+        };
+
+        // A long delay can last until the test cleans up, which is seldom the race.
+        if text.to_ascii_uppercase().starts_with("SHUTDOWN") {
+            break;
+        }
+        if *thread == delay.thread {
+            continue;
+        }
+
+        let subject = if entry.process == delay.process {
+            "another of its threads".to_owned()
+        } else {
+            name(journal, Some(entry.process))
+        };
+        let is_to_delayed = *receiver == Some(delay.process);
+        let object = if is_to_delayed {
+            "it".to_owned()
+        } else {
+            name(journal, *receiver)
+        };
+        let rank = (is_server(entry.process), !is_to_delayed);
+        messages.push((rank, [subject, object], text));
+    }
+
+    // The first requests may only prepare a connection, so the last one is quoted too.
+    let (_, ends, first) = messages.iter().min_by_key(|(rank, ..)| *rank)?;
+    let (.., last) = messages.iter().rfind(|(_, other, _)| other == ends)?;
+    let [subject, object] = ends;
+    Some(if first == last {
+        format!("{subject} sent {first} to {object}")
+    } else {
+        format!("{subject} sent {first} and later {last} to {object}")
+    })
 }
 
 /// Returns a participle clause for the message that the delayed process was to read, or else for the
@@ -223,11 +244,12 @@ fn describe_pending(journal: &MachineJournal, delay: &InjectedDelay) -> Option<S
     let later = journal.entries[delay.entries.end..].iter();
     let mut own = later.filter(|entry| entry.process == delay.process);
     own.find_map(|entry| match &entry.event {
-        JournalEvent::Sent { receiver, message } => Some(format!(
-            "sent {} to {}",
-            quote(message),
-            name(journal, *receiver)
-        )),
+        JournalEvent::Sent {
+            thread,
+            receiver,
+            message,
+        } => (*thread == delay.thread)
+            .then(|| format!("sent {} to {}", quote(message), name(journal, *receiver))),
         JournalEvent::Listens(port) => Some(format!("listened on port {port}")),
         JournalEvent::Logged(_) => None,
     })

@@ -14,7 +14,7 @@ use super::report::mark_at;
 pub struct DelayAblation {
     /// The end of the search.
     pub conclusion: DelayConclusion,
-    /// The delays that were found, in order of time. Only if they are `isolated` do they suffice.
+    /// The delays that the failure needs, in order of time. Empty unless they were `isolated`.
     pub needed: Vec<NeededDelay>,
     /// True if a run without any delay has passed.
     pub passes_without: bool,
@@ -30,7 +30,7 @@ pub enum DelayConclusion {
     Isolated,
     /// The test also fails without any delay.
     NoneNeeded,
-    /// The test failed only with some of the seed's earlier delays too.
+    /// No few delays were found that suffice.
     NotIsolated,
     /// A time limit or a signal ended the search.
     OutOfTime,
@@ -58,35 +58,27 @@ impl DelayAblation {
     /// Returns the answer, in sentences.
     pub fn sentences(&self) -> Vec<String> {
         let runs = count(self.runs, "run");
-        match (self.conclusion, &self.needed[..]) {
-            (DelayConclusion::NoneNeeded, _) => vec![
+        match self.conclusion {
+            DelayConclusion::NoneNeeded => vec![
                 "No delay is needed: the test also fails when every thread runs as soon as it is \
                  ready."
                     .to_owned(),
             ],
-            (DelayConclusion::Isolated, needed) => self.describe_isolated(needed),
-            (DelayConclusion::OutOfTime, _) => vec![format!(
+            DelayConclusion::Isolated => self.describe_isolated(),
+            DelayConclusion::OutOfTime => vec![format!(
                 "The search ran out of time after {runs}, so the cause is unknown."
             )],
-            (DelayConclusion::NotIsolated, []) => {
-                vec![format!("The search found no decisive delay in {runs}.")]
-            }
-            (DelayConclusion::NotIsolated, [.., last]) => {
-                let mut sentences = vec![
-                    format!("The search could not reduce the seed to a few delays in {runs}."),
-                    format!(
-                        "The test fails with the seed's delays up to this one, and not with only the \
-                         earlier ones: {}.",
-                        last.words
-                    ),
-                ];
-                sentences.extend(last.race.clone());
-                sentences
-            }
+            DelayConclusion::NotIsolated => vec![
+                format!(
+                    "The failure needs some of the seed's delays, but {runs} did not isolate them."
+                ),
+                "Try another failed seed, which may need fewer.".to_owned(),
+            ],
         }
     }
 
-    fn describe_isolated(&self, needed: &[NeededDelay]) -> Vec<String> {
+    fn describe_isolated(&self) -> Vec<String> {
+        let needed = &self.needed[..];
         let mut sentences = Vec::new();
         let without = if let [only] = needed {
             sentences.push(format!(
@@ -116,12 +108,7 @@ impl DelayAblation {
 
     /// Returns a story line for each delay that is known to cause the failure.
     pub(crate) fn marks(&self) -> impl Iterator<Item = StoryLine> {
-        let needed = if self.conclusion == DelayConclusion::Isolated {
-            &self.needed[..]
-        } else {
-            &[]
-        };
-        needed
+        self.needed
             .iter()
             .map(|delay| mark_at(delay.at_ns, format!("DECIDES: {}", delay.words)))
     }

@@ -5,6 +5,7 @@
 //! the delay from which on the test fails. One more run then has only that delay, by the name of its
 //! place. If the test passes there, the search keeps the delay, and looks for an earlier one.
 
+use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -27,6 +28,9 @@ use crate::shrink::select_finding;
 
 /// The most runs of one search, which suffice for two or three delays.
 const MAX_RUNS: u64 = 56;
+
+/// The delays that are tried if the last one of a failing run does not explain it.
+const EARLIER_DELAYS: usize = 12;
 
 /// The progress of a search.
 #[derive(Copy, Clone, Debug)]
@@ -113,6 +117,9 @@ pub(crate) fn find_delays(
         Err(SearchEnd::Failed(error)) => return Err(error),
     };
 
+    if conclusion != DelayConclusion::Isolated {
+        search.needed.clear();
+    }
     search.needed.reverse();
     let ablation = DelayAblation {
         conclusion,
@@ -200,7 +207,7 @@ impl DelaySearch<'_> {
             }
 
             let Some((named, trial)) = self.first_failing(journal.departures - 1, reached)? else {
-                return Ok(DelayConclusion::NotIsolated);
+                return self.try_earlier_delays(&journal, &kept);
             };
             kept = named;
             failing = trial;
@@ -245,14 +252,41 @@ impl DelaySearch<'_> {
         Ok(None)
     }
 
-    /// Drops each later delay that the test no longer needs, now that the seed's others are off.
+    /// Tries the delays that precede the last departure of a failing run, each with only those `kept`.
+    /// That departure may merely have left an earlier delay in force.
+    fn try_earlier_delays(
+        &mut self,
+        journal: &MachineJournal,
+        kept: &[NamedDelay],
+    ) -> Result<DelayConclusion, SearchEnd> {
+        let by_departure: BTreeMap<u64, &InjectedDelay> = (journal.delays.iter())
+            .filter_map(|delay| Some((delay.last_departure?, delay)))
+            .collect();
+        self.needed.pop();
+
+        for delay in by_departure.values().rev().skip(1).take(EARLIER_DELAYS) {
+            let named = [kept, &delay.repeats[..1]].concat();
+            if self.try_delays(0, &named)?.fails {
+                self.needed.push(describe(journal, delay));
+                self.drop_needless(named)?;
+                return Ok(DelayConclusion::Isolated);
+            }
+        }
+        Ok(DelayConclusion::NotIsolated)
+    }
+
+    /// Drops delays until the test needs each one. A delay can be needed only because of another.
     fn drop_needless(&mut self, mut named: Vec<NamedDelay>) -> Result<(), SearchEnd> {
-        for index in (0..named.len() - 1).rev() {
+        let mut index = 0;
+        while named.len() > 1 && index < named.len() {
             let mut others = named.clone();
             others.remove(index);
             if self.try_delays(0, &others)?.fails {
                 named = others;
                 self.needed.remove(index);
+                index = 0;
+            } else {
+                index += 1;
             }
         }
         Ok(())

@@ -68,10 +68,12 @@ impl JournalWriter {
         let event = match observation {
             MachineObservation::Listens(port) => JournalEvent::Listens(port),
             MachineObservation::Sent {
+                thread,
                 receiver,
                 start,
                 length,
             } => JournalEvent::Sent {
+                thread,
                 receiver,
                 message: summarize(&start, length),
             },
@@ -95,6 +97,7 @@ impl JournalWriter {
 
         let convert = |delay: ThreadDelay| InjectedDelay {
             process: delay.process,
+            thread: delay.thread,
             is_wake_up: delay.is_wake_up,
             at: delay.at,
             length: delay.length,

@@ -402,10 +402,14 @@ impl<'a> ProgramInstance<'a> {
                 (None, None) => ("It printed no message.", String::new()),
             };
 
+            // The names of a test's temporary files change with its schedule.
+            let mut words = message.split(' ').collect::<Vec<_>>();
+            words.retain(|word| !(is_test && word.contains('/')));
+
             let failed = ProgramEvent::Failed {
                 by_signal: matches!(exit, ProgramExit::Signal(_)),
                 why: format!("{subject} exited {how}. {heading}{message}"),
-                site: FindingDetail::site_of_exit(&format!("{subject} {exit}"), &message),
+                site: FindingDetail::site_of_exit(&format!("{subject} {exit}"), &words.join(" ")),
             };
             table.push_event(self.index, failed);
         }

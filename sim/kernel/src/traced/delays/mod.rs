@@ -39,6 +39,7 @@ pub struct DelayRules {
 /// A time in which a thread was ready, and did not run.
 pub struct ThreadDelay {
     pub process: u32,
+    pub thread: u32,
     /// True if the thread had been blocked, and false if it was stalled between two calls.
     pub is_wake_up: bool,
     /// The start of the turn in which it began.
@@ -91,6 +92,8 @@ pub(super) struct DelayTracker {
     /// The process that holds each socket, and that which listens on each port.
     holders: BTreeMap<FileId, u32>,
     listeners: BTreeMap<u16, u32>,
+    /// By server: the start of a line of its output. A signal handler writes a line in pieces.
+    partial_lines: BTreeMap<u32, Vec<u8>>,
 }
 
 impl DelayTracker {
@@ -149,6 +152,7 @@ impl DelayTracker {
 
         self.finished.push(ThreadDelay {
             process: waiting.pid,
+            thread: tid,
             is_wake_up,
             at: waiting.turn,
             length: Duration(end - waiting.since),
@@ -187,6 +191,7 @@ impl TracedKernel {
             observations: 0,
             holders: BTreeMap::new(),
             listeners: BTreeMap::new(),
+            partial_lines: BTreeMap::new(),
         });
     }
 

@@ -23,6 +23,7 @@ pub enum MachineObservation {
     Listens(u16),
     /// It has written `length` bytes to a connection, which begin with `start`.
     Sent {
+        thread: u32,
         receiver: Option<u32>,
         start: Vec<u8>,
         length: usize,
@@ -85,6 +86,7 @@ impl TracedKernel {
                 self.track_arrival(receiver, bytes);
             }
             self.observe(MachineObservation::Sent {
+                thread: self.current_tid,
                 receiver,
                 start: bytes[..bytes.len().min(MAX_MESSAGE_BYTES)].to_vec(),
                 length: bytes.len(),
@@ -175,11 +177,25 @@ impl TracedKernel {
             }
             Err(_) => false,
         };
-        if may_be_log
-            && let Ok(bytes) = self.memory().read(buffer, count as usize)
-            && (is_standard_stream || is_signed_by(self.current_pid, &bytes))
-        {
-            self.observe(MachineObservation::Logged(bytes));
+        if may_be_log && let Ok(bytes) = self.memory().read(buffer, count as usize) {
+            if is_standard_stream {
+                self.continue_log_line(&bytes);
+            } else if is_signed_by(self.current_pid, &bytes) {
+                self.observe(MachineObservation::Logged(bytes));
+            }
+        }
+    }
+
+    fn continue_log_line(&mut self, bytes: &[u8]) {
+        let Some(tracker) = &mut self.delays else {
+            return;
+        };
+
+        let line = tracker.partial_lines.entry(self.current_pid).or_default();
+        line.extend(bytes);
+        if line.ends_with(b"\n") || line.len() as u64 > MAX_LOG_BYTES {
+            let line = std::mem::take(line);
+            self.observe(MachineObservation::Logged(line));
         }
     }
 }

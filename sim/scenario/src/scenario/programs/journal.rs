@@ -100,6 +100,7 @@ pub struct JournalEntry {
 pub enum JournalEvent {
     Listens(u16),
     Sent {
+        thread: u32,
         receiver: Option<u32>,
         message: JournalMessage,
     },
@@ -120,6 +121,8 @@ pub enum JournalMessage {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct InjectedDelay {
     pub process: u32,
+    /// Equal to `process` for the main thread.
+    pub thread: u32,
     /// True if the thread had been blocked, and false if it was stalled between two calls.
     pub is_wake_up: bool,
     pub at: Time,
