@@ -5,7 +5,7 @@
 //! seeds confirm the difference or dismiss it, and its scenario is shrunk (`evidence`).
 //!
 //! The user's `test_suite` runs first, and supplies further inputs, as does the `corpus` of earlier audits.
-//! No seed learns from another one, so an audit can be sharded and resumed (`state`), and a range of
+//! No seed needs the result of another one (`revisits`), so an audit can be sharded and resumed (`state`), and a range of
 //! seeds gives the same report with any number of threads.
 
 mod corpus;
@@ -24,6 +24,7 @@ pub(crate) mod pinned;
 mod recent_lines;
 mod replies;
 mod report;
+mod revisits;
 mod search;
 mod setups;
 mod state;
@@ -61,6 +62,7 @@ use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, StopFlag, break_if};
 use crate::seeds::Seeds;
 use corpus::AuditCorpus;
+use revisits::SetupRevisits;
 use search::{AuditContext, LiveAuditProgress, SearchedSeed};
 use setups::AuditSetups;
 use state::{AuditDirection, AuditTally};
@@ -246,6 +248,7 @@ pub fn audit(
         options,
         setups,
         lowest_seed_by_evidence: Mutex::new(state.tally.known_evidence()),
+        revisits: SetupRevisits::default(),
         stop_examining: StopFlag::default(),
         live: LiveAuditProgress {
             runs: state.tally.runs.into(),

@@ -15,6 +15,7 @@ use super::evidence::{BuildPair, ExaminationScope, Suspect, execute};
 use super::history::RunHistory;
 use super::patch_survey::{PatchReach, PatchSurvey};
 use super::replies::ReplyComparison;
+use super::revisits::SetupRevisits;
 use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
 use super::suspects::OpenSuspects;
@@ -27,11 +28,9 @@ use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 /// The most runs of one seed's search.
 const MAX_RUNS: usize = 24;
 
-/// A search gets this many more runs whenever an injection reaches a changed line for the first time.
+/// A search gets this many more runs if its setup reaches a changed line that a plain failover does
+/// not, and whenever an injection reaches a changed line for the first time.
 const GUIDED_RUNS: usize = 3;
-
-/// A search gets this many more if its setup reaches a changed line that a plain failover does not.
-const RARE_LINE_RUNS: usize = 9;
 
 /// A search ends if its setup misses the patch. One seed in this many still tries its injections,
 /// because the patch may need a fault.
@@ -51,6 +50,7 @@ pub(super) struct AuditContext<'a> {
     /// The lowest seed that has each kind of evidence. The report has only the evidence of the
     /// lowest seed, so a higher one can skip that work without changing the result.
     pub(super) lowest_seed_by_evidence: Mutex<BTreeMap<EvidenceKey, u64>>,
+    pub(super) revisits: SetupRevisits,
     /// Ends confirmation and shrinking, which continue after the pool's flag has ended the search.
     pub(super) stop_examining: StopFlag,
     pub(super) live: LiveAuditProgress,
@@ -94,7 +94,7 @@ impl AuditContext<'_> {
     /// # Errors
     /// If Rebound panics.
     pub(super) fn search(&self, seed: u64, stop: &StopFlag) -> Result<SearchedSeed, Error> {
-        let mut search = match self.setups.of_seed(seed) {
+        let mut search = match self.choose_setup(seed, stop) {
             Ok(setup) => SetupSearch::new(self, setup, seed),
             // A build's own lists go into a setup, so one that is invalid must not end the audit.
             Err(error) => {
@@ -112,7 +112,7 @@ impl AuditContext<'_> {
             }
         };
 
-        search.run(&self.live, stop)?;
+        search.run(self, stop)?;
         let is_search_cut = stop.is_set();
         // The search has an earlier time limit, so that its differences can still be examined.
         let stop = &self.stop_examining;
@@ -178,6 +178,27 @@ impl AuditContext<'_> {
         })
     }
 
+    /// Returns the seed's own setup, or a variant of an earlier one that has reached the patch.
+    fn choose_setup(&self, seed: u64, stop: &StopFlag) -> Result<AuditSetup, Error> {
+        let measure = |earlier| (!stop.is_set()).then(|| self.reach_of_first_run(earlier));
+        if self.setups.permits_revisits()
+            && let Some(earlier) = self.revisits.choose(seed, measure)
+        {
+            return self.setups.variant_of(earlier, seed);
+        }
+        self.setups.of_seed(seed)
+    }
+
+    /// Executes the first run of a seed as its search does. A run without a result reaches nothing.
+    fn reach_of_first_run(&self, seed: u64) -> PatchReach {
+        let run = || {
+            let mut fuzzer = SetupSearch::new(self, self.setups.of_seed(seed).ok()?, seed).fuzzer;
+            let trial = fuzzer.next_trial()?;
+            Some(fuzzer.run(&trial).ok()?.coverage.servers.lines)
+        };
+        self.setups.survey.reach_of(&run().unwrap_or_default())
+    }
+
     /// Records that `seed` has given evidence for `key`, unless a lower seed has.
     fn remember_evidence(&self, key: (AuditDirection, String, bool), seed: u64) {
         let mut known = self
@@ -224,7 +245,8 @@ impl<'a> SetupSearch<'a> {
         }
     }
 
-    fn run(&mut self, live: &LiveAuditProgress, stop: &StopFlag) -> Result<(), Error> {
+    fn run(&mut self, context: &AuditContext<'_>, stop: &StopFlag) -> Result<(), Error> {
+        let live = &context.live;
         let mut limit = self.setup.runs;
         let mut reached = 0;
         let mut done = 0;
@@ -241,7 +263,9 @@ impl<'a> SetupSearch<'a> {
             let before = reached;
             reached = self.tally.reached_lines.intersection(changed).count();
             if done == 1 {
-                limit = self.runs_by_coverage();
+                let reach = self.survey.reach_of(&self.tally.reached_lines);
+                context.revisits.record(self.audit_seed, reach);
+                limit = self.runs_by_reach(reach);
             } else if reached > before {
                 limit += GUIDED_RUNS;
             }
@@ -249,15 +273,15 @@ impl<'a> SetupSearch<'a> {
         Ok(())
     }
 
-    /// Returns the length of the search, given the coverage of its first run, which has no injections.
-    fn runs_by_coverage(&self) -> usize {
+    /// Returns the length of the search, given the `reach` of its first run, which has no injections.
+    fn runs_by_reach(&self, reach: PatchReach) -> usize {
         let is_chosen_by_user = self.setup.origin == SetupOrigin::User;
         let persists = Draw::of(self.audit_seed, "persistence").once_in(PERSISTENT_ONCE_IN);
 
-        match self.survey.reach_of(&self.tally.reached_lines) {
+        match reach {
             PatchReach::Missed if persists || is_chosen_by_user => self.setup.runs.min(GUIDED_RUNS),
             PatchReach::Missed => 1,
-            PatchReach::Rare if !is_chosen_by_user => self.setup.runs + RARE_LINE_RUNS,
+            PatchReach::Rare if !is_chosen_by_user => self.setup.runs + GUIDED_RUNS,
             PatchReach::Usual | PatchReach::Rare => self.setup.runs,
         }
     }

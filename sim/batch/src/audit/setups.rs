@@ -209,6 +209,28 @@ impl AuditSetups {
         }
     }
 
+    /// Returns whether seeds may return to earlier setups. A corpus does that in its own way.
+    pub(super) fn permits_revisits(&self) -> bool {
+        !self.survey.changed_lines().is_empty() && self.user.is_empty() && self.kept_runs.is_empty()
+    }
+
+    /// Returns the setup of the seed `earlier`, in which `seed` has moved a step.
+    ///
+    /// # Errors
+    /// As [`of_seed`](Self::of_seed).
+    pub(super) fn variant_of(&self, earlier: u64, seed: u64) -> Result<AuditSetup, Error> {
+        let setup = self.of_seed(earlier)?;
+        let variant = variants::shift_one_step(&setup.plan.written, &mut Draw::of(seed, "variant"));
+
+        // A moved step may lie outside its phase.
+        let plan = load(&variant, &setup.plan.path).unwrap_or(setup.plan);
+        Ok(AuditSetup {
+            plan,
+            runs: GENERATED_RUNS,
+            ..setup
+        })
+    }
+
     /// Returns the setup at `position` among those whose kind of deployment `is_wanted`.
     fn choose(&self, position: u64, is_wanted: impl Fn(&str) -> bool) -> Result<AuditSetup, Error> {
         let library: Vec<_> = self
