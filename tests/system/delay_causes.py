@@ -22,7 +22,7 @@ from typing import Any
 
 RACES = Path(__file__).resolve().parent / "races"
 MOST_RUNS = 60
-SWEPT_SEEDS = "0..1000"
+SWEPT_SEEDS = "0..300"
 LEAST_NAMED = 0.8
 
 

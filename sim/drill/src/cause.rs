@@ -64,7 +64,7 @@ pub enum RiskCause {
     },
     /// A mistake in the inputs that no run reproduces, with its fix.
     Mistake { text: String },
-    /// A node accepted writes as a replica, which `replica-read-only no` permits.
+    /// A node with `replica-read-only no` accepted writes while another was the primary.
     WritableReplica { replica: String },
     /// Two nodes accepted writes, although the run had no promotion.
     RivalPrimary,
@@ -233,15 +233,13 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
 
 /// Explains writes that `writer` has acknowledged, and that another primary never had.
 fn of_two_writers(run: &TrialRun, writer: &str) -> Option<RiskCause> {
-    let index = run.plan.nodes.iter().position(|node| node.name == writer)?;
-    let node = &run.plan.nodes[index];
-    let promotions = &run.extent.promotions;
-    let was_promoted = promotions.contains(&NodeId(index as u16));
+    let node = run.plan.nodes.iter().find(|node| node.name == writer)?;
 
-    if node.replica_of.is_some() && !was_promoted && !node.config.replica_read_only {
+    // The finding does not have the writer's role, which may have been either for such a node.
+    if !node.config.replica_read_only {
         let replica = writer.to_owned();
         Some(RiskCause::WritableReplica { replica })
-    } else if promotions.is_empty() {
+    } else if run.extent.promotions.is_empty() {
         Some(RiskCause::RivalPrimary)
     } else {
         Some(RiskCause::TwoPrimaries)

@@ -334,6 +334,16 @@ fn a_successor_that_followed_another_node_did_not_miss_only_the_last_writes() {
 }
 
 #[test]
+fn a_node_that_is_writable_as_a_replica_is_not_assumed_to_have_been_a_primary() {
+    let server = "appendonly yes\nreplica-read-only no\n";
+    let sentinel = "sentinel monitor main 10.0.0.1 6379 2\n";
+
+    let files = [("valkey.conf", server), ("sentinel.conf", sentinel)];
+    let (_, text) = drill(&files, "partition");
+    assert!(text.contains("while another server is the"), "{text}");
+}
+
+#[test]
 fn a_closed_row_of_the_page_leaves_the_cause_to_its_risk() {
     let lab = Lab::empty();
     lab.write("sentinel.conf", "sentinel monitor main 10.0.0.1 6379 2\n");
@@ -353,6 +363,11 @@ metadata: {name: kv}
 spec: {template: {spec: {containers: [{name: redis, image: example/own-redis:v2}]}}}
 ";
     assert_named(&[("k.yaml", manifest)], "kv has no persistent volume");
+
+    let labels = "v2, volumeMounts: [{name: info, mountPath: /info}]}], \
+                  volumes: [{name: info, downwardAPI: {}}]";
+    let with_labels = manifest.replace("v2}]", labels);
+    assert_named(&[("k.yaml", &with_labels)], "kv has no persistent volume");
 }
 
 #[test]

@@ -85,7 +85,7 @@ fn only_a_slow_machine_stalls_a_test_for_seconds() {
     let lab = Lab::empty();
     lab.write(
         "test.sh",
-        "for _ in 1 2 3 4; do echo | cat; done; [ $SECONDS -lt 5 ]",
+        "for _ in {1..300}; do echo; done; [ $SECONDS -lt 3 ]",
     );
     let sweep = |options: &str| format!("sweep --seeds 0..20 {options} -- bash test.sh");
 

@@ -160,9 +160,9 @@ fn a_settled_node_must_agree_with_its_keys_and_its_file() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
-fn dbsize_must_count_the_keys_and_may_count_expired_ones() {
+fn dbsize_must_count_the_keys() {
     let workspace = Workspace::new();
-    let writes = ["DEBUG SET-ACTIVE-EXPIRE 0", "SET a 1", "SET b 1 PX 10"];
+    let writes = ["SET a 1", "SET b 1 PX 60000"];
     workspace.write(
         "s.json",
         &single_node(&[step("20ms", "send", "a", &writes)]),

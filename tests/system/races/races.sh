@@ -24,8 +24,13 @@ stale_read() {
     await OK 7001 SET warm 1
     await 1 7002 GET warm
 
-    ask 7001 SET k v > /dev/null
-    expect v 7002 GET k
+    # A new connection would take so long that the replica always has the write.
+    local reply
+    exec 3<> /dev/tcp/127.0.0.1/7001 4<> /dev/tcp/127.0.0.1/7002
+    echo PING >&4 && read -r reply <&4
+    echo SET k v >&3 && read -r reply <&3
+    echo GET k >&4 && read -r reply <&4
+    [[ $reply != '$-1'* ]] || { echo "FAIL: the replica lacks the write"; exit 1; }
 }
 
 slow_start() {

@@ -65,9 +65,12 @@ mod tests {
     #[test]
     fn later_seeds_return_to_a_rare_setup_whether_or_not_they_have_seen_it() {
         let rare = (10..).find(|seed| !may_revisit(*seed)).unwrap();
-        let measure = |seed| match seed == rare {
-            true => Some(PatchReach::Rare),
-            false => Some(PatchReach::Usual),
+        let measure = |seed| {
+            if seed == rare {
+                Some(PatchReach::Rare)
+            } else {
+                Some(PatchReach::Usual)
+            }
         };
 
         let shared = SetupRevisits::default();

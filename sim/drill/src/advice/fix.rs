@@ -171,11 +171,11 @@ fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
             "give each server a persistent volume, and keep an AOF on it. That restarts the server \
              empty, so back up the data first"
         }
-        WritableReplica { .. } => "set replica-read-only yes on every server",
         Restart { .. }
         | StalePrimary
         | TwoPrimaries
         | RivalPrimary
+        | WritableReplica { .. }
         | Unreplicated
         | DetachedSuccessor { .. }
         | Obstacle { .. }

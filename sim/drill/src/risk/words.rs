@@ -132,7 +132,8 @@ impl RiskExample<'_> {
                 "Two servers accept writes although no replica is promoted, and one of them later discards its own."
             }
             RiskCause::WritableReplica { replica } => &format!(
-                "The replica {replica} accepts writes, because replica-read-only is off. No other server gets them."
+                "{replica} accepts writes while another server is the primary. With replica-read-only \
+                 off, it does so even as a replica."
             ),
             RiskCause::Unreplicated => {
                 "The primary dies before it has sent its last writes to the replica that takes over."

@@ -56,8 +56,11 @@ impl JournalWriter {
 
     pub(super) fn on_observation(&mut self, at: Time, pid: u32, observation: MachineObservation) {
         let journal = &mut self.0;
-        if let MachineObservation::Listens(port) = observation {
-            let process = journal.processes.entry(pid).or_default();
+        // A test may listen on a port only to see whether it is free.
+        if let MachineObservation::Listens(port) = observation
+            && let Some(process) = journal.processes.get_mut(&pid)
+            && process.is_server
+        {
             process.port.get_or_insert(port);
         }
         if journal.entries.len() >= MAX_ENTRIES {

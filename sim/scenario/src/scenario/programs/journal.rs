@@ -83,7 +83,7 @@ pub struct JournalProcess {
     /// The file name of its program.
     pub program: String,
     pub is_server: bool,
-    /// The first port on which it listened.
+    /// The first port on which it listened, if it is a server.
     pub port: Option<u16>,
     /// The server that has forked it, as for a snapshot.
     pub child_of: Option<u32>,
