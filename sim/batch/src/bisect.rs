@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::panics::try_run;
 use crate::pool::{Pool, ResultOrder, StopFlag};
 use crate::seeds::Seeds;
-use crate::shrink::select_finding;
+use crate::selected_finding::select_finding;
 
 #[doc(hidden)]
 pub use crate::compat::bisect::*;

@@ -3,7 +3,7 @@
 //!
 //! Each step is removed and some choices are reset to their defaults, one at a time, to see whether
 //! the finding survives. Lost packets are removed in groups, to see which of them decide the extent
-//! of the harm. A program that starts its own servers has neither, so `delays` searches its
+//! of the harm. A program that starts its own servers has neither, so `delay_search` examines its
 //! machine's schedule instead.
 //!
 //! A [`RootCauseReport`] also counts how often the finding recurs when the run is continued from an
@@ -11,8 +11,6 @@
 
 mod choices;
 mod curve;
-mod delay_report;
-mod delays;
 mod losses;
 mod report;
 mod variations;
@@ -31,18 +29,16 @@ pub use report::{
 };
 
 #[doc(hidden)]
-pub use {
-    delay_report::{DelayAblation, DelayConclusion, NeededDelay},
-    delays::DelaySearchProgress,
-    report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis},
-};
+pub use report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis};
 
-pub(crate) use delays::find_delays;
-
+use crate::delay_search::find_delays;
+#[doc(hidden)]
+pub use crate::delay_search::{DelayAblation, DelayConclusion, DelaySearchProgress, NeededDelay};
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
-use crate::shrink::{describe_step, select_finding};
+use crate::selected_finding::select_finding;
+use crate::shrink::describe_step;
 use crate::summary;
 use curve::{ReproductionCurve, ReproductionRateChange};
 use variations::{RootCauseExperiment, RootCauseRerunner};

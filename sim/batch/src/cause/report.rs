@@ -7,7 +7,7 @@ use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::delay_report::DelayAblation;
+use crate::delay_search::DelayAblation;
 
 /// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -146,7 +146,7 @@ impl RootCauseAnalysis {
     }
 }
 
-pub(super) fn mark_at(at_ns: u64, words: String) -> StoryLine {
+fn mark_at(at_ns: u64, words: String) -> StoryLine {
     StoryLine {
         at_ns,
         kind: StoryKind::Cause,

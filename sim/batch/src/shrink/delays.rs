@@ -10,7 +10,7 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use super::candidate::ShrinkCandidate;
 use super::size::candidate_size;
 use super::{ShrinkOptions, ShrinkProgress, ShrinkReport, ShrinkSizeMetrics, output};
-use crate::cause::{DelayConclusion, DelaySearchProgress, find_delays};
+use crate::delay_search::{DelayConclusion, DelaySearchProgress, find_delays};
 use crate::error::Error;
 use crate::observer::ProgressListener;
 

@@ -13,7 +13,7 @@ mod size;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rebound_sim::results::{CheckId, Finding, FindingIdentity, FindingSignature, RunReport};
+use rebound_sim::results::{CheckId, FindingIdentity, FindingSignature};
 use rebound_sim::scenario::validate_document;
 use rebound_sim::trace::NoTrace;
 use rebound_view::StoryLine;
@@ -29,6 +29,7 @@ pub use size::ShrinkSizeMetrics;
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
+use crate::selected_finding::select_finding;
 use crate::summary;
 
 use candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit};
@@ -188,38 +189,6 @@ fn story(
             "The smallest run no longer shows {same}. This is a bug in Rebound."
         ))),
     }
-}
-
-/// Returns the most harmful finding of `check`, or else of any check that is not inconclusive. Of
-/// several that are alike, it returns the earliest, which needs the shortest run.
-pub(crate) fn select_finding(
-    report: &RunReport,
-    check: Option<CheckId>,
-) -> Result<&Finding, Error> {
-    let is_meant = |finding: &&Finding| match check {
-        Some(check) => finding.check == check,
-        None => !finding.check.is_inconclusive(),
-    };
-    let worst = report.worst_first().into_iter().find(is_meant);
-    let earliest = worst.and_then(|worst| FindingIdentity::of(worst).find(report));
-    earliest.ok_or_else(|| {
-        let found: Vec<&str> = report.found().collect();
-        let run = format!(
-            "seed {} of {} under {}",
-            report.seed, report.scenario, report.behaviour
-        );
-        Error::Input(match (check, found.is_empty()) {
-            (_, true) => format!("{run} is clean: it has no finding"),
-            (Some(check), false) => {
-                format!(
-                    "{run} has no finding of {}: expected {}",
-                    check.name(),
-                    found.join(" or ")
-                )
-            }
-            (None, false) => format!("{run} was stopped before it had a finding"),
-        })
-    })
 }
 
 /// Returns the scenario without its descriptive fields and its schedule, under the run's behaviour.

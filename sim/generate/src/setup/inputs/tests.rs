@@ -72,7 +72,7 @@ fn unknown_inputs_are_drawn_in_the_contexts_that_the_build_allows() {
         (r#""1","{f}hash","HFROB""#, true),
         ("HALONE {c}hash", true),
         (r#""MULTI","HALONE"#, false),
-        (r#""HALONE","#, false),
+        (r#""HALONE","{"#, false),
         (r#""DEBUG"#, false),
     ] {
         assert_eq!(count(&setups, text) > 0, occurs, "{text}");

@@ -1,11 +1,9 @@
 //! The result of a search for delays, and its sentences.
 
 use rebound_diagnosis::words::count;
-use rebound_view::StoryLine;
+use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
 use serde::Serialize;
-
-use super::report::mark_at;
 
 /// The effect of turning off a seed's delays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -108,8 +106,14 @@ impl DelayAblation {
 
     /// Returns a story line for each delay that is known to cause the failure.
     pub(crate) fn marks(&self) -> impl Iterator<Item = StoryLine> {
-        self.needed
-            .iter()
-            .map(|delay| mark_at(delay.at_ns, format!("DECIDES: {}", delay.words)))
+        self.needed.iter().map(|delay| StoryLine {
+            at_ns: delay.at_ns,
+            kind: StoryKind::Cause,
+            who: "chance".to_owned(),
+            other: None,
+            command: None,
+            bounce: false,
+            words: format!("DECIDES: {}", delay.words),
+        })
     }
 }

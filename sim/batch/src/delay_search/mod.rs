@@ -5,6 +5,8 @@
 //! the delay from which on the test fails. One more run then has only that delay, by the name of its
 //! place. If the test passes there, the search keeps the delay, and looks for an earlier one.
 
+mod report;
+
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::Arc;
@@ -20,11 +22,11 @@ use rebound_sim::scenario::programs::journal::{
 use rebound_sim::trace::NoTrace;
 use rebound_view::journal::{describe_delay, describe_race};
 
-use super::delay_report::{DelayAblation, DelayConclusion, NeededDelay};
+pub use self::report::{DelayAblation, DelayConclusion, NeededDelay};
 use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
-use crate::shrink::select_finding;
+use crate::selected_finding::select_finding;
 
 /// The most runs of one search, which suffice for two or three delays.
 const MAX_RUNS: u64 = 56;
