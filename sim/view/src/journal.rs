@@ -241,6 +241,12 @@ fn describe_pending(journal: &MachineJournal, delay: &InjectedDelay) -> Option<S
         return Some(format!("read {} from {sender}", quote(message)));
     }
 
+    // A test that fails for a slow start often ends before its server listens.
+    let process = journal.processes.get(&delay.process)?;
+    if process.is_server && process.port.is_none() && process.child_of.is_none() {
+        return Some("listened on a TCP port".to_owned());
+    }
+
     let later = journal.entries[delay.entries.end..].iter();
     let mut own = later.filter(|entry| entry.process == delay.process);
     own.find_map(|entry| match &entry.event {
