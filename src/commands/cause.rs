@@ -59,11 +59,12 @@ fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Resul
     let analysis = progress::delays(case, arguments.check, arguments.max_time, out)?;
     out.report(&analysis, |_| text(&analysis))?;
 
-    let mut conclusions = analysis.delays.iter().map(|delays| delays.conclusion);
-    if conclusions.any(|conclusion| conclusion == DelayConclusion::OutOfTime) {
-        return Ok(Exit::Inconclusive);
+    match analysis.delays.map(|delays| delays.conclusion) {
+        Some(DelayConclusion::Isolated | DelayConclusion::NoneNeeded) => Ok(Exit::Clean),
+        Some(DelayConclusion::NotIsolated | DelayConclusion::OutOfTime) | None => {
+            Ok(Exit::Inconclusive)
+        }
     }
-    Ok(Exit::Clean)
 }
 
 /// Analyses the run's most harmful finding, for the `--cause` option of other commands.

@@ -139,7 +139,8 @@ impl AuditOptions {
         }
     }
 
-    /// Returns whether a confirmed difference is a regression. Without a baseline, a known hazard is none.
+    /// Returns whether a confirmed difference counts as a regression. If there is no baseline, a bug
+    /// that released servers are known to have does not count.
     fn would_regress(&self, direction: AuditDirection, symptom: &Symptom) -> bool {
         direction == AuditDirection::Worse
             && (self.baseline.is_some() || symptom.known_hazard().is_none())

@@ -28,7 +28,7 @@ pub enum DelayConclusion {
     Isolated,
     /// The test also fails without any delay.
     NoneNeeded,
-    /// No few delays were found that suffice.
+    /// The failure needs some delays, but the search did not find which.
     NotIsolated,
     /// A time limit or a signal ended the search.
     OutOfTime,
