@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use itertools::Itertools;
-use rebound_batch::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 use rebound_batch::audit::recognize_hazard;
 use rebound_batch::explain::caveats::count_missed_steps;
 use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
-use rebound_batch::fix::{EVENT_BUDGET, FlaggedRun};
+use rebound_batch::fix::EVENT_BUDGET;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
 use rebound_sim::results::{
@@ -144,13 +144,8 @@ pub fn find_fix(
     let Some(harm) = &extensions.harm else {
         return Ok(None);
     };
-    let run = FlaggedRun {
-        case,
-        report,
-        harm,
-        outages: &explanation.outages,
-    };
-    Ok(out.with_spinner("trying changes", || run.fix(EVENT_BUDGET))?)
+    let find = || rebound_batch::fix::find(case, report, harm, &explanation.outages, EVENT_BUDGET);
+    Ok(out.with_spinner("trying changes", find)?)
 }
 
 /// Executes and explains the run, and writes its recordings. The run is repeated if it has an

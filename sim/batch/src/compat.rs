@@ -1,12 +1,24 @@
 //! Former names of public items.
 
 pub mod root {
+    pub use super::advice;
     pub use crate::{
         FaultSearchOptions as SwarmOptions, RegressionCheckOptions as CheckOptions,
         RootCauseReport as CauseReport,
     };
     pub use crate::{MergedCheckpoints as Merged, ProgressListener as Observer};
     pub use crate::{SweepResult as Swept, baseline as across, panics as guard};
+}
+
+#[doc(hidden)]
+pub mod advice {
+    pub mod report {
+        pub use rebound_advice::report::SuggestedScenarioChange;
+    }
+
+    pub mod server {
+        pub use rebound_advice::patch::TimelineStepEdit;
+    }
 }
 
 pub mod baseline {

@@ -20,8 +20,6 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
-#[doc(hidden)]
-pub mod advice;
 pub mod audit;
 pub mod baseline;
 #[doc(hidden)]
@@ -46,8 +44,6 @@ pub mod mutate;
 mod observer;
 #[doc(hidden)]
 pub mod own_versions;
-#[doc(hidden)]
-pub mod paired;
 pub mod panics;
 pub mod pool;
 mod ranges;

@@ -15,6 +15,7 @@ mod compat;
 #[doc(hidden)]
 pub mod diagnosis;
 pub mod events;
+mod governing;
 #[doc(hidden)]
 pub mod harm_change;
 mod identity;

@@ -17,6 +17,8 @@ pub use crate::diagnosis::remedy::ClientRemedy;
 use crate::diagnosis::{DiagnosedOutage, origins};
 use crate::events::ClientOutage;
 #[doc(hidden)]
+pub use crate::governing::GoverningSetting;
+#[doc(hidden)]
 pub use crate::identity::ObstacleId;
 use crate::state::recording::OutageRecorder;
 use crate::words::Wording;
@@ -258,6 +260,14 @@ pub struct OutagePhase {
     pub remedy: Option<ClientRemedy>,
 }
 
+impl OutagePhase {
+    /// Returns the setting that governs its length.
+    #[doc(hidden)]
+    pub fn governing_setting(&self) -> Option<GoverningSetting> {
+        self.setting.as_deref()?.parse().ok()
+    }
+}
+
 impl DiagnosedOutage {
     /// Words the outage for a report.
     pub fn explain(&self, wording: Wording<'_>) -> ExplainedOutage {
@@ -286,7 +296,7 @@ impl DiagnosedOutage {
                 obstacle: ObstacleId::of(obstacle, plan),
                 owner: Some(*owner),
                 why: clause.text,
-                setting: setting.map(str::to_owned),
+                setting: setting.map(|setting| setting.to_string()),
                 remedy,
             }
         });

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use itertools::Itertools;
-use rebound_batch::explain::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
+use rebound_batch::explain::{
+    ClientRemedy, ExplainedOutage, GoverningSetting, OutagePhase, OutagePhaseCause,
+};
 use rebound_engine::Time;
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::Plan;
@@ -318,7 +320,8 @@ fn of_outage(drill: FailoverKind, trial: &MeasuredTrial, imposed_ns: u64) -> Opt
 /// Returns whether a phase's setting is one of the servers or of a proxy. A reader would take a
 /// preset's parameter for an option of the library.
 pub fn has_own_setting(phase: &OutagePhase) -> bool {
-    phase.cause == OutagePhaseCause::NoPrimary || phase.setting.as_deref() == Some("rise")
+    phase.cause == OutagePhaseCause::NoPrimary
+        || phase.governing_setting() == Some(GoverningSetting::ProxyRise)
 }
 
 /// Returns the reason why no run of this deployment could have failed over.

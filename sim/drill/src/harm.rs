@@ -1,6 +1,6 @@
 //! The figures of a drill as `rebound.init/1` has them, and the comparison of two answers.
 
-use rebound_batch::advice::rule;
+use rebound_advice::rule;
 use rebound_sim::results::Margin;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::measure::MeasuredTrial;

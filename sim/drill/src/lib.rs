@@ -4,13 +4,11 @@
 //! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
 //! 2. `batch` runs a `sample` of each. Its `outcome` has the `harm`, the `cause` and the `evidence`.
 //! 3. `risk` joins the drills that have one cause, and ranks them by harm.
-//! 4. `advice` finds a change for each risk, on top of the earlier changes.
+//! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
 //! 5. `sensitivity` varies the assumptions.
 //!
 //! `baseline` compares the rows and the defects of the files with earlier results.
 
-#[doc(hidden)]
-pub mod advice;
 #[doc(hidden)]
 pub mod baseline;
 #[doc(hidden)]
@@ -22,6 +20,8 @@ mod estimate;
 pub mod evidence;
 #[doc(hidden)]
 pub mod exceeded_limit;
+#[doc(hidden)]
+pub mod fixes;
 mod guess;
 #[doc(hidden)]
 pub mod harm;

@@ -1,7 +1,7 @@
 //! The way in which a command runs and judges its drills.
 
+use rebound_advice::rule::MAX_CHANGES;
 use rebound_batch::Error;
-use rebound_batch::advice::rule::MAX_CHANGES;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::judge::TrialPolicy;

@@ -45,6 +45,8 @@ pub mod observation;
 pub mod on_request;
 #[doc(hidden)]
 pub mod output;
+#[doc(hidden)]
+pub mod paired;
 mod pauses;
 #[doc(hidden)]
 pub mod platform;

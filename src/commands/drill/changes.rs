@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::advice::server::{Runbook, RunbookAction};
+use rebound_advice::steps::{Runbook, RunbookAction};
 use rebound_batch::files;
-use rebound_drill::advice::{
+use rebound_drill::fixes::{
     ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
 };
 use rebound_drill::risk::DrillRisk;

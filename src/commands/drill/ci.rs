@@ -1,7 +1,7 @@
 //! The report in the formats for CI systems.
 
 use itertools::{Itertools, chain};
-use rebound_drill::advice::recipe_excerpts;
+use rebound_drill::fixes::recipe_excerpts;
 use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::settings::DrillCommand;
 

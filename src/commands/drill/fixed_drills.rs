@@ -1,7 +1,7 @@
 //! The table of every drill before and after the plain fixes, in each format.
 
 use itertools::Itertools;
-use rebound_drill::advice::FixedDrill;
+use rebound_drill::fixes::FixedDrill;
 use rebound_drill::harm::DrillHarm;
 
 use super::InitReport;

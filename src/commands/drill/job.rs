@@ -4,8 +4,8 @@ use std::path::Path;
 use std::sync::OnceLock;
 
 use rebound_batch::Error;
-use rebound_drill::advice::ReportSearch;
 use rebound_drill::baseline::{DrillBaseline, label_defects};
+use rebound_drill::fixes::ReportSearch;
 use rebound_drill::preparation::{DrillPreparation, DrillSelection};
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::{DrillCommand, RehearsalSettings};

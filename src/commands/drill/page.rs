@@ -1,6 +1,6 @@
 //! The report as an HTML page.
 
-use rebound_drill::advice::recipe_excerpts;
+use rebound_drill::fixes::recipe_excerpts;
 use rebound_drill::risk::DrillRisk;
 
 use super::{InitReport, changes};

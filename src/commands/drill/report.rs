@@ -4,8 +4,8 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use itertools::{Itertools, chain};
-use rebound_drill::advice::{ChangeProcedure, DrillAdvice};
 use rebound_drill::baseline::ReportedDefect;
+use rebound_drill::fixes::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{DrillOutcome, PrintedDrillOutcome};
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;

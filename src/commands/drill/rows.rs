@@ -3,9 +3,9 @@
 use itertools::{Itertools, chain};
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::verify::RunSpec;
-use rebound_drill::advice::DrillAdvice;
 use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
+use rebound_drill::fixes::DrillAdvice;
 use rebound_drill::harm::DrillHarm;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
 use rebound_drill::risk::{DrillRisk, RiskKind};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_batch::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 use rebound_sim::results::CheckId;
 
 use super::finished::FinishedSweep;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
+use rebound_advice::report::FindingFix;
 use rebound_batch::Error;
-use rebound_batch::advice::report::FindingFix;
 use rebound_batch::explain::{ExplainedOutage, RunExplanation, WorstOutages};
-use rebound_batch::fix::{EVENT_BUDGET, FlaggedRun};
+use rebound_batch::fix::EVENT_BUDGET;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::{RunHarm, RunReport};
 
@@ -64,13 +64,9 @@ impl FeaturedRun {
     /// Searches for its fix. A sweep that was stopped must end at once, so it gets no reruns.
     pub fn fix(&self, finished: &FinishedSweep<'_>) -> Result<Option<FindingFix>, Error> {
         let is_complete = finished.report.seeds.done == finished.seeds.count();
-        let run = FlaggedRun {
-            case: &self.case,
-            report: &self.report,
-            harm: &self.harm,
-            outages: &self.explanation.outages,
-        };
-        run.fix(if is_complete { EVENT_BUDGET } else { 0 })
+        let budget = if is_complete { EVENT_BUDGET } else { 0 };
+        let outages = &self.explanation.outages;
+        rebound_batch::fix::find(&self.case, &self.report, &self.harm, outages, budget)
     }
 
     /// Adds its main finding, its longest outage, its bounces and the fix. The sweep's table has the

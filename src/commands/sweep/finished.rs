@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};

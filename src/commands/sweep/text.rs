@@ -4,7 +4,7 @@ use std::iter::once;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_batch::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{
     ChainLengthBucket, MODEL, SweepExtensions, SweepReport, TruncatedSeedList, Verdict,

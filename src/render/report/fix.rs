@@ -1,6 +1,6 @@
 //! The section of a run's or a sweep's page that says what helps against the worst harm.
 
-use rebound_batch::advice::report::{FindingFix, SuggestedScenarioChange};
+use rebound_advice::report::{FindingFix, SuggestedScenarioChange};
 
 use super::trial;
 use crate::render::html::{self, Markup, markup};
@@ -13,7 +13,7 @@ pub fn section(fix: &FindingFix) -> Markup {
         body.push(markup!("<p>{} {}</p>\n", heading, html::command(command)));
     }
 
-    if let Some(change) = &fix.actionable().change {
+    if let Some(change) = fix.actionable().offered_change() {
         let mut instructions: Markup = steps(change).iter().map(|text| paragraph(text)).collect();
         instructions.push(edits(change));
         instructions.push(trial::recipes(&change.recipes));

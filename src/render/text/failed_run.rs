@@ -1,7 +1,7 @@
 //! One run of `rebound test` that was not ok: its cause, its remedy and the commands for it.
 
 use itertools::Itertools;
-use rebound_batch::advice::client::{NONE_NEEDED, is_prompt};
+use rebound_advice::programs::{NONE_NEEDED, is_prompt};
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::program_test::{FailoverResult, TestDiagnosis, TestFinding};

@@ -2,8 +2,8 @@
 
 use std::iter::once;
 
-use rebound_batch::advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
-use rebound_batch::advice::server::Runbook;
+use rebound_advice::report::{FindingFix, FixStatus, SuggestedScenarioChange};
+use rebound_advice::steps::Runbook;
 
 use super::recipe;
 use super::summary::paragraph;
@@ -14,9 +14,11 @@ const INDENT: &str = "     ";
 
 /// Returns the change, its evidence and its price, as one paragraph each.
 pub fn paragraphs(fix: &FindingFix) -> Vec<String> {
-    let Some(change) = &fix.change else {
-        let lesser = fix.lesser_fix.iter().flat_map(|lesser| paragraphs(lesser));
-        return once(fix.outcome.clone()).chain(lesser).collect();
+    let Some(change) = fix.offered_change() else {
+        // The outcome of a trade-off would describe a change that the report does not name.
+        let absence = fix.caveat.as_ref().unwrap_or(&fix.outcome);
+        let lesser = fix.offered_lesser_fix().into_iter().flat_map(paragraphs);
+        return once(absence.clone()).chain(lesser).collect();
     };
 
     let description = match &fix.caveat {
@@ -41,9 +43,8 @@ pub fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
     let fix = fix.actionable();
     let heading = match &fix.change {
         None => "To search further for a fix:",
-        Some(change) if change.edits_file() => {
-            "To try the fix, and to print the edits of the scenario:"
-        }
+        Some(change) if change.is_trade_off => return None,
+        Some(change) if change.edits_file() => "To print the fix as edits of the scenario:",
         Some(change) if change.overrides.is_empty() && change.behaviour.is_none() => {
             "To test the changed program:"
         }
@@ -67,7 +68,7 @@ pub fn text(out: &Output, fix: &FindingFix) -> String {
         .map(|text| paragraph(text, INDENT))
         .collect();
 
-    if let Some(change) = &fix.actionable().change {
+    if let Some(change) = fix.actionable().offered_change() {
         if out.verbose() {
             body += &instructions(change);
             body += &recipe::text(out, &change.recipes);

@@ -3,14 +3,12 @@
 //! The figures are the writer's own. The steps must lose nothing, and the drill must then do under
 //! half of the harm that it does without them.
 
-use rebound_batch::advice::rule::HarmKind::{self, Loss, Outage};
-use rebound_batch::advice::server::{
-    COORDINATION_PERMISSIONS, HandOverProcedure, RunbookAction, RunbookStep, ServerChange,
-    SettingChange, TopologyChange,
-};
+use rebound_advice::remedy::{Property, Remedy, Situation};
+use rebound_advice::rule::HarmKind::{self, Loss, Outage};
+use rebound_advice::steps::{COORDINATION_PERMISSIONS, RunbookAction, RunbookStep};
+use rebound_advice::symptom::HarmSymptoms;
 use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
-use strum::{IntoEnumIterator, VariantArray};
 
 use super::{Workspace, server};
 
@@ -18,7 +16,7 @@ use super::{Workspace, server};
 const DRILL: &str = "25s";
 
 struct RunbookCase {
-    change: ServerChange,
+    change: &'static Remedy,
     harm: HarmKind,
     /// The deployment that gets the advice, with the drill as its timeline.
     scenario: Value,
@@ -60,7 +58,7 @@ fn replica(name: &str) -> Value {
 
 impl RunbookCase {
     /// Returns a case whose `fields` change a pair with Sentinels, in which the primary crashes.
-    fn sentinel(change: ServerChange, harm: HarmKind, fields: Value) -> RunbookCase {
+    fn sentinel(change: &'static Remedy, harm: HarmKind, fields: Value) -> RunbookCase {
         let pair = json!({
             "name": "drill", "behaviour": "9.1",
             "nodes": [{"name": "a"}, replica("b")],
@@ -78,7 +76,7 @@ impl RunbookCase {
         }
     }
 
-    fn cluster(change: ServerChange, fields: Value) -> RunbookCase {
+    fn cluster(change: &'static Remedy, fields: Value) -> RunbookCase {
         let cluster = json!({
             "sentinel": null, "cluster": {}, "config": {"cluster-node-timeout": "5s"},
             "nodes": [{"name": "a"}, {"name": "x"}, {"name": "y"}, replica("b")],
@@ -97,8 +95,12 @@ impl RunbookCase {
 
     fn steps(&self) -> Vec<RunbookStep> {
         let plan = parse(&self.scenario.to_string(), "drill").unwrap();
-        let applicable = ServerChange::applicable(&plan, plan.behaviour);
-        assert!(applicable.contains(&self.change), "{:?}", self.change);
+        let situation = Situation {
+            plan: &plan,
+            behaviour: plan.behaviour,
+            symptoms: &HarmSymptoms::default(),
+        };
+        assert!(!situation.fit(self.change).is_empty(), "{:?}", self.change);
         self.change.runbook(&plan).steps
     }
 
@@ -108,7 +110,7 @@ impl RunbookCase {
         let [_, before] = follow(&drill, &[]).unwrap();
 
         // A procedure takes the place of the drill.
-        let is_procedure = matches!(self.change, ServerChange::Procedure(_));
+        let is_procedure = self.change.is_procedure();
         let [during, after] = if is_procedure || self.platform.is_some() {
             let [_, during] = follow(&without_drill(&drill, &steps), &steps).unwrap();
             let after = match &self.platform {
@@ -176,82 +178,63 @@ fn follow(scenario: &Value, steps: &[RunbookStep]) -> Result<[Value; 2], String>
     counts.try_into().map_err(|_| output)
 }
 
-fn setting_case(setting: SettingChange) -> Option<RunbookCase> {
-    use SettingChange::*;
-    let sentinel =
-        |own, harm, fields| RunbookCase::sentinel(ServerChange::Setting(own), harm, fields);
-    let cluster = |own, fields| RunbookCase::cluster(ServerChange::Setting(own), fields);
+fn setting_case(setting: &'static Remedy) -> Option<RunbookCase> {
+    let sentinel = |harm, fields| RunbookCase::sentinel(setting, harm, fields);
+    let cluster = |fields| RunbookCase::cluster(setting, fields);
 
-    Some(match setting {
-        AppendOnly => sentinel(setting, Loss, json!({"timeline": [quick_restart("a")]})),
-        RequireReplicas { .. } => {
+    Some(match setting.name {
+        "append-only" => sentinel(Loss, json!({"timeline": [quick_restart("a")]})),
+        "require-replicas" => {
             let split = json!({"groups": [["a"], ["b", "c", "sentinel"]], "lasts": "20s"});
             let fields = json!({
                 "nodes": [{"name": "a"}, replica("b"), replica("c")],
                 "timeline": [at_drill(json!({"partition": split}))],
             });
-            sentinel(
-                RequireReplicas {
-                    count: 1,
-                    lag_seconds: 3,
-                },
-                Loss,
-                fields,
-            )
+            sentinel(Loss, fields)
         }
-        ImmediateResync => {
+        "immediate-resync" => {
             let fields = json!({
                 "config": {"min-replicas-to-write": 1, "persistence": "none"},
                 "timeline": [quick_restart("b")],
             });
-            sentinel(setting, Outage, fields)
+            sentinel(Outage, fields)
         }
-        ReplicaPriority => sentinel(setting, Outage, json!({"config": {"replica-priority": 0}})),
-        DownAfter { .. } => {
+        "replica-priority" => sentinel(Outage, json!({"config": {"replica-priority": 0}})),
+        "down-after-5s" => {
             let fields = json!({"sentinel": {"down_after": "20s"}});
-            sentinel(DownAfter { millis: 5_000 }, Outage, fields)
+            sentinel(Outage, fields)
         }
-        FailoverTimeout => {
+        "failover-timeout" => {
             // The first attempt finds no replica.
             let stall = at_drill(json!({"pause": {"node": "b", "lasts": "10s"}}));
             let fields = json!({"timeline": [crash("a"), stall], "phases": {"load_until": "90s"}});
-            sentinel(setting, Outage, fields)
+            sentinel(Outage, fields)
         }
-        NodeTimeout { .. } => {
+        "node-timeout-5s" => {
             let fields = json!({"config": {"cluster-node-timeout": "20s"}});
-            cluster(NodeTimeout { millis: 5_000 }, fields)
+            cluster(fields)
         }
-        LongerDownAfter => {
+        "longer-down-after" => {
             // The primary stays healthy, and the writer stays with it after a needless failover.
             let split = json!({"groups": [["a"], ["sentinel"]], "lasts": "2500ms"});
             let fields = json!({
                 "sentinel": {"down_after": "500ms"},
                 "timeline": [at_drill(json!({"partition": split}))],
             });
-            sentinel(setting, Loss, fields)
+            sentinel(Loss, fields)
         }
-        AnyReplicaAge => {
+        "any-replica-age" => {
             // The replica's data are too old by the time that a majority can vote.
             let stall = at_drill(json!({"pause": {"node": "x", "lasts": "20s"}}));
             let fields = json!({
                 "config": {"cluster-node-timeout": "2s", "cluster-replica-validity-factor": 1},
                 "timeline": [crash("a"), stall], "phases": {"load_until": "90s"},
             });
-            cluster(setting, fields)
+            cluster(fields)
         }
-        FailoverOnSigterm => cluster(setting, sigterm()),
-        ReplicaFailover => cluster(
-            setting,
-            json!({"config": {"cluster-replica-no-failover": true}}),
-        ),
-        RequireNoReplica
-        | Backlog { .. }
-        | RebootDownAfter
-        | PartialCoverage
-        | ServeStaleData
-        | MaxClients { .. } => {
-            return None;
-        }
+        "failover-on-sigterm" => cluster(sigterm()),
+        "replica-failover" => cluster(json!({"config": {"cluster-replica-no-failover": true}})),
+        _ => return None,
     })
 }
 
@@ -281,35 +264,17 @@ fn sentinel_user(more: &str) -> Value {
     json!({"server_config": {"user": [user]}, "sentinel": {"server_config": login}})
 }
 
-fn procedure_cases(procedure: HandOverProcedure) -> Vec<RunbookCase> {
-    use HandOverProcedure::*;
-    let change = ServerChange::Procedure(procedure);
+fn procedure_cases(change: &'static Remedy) -> Vec<RunbookCase> {
     let planned = |fields| RunbookCase::sentinel(change, Loss, merged(classic_failover(), &fields));
 
-    match procedure {
-        Coordinated => vec![planned(sentinel_user(COORDINATION_PERMISSIONS))],
-        PauseAndDemote => vec![planned(json!({})), planned(proxy(true))],
-        CoordinatedBeforeStop | PausedBeforeStop => {
+    match change.name {
+        "coordinated" => vec![planned(sentinel_user(COORDINATION_PERMISSIONS))],
+        "pause-and-demote" => vec![planned(json!({})), planned(proxy(true))],
+        "coordinated-before-stop" | "paused-before-stop" => {
             vec![RunbookCase::sentinel(change, Outage, sigterm())]
         }
-        ClusterBeforeStop => vec![RunbookCase::cluster(change, sigterm())],
-        Pause
-        | PauseAndDisconnect
-        | ClassicBeforeStop
-        | StandaloneBeforeStop
-        | UnforcedClusterFailover
-        | ShutdownFailover
-        | FailoverWithTimeout
-        | FailoverForReplicaof
-        | RepointReplicas
-        | CoordinatedForScript
-        | PausedForScript
-        | UnforcedFailover
-        | RewriteConfig
-        | ReplicaofAddress
-        | AbortFailover
-        | OrderedSetSlot
-        | AtomicMigration => Vec::new(),
+        "cluster-before-stop" => vec![RunbookCase::cluster(change, sigterm())],
+        _ => Vec::new(),
     }
 }
 
@@ -341,9 +306,7 @@ fn rollout(state: &str) -> Value {
     })
 }
 
-fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
-    use TopologyChange::*;
-    let change = ServerChange::Topology(topology);
+fn topology_cases(change: &'static Remedy) -> Vec<RunbookCase> {
     let case = |harm, fields| RunbookCase::sentinel(change, harm, fields);
     let with_node = |case: RunbookCase| {
         let is_cluster = case.scenario["cluster"].is_object();
@@ -352,8 +315,8 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
         case.with_spares(json!({"nodes": nodes, "allow_several_primaries": !is_cluster}))
     };
 
-    match topology {
-        CloseProxySessions => {
+    match change.name {
+        "close-proxy-sessions" => {
             let hand_over = at_drill(json!({"command": {"node": "a", "run": ["FAILOVER"]}}));
             let fields = merged(
                 proxy(false),
@@ -361,33 +324,33 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
             );
             vec![case(Outage, fields).on_platform(proxy(true))]
         }
-        PromptProxyRise => {
+        "prompt-proxy-rise" => {
             let mut slow = proxy(true);
             slow["names"][0]["health_check"]["rise"] = 30.into();
             vec![case(Outage, slow).on_platform(proxy(true))]
         }
-        SavedRoles => {
+        "saved-roles" => {
             let fixed = json!({"name": "b", "replica_of": "a", "restarts_as": {"replica_of": "a"}});
             let earlier = json!({"at": "5s", "do": {"sentinel": {"failover": "coordinated"}}});
             let fields =
                 json!({"nodes": [{"name": "a"}, fixed], "timeline": [earlier, quick_restart("b")]});
             vec![case(Outage, fields).on_platform(json!({"nodes": [{"name": "a"}, replica("b")]}))]
         }
-        ReadinessProbe => vec![case(Loss, rollout("ready")).on_platform(rollout("in-sync"))],
-        FirstReplica => {
+        "readiness-probe" => vec![case(Loss, rollout("ready")).on_platform(rollout("in-sync"))],
+        "first-replica" => {
             let primaries = json!({"nodes": [{"name": "a"}, {"name": "x"}, {"name": "y"}]});
             vec![
                 with_node(case(Outage, json!({"nodes": [{"name": "a"}]}))),
                 with_node(RunbookCase::cluster(change, primaries)),
             ]
         }
-        SecondReplica => {
+        "second-replica" => {
             vec![with_node(case(
                 Outage,
                 json!({"config": {"min-replicas-to-write": 1}}),
             ))]
         }
-        SentinelMajority => {
+        "sentinel-majority" => {
             let pair = json!({"sentinel": {"count": 2}, "config": {"requirepass": true, "primaryauth": true}});
             let unanimous =
                 json!({"sentinel": {"quorum": 3}, "timeline": [crash("a"), crash("sentinel/0")]});
@@ -396,11 +359,11 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
                 case(Outage, unanimous),
             ]
         }
-        FirstSentinels => {
+        "first-sentinels" => {
             let fields = json!({"sentinel": null, "phases": {"load_until": "100s"}});
             vec![case(Outage, fields).with_spares(idle_sentinels("mymaster", 0))]
         }
-        PersistentVolume => {
+        "persistent-volume" => {
             let fields =
                 json!({"config": {"persistence": "no-volume"}, "timeline": [quick_restart("a")]});
             // The steps restart each node empty, but with the address of the current primary.
@@ -408,7 +371,7 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
             let volumes = json!({"config": {"persistence": "last-sync", "appendonly": true}});
             vec![case(Loss, fields).with_spares(spares).on_platform(volumes)]
         }
-        SeparateHosts => {
+        "separate-hosts" => {
             let host_loss = |node| at_drill(json!({"host_down": {"node": node}}));
             let shared = json!({"timeline": [host_loss("a"), host_loss("b")]});
             let cases = [
@@ -419,27 +382,18 @@ fn topology_cases(topology: TopologyChange) -> Vec<RunbookCase> {
                 .map(|case| case.on_platform(json!({"timeline": [host_loss("a")]})))
                 .into()
         }
-        TopologyChange::DirectReplicas | TopologyChange::OwnAddresses => Vec::new(),
+        _ => Vec::new(),
     }
 }
 
 /// Returns each kind of change with its cases.
-fn all_cases() -> Vec<(ServerChange, Vec<RunbookCase>)> {
+fn all_cases() -> Vec<(&'static Remedy, Vec<RunbookCase>)> {
     let mut all = Vec::new();
-    for setting in SettingChange::iter() {
-        all.push((
-            ServerChange::Setting(setting),
-            setting_case(setting).into_iter().collect(),
-        ));
-    }
-    for &procedure in HandOverProcedure::VARIANTS {
-        all.push((
-            ServerChange::Procedure(procedure),
-            procedure_cases(procedure),
-        ));
-    }
-    for &topology in TopologyChange::VARIANTS {
-        all.push((ServerChange::Topology(topology), topology_cases(topology)));
+    for remedy in Remedy::all().filter(|remedy| remedy.is_for_operators()) {
+        let mut cases = procedure_cases(remedy);
+        cases.extend(setting_case(remedy));
+        cases.extend(topology_cases(remedy));
+        all.push((remedy, cases));
     }
     all
 }
@@ -448,7 +402,7 @@ fn all_cases() -> Vec<(ServerChange, Vec<RunbookCase>)> {
 fn each_change_that_init_can_recommend_has_a_case_with_steps() {
     for (change, cases) in all_cases() {
         assert!(
-            !change.suits_deployments() || !cases.is_empty(),
+            !change.has(Property::SuitsDeployments) || !cases.is_empty(),
             "{change:?}"
         );
         assert!(
@@ -461,7 +415,7 @@ fn each_change_that_init_can_recommend_has_a_case_with_steps() {
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
 fn the_steps_for_an_aof_keep_the_data_through_a_crash() {
-    setting_case(SettingChange::AppendOnly).unwrap().verify();
+    setting_case(Remedy::named("append-only")).unwrap().verify();
 }
 
 #[test]
@@ -475,7 +429,7 @@ fn each_runbook_loses_nothing_and_cures_its_drill() {
 #[test]
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn a_coordinated_failover_needs_the_permissions_that_its_runbook_names() {
-    let case = &procedure_cases(HandOverProcedure::Coordinated)[0];
+    let case = &procedure_cases(Remedy::named("coordinated"))[0];
     let steps = case.steps();
     let scenario = merged(without_drill(&case.scenario, &steps), &sentinel_user(""));
 

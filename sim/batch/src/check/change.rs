@@ -7,7 +7,7 @@ use rebound_sim::results::{CheckId, CheckOutcome, RunReport};
 use super::baseline::{BaselineComparison, KeptHarmChange};
 use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
-use crate::paired::{is_conclusive, rules_out};
+use rebound_trial::paired::{is_conclusive, rules_out};
 
 /// The change of a kept seed that does not have its recorded result. Each list has the names of
 /// checks, or of an audit's symptom.

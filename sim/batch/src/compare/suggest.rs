@@ -1,6 +1,6 @@
 //! `compare --suggest`: searches for a change against each harm of a scenario, and ranks the results.
 //!
-//! The [search](crate::advice::search) screens on a few seeds that went badly, and its most promising
+//! The [search](rebound_advice::search) screens on a few seeds that went badly, and its most promising
 //! changes then run on the comparison's seeds. Luck in the screening thus cannot confirm a change. The
 //! number of runs follows from the number of events in the first run, never from the wall clock.
 
@@ -17,16 +17,17 @@ use super::variants::{
     DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,
     VariantSummary, VariantTally, assemble, pool_for,
 };
-use crate::advice::change::CandidateChange;
-use crate::advice::rule::{ChangeAssessment, ChangeEffect, removes_most};
-use crate::advice::search::{ChangeExperiment, propose};
 use crate::error::{Error, RunError};
-use crate::fix::{
-    ChangeScreening, PairedRuns, Rerun, Reruns, RunPair, ScenarioExperiment, TargetHarm,
-};
+use crate::fix::RerunExecutor;
 use crate::pool::Pool;
-use crate::run_spec::RunSpec;
 use crate::seeds::Seeds;
+use rebound_advice::change::ChangeSet;
+use rebound_advice::fix::{
+    ChangeScreening, PairedRuns, PlannedRun, Rerun, Reruns, RunExecutor, RunPair,
+    ScenarioExperiment, TargetHarm,
+};
+use rebound_advice::rule::{ChangeAssessment, ChangeEffect, removes_most};
+use rebound_advice::search::{ChangeExperiment, propose};
 
 /// The number of events that the default seeds of the baseline add up to.
 const BASELINE_EVENTS: u64 = 15_000_000;
@@ -69,16 +70,23 @@ struct RankedSuggestion {
     summary: VariantSummary,
     /// Its assessment for each harm, the worst harm first.
     assessments: Vec<ChangeAssessment>,
-    /// See [`CandidateChange::risks_data`].
+    /// See [`ChangeSet::risks_data`].
     risks_data: bool,
     /// The total over all seeds.
     lost_writes: u64,
 }
 
 impl RankedSuggestion {
-    /// Returns whether it is a safe substitute for `other`, or else clearly better for the worst harm
-    /// in which they differ.
+    fn is_offered(&self) -> bool {
+        self.assessments.iter().any(|found| found.is_offered())
+    }
+
+    /// Returns whether only this one is offered, or it is a safe substitute for `other`, or else
+    /// clearly better for the worst harm in which they differ.
     fn beats(&self, other: &RankedSuggestion) -> bool {
+        if self.is_offered() != other.is_offered() {
+            return self.is_offered();
+        }
         if self.is_safe_substitute_for(other) {
             return true;
         }
@@ -203,10 +211,7 @@ fn tally_variant<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> Variant
 }
 
 fn rerun((report, metrics): &(RunReport, RunMetrics)) -> Rerun {
-    Rerun {
-        report: Arc::new(report.clone()),
-        harm: Arc::clone(metrics.traced_harm()),
-    }
+    crate::fix::rerun(report.clone(), metrics.traced_harm())
 }
 
 fn figure(harm: TargetHarm, (report, metrics): &(RunReport, RunMetrics)) -> u64 {
@@ -274,22 +279,27 @@ fn screened_harms(compared: &RunsBySeed, following: &RunsBySeed) -> Vec<Screened
 
 impl ScenarioChangeSearch<'_> {
     /// Returns the most promising changes: the best against each harm, and then the others.
-    fn finalists(&mut self) -> Result<Vec<CandidateChange>, Error> {
-        let plan = Arc::clone(&self.baseline.plan);
+    fn finalists(&mut self) -> Result<Vec<ChangeSet>, Error> {
+        let plan = &self.baseline.plan;
         let first_seed = self.harms.first().map_or(0, |harm| harm.seed);
-        let mut reruns = Reruns::new(RunSpec::new(plan, self.baseline.behaviour, first_seed));
+        let executor = RerunExecutor { schedule: None };
+        let case = PlannedRun::new(Arc::clone(plan), self.baseline.behaviour, first_seed);
+        let mut reruns = Reruns::new(&executor, case);
 
-        let mut proposed: Vec<(usize, CandidateChange)> = Vec::new();
+        let mut proposed: Vec<(usize, ChangeSet)> = Vec::new();
         for &ScreenedHarm { harm, seed } in &self.harms {
             let mut experiment = ScenarioExperiment::new(&mut reruns, harm, vec![seed]);
             experiment.is_exhaustive = true;
             let candidates = experiment.candidates(&[])?;
-            experiment.run_ahead(&candidates, &self.pool)?;
+            let execute_all = |runs| self.pool.map(runs, |run| executor.execute(&run));
+            experiment
+                .reruns
+                .run_ahead(&candidates, &[seed], execute_all)?;
 
             let proposals = propose(&mut experiment)?.into_iter();
-            let changes = proposals.filter_map(|found| CandidateChange::all_of(&found.changes));
+            let changes = proposals.filter_map(|found| ChangeSet::new(&found.changes, plan));
             proposed.extend(changes.enumerate());
-            for (label, screening) in experiment.screened.into_values() {
+            for (change, screening) in experiment.screened {
                 let reason = match &screening {
                     ChangeScreening::Assessed(found) if found.is_accepted() => SMALLER_GAIN,
                     ChangeScreening::Assessed(_) | ChangeScreening::Incomparable(_) => {
@@ -297,21 +307,22 @@ impl ScenarioChangeSearch<'_> {
                     }
                 };
                 let reason = reason.to_owned();
-                self.discarded.entry(label).or_insert(reason);
+                self.discarded.entry(change.label).or_insert(reason);
             }
         }
         proposed.compact_sort_by_key(|(rank, _)| Reverse(*rank == 0));
 
-        let mut finalists: Vec<CandidateChange> = Vec::new();
+        let mut finalists: Vec<ChangeSet> = Vec::new();
         for (_, change) in proposed {
             if finalists.contains(&change) {
                 continue;
             }
             if finalists.len() < MAX_FINALISTS {
-                self.discarded.remove(&change.label);
+                self.discarded.remove(&change.label());
                 finalists.push(change);
             } else {
-                self.discarded.insert(change.label, SMALLER_GAIN.to_owned());
+                self.discarded
+                    .insert(change.label(), SMALLER_GAIN.to_owned());
             }
         }
         Ok(finalists)
@@ -320,14 +331,14 @@ impl ScenarioChangeSearch<'_> {
     /// Runs one of `finalists` changes on the comparison's seeds, or discards it.
     fn confirm(
         &mut self,
-        candidate: &CandidateChange,
+        candidate: &ChangeSet,
         finalists: usize,
     ) -> Result<Option<RankedSuggestion>, Error> {
         let changed = candidate.apply(&self.baseline.plan, self.baseline.behaviour);
         let Some((plan, behaviour)) = changed else {
             return Ok(None);
         };
-        let variant = ScenarioVariant::new(candidate.label.clone(), plan, behaviour);
+        let variant = ScenarioVariant::new(candidate.label(), plan, behaviour);
 
         let seeds: Vec<u64> = self.runs.keys().copied().collect();
         let results = self
@@ -340,7 +351,7 @@ impl ScenarioChangeSearch<'_> {
         let runs: RunsBySeed = match results.into_iter().collect() {
             Ok(runs) => runs,
             Err(reason) => {
-                self.discarded.insert(candidate.label.clone(), reason);
+                self.discarded.insert(candidate.label(), reason);
                 return Ok(None);
             }
         };
@@ -348,8 +359,7 @@ impl ScenarioChangeSearch<'_> {
         // A veto holds whichever run shows it, and whatever the change gains.
         let assessments = self.assess(candidate, &runs);
         if let Some(veto) = assessments.iter().find_map(|found| found.effect.veto()) {
-            self.discarded
-                .insert(candidate.label.clone(), veto.to_owned());
+            self.discarded.insert(candidate.label(), veto.to_owned());
             return Ok(None);
         }
 
@@ -357,9 +367,10 @@ impl ScenarioChangeSearch<'_> {
         let (scenario, mut summary) =
             tally_variant(&variant, &runs).report(Some(&before), finalists);
 
-        let mut change = candidate.change.clone();
-        let gain = assessments.iter().find(|found| found.is_accepted());
+        let mut change = candidate.describe(&self.baseline.plan);
+        let gain = assessments.iter().find(|found| found.is_offered());
         change.recommended = gain.is_some();
+        change.is_trade_off = gain.is_none() && assessments.iter().any(|found| found.is_accepted());
         let lowers_mean = |metric| summary.effect(metric) == Some(VariantMetricVerdict::Lower);
         if gain.is_some_and(|gain| gain.may_be_luck) {
             change.description += " Too few of these seeds have its harm to rule out luck.";
@@ -371,13 +382,13 @@ impl ScenarioChangeSearch<'_> {
             scenario,
             summary,
             assessments,
-            risks_data: candidate.risks_data,
+            risks_data: candidate.risks_data(),
             lost_writes: runs.values().map(|(report, _)| report.writes.lost).sum(),
         }))
     }
 
     /// Assesses a change for each harm, from its `runs` of the comparison's seeds.
-    fn assess(&self, change: &CandidateChange, runs: &RunsBySeed) -> Vec<ChangeAssessment> {
+    fn assess(&self, change: &ChangeSet, runs: &RunsBySeed) -> Vec<ChangeAssessment> {
         let pairs: Vec<(u64, RunPair)> = runs
             .iter()
             .map(|(seed, run)| {
@@ -398,7 +409,7 @@ impl ScenarioChangeSearch<'_> {
                 };
                 runs.0.push(pair.clone());
             }
-            fresh.confirm(&chosen, screened.harm, change)
+            fresh.confirm(&chosen, screened.harm, change.changes())
         };
         self.harms.iter().map(assess).collect()
     }

@@ -23,7 +23,7 @@ use rebound_sim::trace::{ClientOutage, Record, Sink, TraceLevel};
 
 pub use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage, OutagePhase, OutagePhaseCause};
 #[doc(hidden)]
-pub use rebound_diagnosis::report::{FindingOrigin, MeasuredPeriod};
+pub use rebound_diagnosis::report::{FindingOrigin, GoverningSetting, MeasuredPeriod};
 #[doc(hidden)]
 pub use report::NecessaryStep;
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};

@@ -8,7 +8,7 @@ use rebound_sim::scenario::programs::ProgramReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 
 /// The report of one run with its explanation: `rebound run --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]

@@ -18,8 +18,8 @@ use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
 use super::long_controls::LongControls;
 use super::opened_files::OpenedFiles;
-use crate::advice::client::ClientProfile;
 use crate::run_spec::RunSpec;
+use rebound_advice::programs::ClientProfile;
 
 /// The time after its first request in which a program is taken to be starting.
 const WARM_UP: Duration = Duration::secs(1);

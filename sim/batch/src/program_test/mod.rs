@@ -42,7 +42,6 @@ use rebound_trial::platform::{PlatformReport, newer_command_warnings};
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
-use crate::advice::client::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
@@ -56,6 +55,7 @@ pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_r
 use opened_files::OpenedFiles;
 pub use progress::TestProgress;
 use progress::{LiveTest, TestReporter};
+use rebound_advice::programs::{AUTHENTICATE, ClientProfile, was_last_refused_with};
 use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub use request_settings::OnRequestSettings;

@@ -28,8 +28,8 @@ use super::{
     BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
 };
 use crate::Error;
-use crate::advice::client::{ClientAdviser, ClientProfile};
 use crate::run_spec::RunSpec;
+use rebound_advice::programs::{ClientAdviser, ClientProfile};
 
 /// With one second to settle, this is the longest run that a scenario can have.
 const LONGEST_LOAD: Duration = Duration::secs(3599);

@@ -8,9 +8,9 @@ use rebound_trial::output::NewMessage;
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
 use super::trial::{CombinationResult, add_new_repeats, file_name};
-use crate::advice::client::ClientProfile;
 use crate::checkpoint::CheckpointedJobState;
 use crate::trials::{TrialBatch, TrialOutline};
+use rebound_advice::programs::ClientProfile;
 
 pub(crate) type TestCheckpointState = TrialBatch<TestReport>;
 

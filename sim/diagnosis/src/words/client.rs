@@ -16,11 +16,12 @@ use crate::diagnosis::obstacle::{
     Staleness, StayReason, WrongAdvice,
 };
 use crate::diagnosis::redirects::{DiagnosedLeg, LegReason};
+use crate::governing::GoverningSetting;
 use crate::state::ReplicaOfSender;
 
 fn unanswered_wait(name: &str, awaited: &str, lacks_timeout: bool) -> PhaseClause {
     let why = only_if(lacks_timeout, ", because it has no timeout");
-    clause!("{name} waited for {awaited}{why}").governed_by("command_timeout")
+    clause!("{name} waited for {awaited}{why}").governed_by(GoverningSetting::CommandTimeout)
 }
 
 impl Wording<'_> {
@@ -38,7 +39,7 @@ impl Wording<'_> {
                     self.0.cluster.is_some() && matches!(&legs[..], [leg] if reuses(leg));
                 PhaseClause {
                     text: count(*commands, "command") + " looped: " + &reasons.join("; "),
-                    setting: redirects_to_itself.then_some("cluster.own_address"),
+                    setting: redirects_to_itself.then_some(GoverningSetting::OwnAddress),
                 }
             }
             Obstacle::Lookup(address, problem) => self.lookup(*address, *problem),
@@ -139,15 +140,14 @@ impl Wording<'_> {
             FetchingSlotMap => clause!("{name} was fetching a slot map"),
             AskingSentinels => clause!("{name} was asking the Sentinels for the primary"),
             SentinelBackoff => clause!("{name} waited before it asked the Sentinels again"),
-            RedirectBackoff => {
-                clause!("{name} waited before following a redirect").governed_by("redirect_delay")
-            }
+            RedirectBackoff => clause!("{name} waited before following a redirect")
+                .governed_by(GoverningSetting::RedirectDelay),
             RetryBackoff => clause!("{name} waited before it retried"),
             DialBackoff(id) => clause!(
                 "{name} waited before it connected to {} again",
                 self.node(id)
             )
-            .governed_by("dial_backoff"),
+            .governed_by(GoverningSetting::DialBackoff),
             InTransaction => clause!("{name} waited for its transaction to end"),
             FailingUnsent(commands) => clause!(
                 "the library of {name} failed {} that it had not sent",
@@ -188,7 +188,7 @@ impl Wording<'_> {
                 "{name} waited for a connection attempt that {} had missed",
                 self.node(id)
             )
-            .governed_by("dial_timeout"),
+            .governed_by(GoverningSetting::DialTimeout),
             Retransmitting { to, lacks_timeout } => {
                 let awaited = format!("TCP to resume with {}", self.node(to));
                 unanswered_wait(name, &awaited, lacks_timeout)
@@ -210,7 +210,7 @@ impl Wording<'_> {
                 count(check.rise.into(), "check"),
                 check.every
             )
-            .governed_by("rise"),
+            .governed_by(GoverningSetting::ProxyRise),
             Some(_) | None => clause!("{fact}: it does not list {node}"),
         }
     }
@@ -228,7 +228,7 @@ impl Wording<'_> {
             Searching => clause!("{name} was looking for the primary"),
             Misled(ref advice) => self.advice(advice),
             DiallingSilent(old) => clause!("{name} was still connecting to {}", silent(old))
-                .governed_by("dial_timeout"),
+                .governed_by(GoverningSetting::DialTimeout),
             AwaitingSilent { old, lacks_timeout } => {
                 unanswered_wait(name, &silent(old), lacks_timeout)
             }
@@ -249,7 +249,7 @@ impl Wording<'_> {
                 times(errors)
             )
             .after(&reading(id))
-            .governed_by("replica-serve-stale-data"),
+            .governed_by(GoverningSetting::ReplicaServeStaleData),
             UnavailableReplica(id, ref why) => {
                 clause!("{}and {}", reading(id), self.server_obstacle(why).text)
             }
@@ -304,9 +304,8 @@ impl Wording<'_> {
             Misled(ref advice) => self.advice(advice).after(": "),
             NotAskedAgain(knowledge) => self.stale_knowledge(knowledge),
             OldSlotMap(ignored) => old_slot_map(ignored).after(", and"),
-            UselessSlotMap => {
-                clause!(", although it had fetched another slot map").governed_by("cluster.every")
-            }
+            UselessSlotMap => clause!(", although it had fetched another slot map")
+                .governed_by(GoverningSetting::SlotMapPeriod),
             UnlistedTarget(id) => {
                 clause!(": {} had no slots, so it was in no slot map", self.node(id))
             }
@@ -317,23 +316,24 @@ impl Wording<'_> {
                 host(name)
             )
             .governed_by(if is_replica {
-                "on_readonly"
+                GoverningSetting::OnReadonly
             } else {
-                "on_timeout"
+                GoverningSetting::OnTimeout
             }),
             IgnoresSwitches => clause!(": this client does not listen for +switch-master")
-                .governed_by("sentinel.on_switch"),
+                .governed_by(GoverningSetting::OnSwitch),
             SwitchNotReceived => clause!(": no +switch-master to the new primary had reached it"),
-            SwitchNotApplied => {
-                clause!(", and had not acted on a +switch-master").governed_by("sentinel.on_switch")
-            }
+            SwitchNotApplied => clause!(", and had not acted on a +switch-master")
+                .governed_by(GoverningSetting::OnSwitch),
             SentinelRedial(sentinel, wait) => clause!(
                 ": its refresh of the primary waited {} to redial {}",
                 short_span(wait.as_nanos()),
                 self.host(sentinel)
             )
-            .governed_by("dial_backoff"),
-            IgnoresDemotion => clause!(": {old} was a replica").governed_by("on_readonly"),
+            .governed_by(GoverningSetting::DialBackoff),
+            IgnoresDemotion => {
+                clause!(": {old} was a replica").governed_by(GoverningSetting::OnReadonly)
+            }
             NoDiscovery => clause!(": nothing told it of the new primary"),
         }
     }
@@ -424,5 +424,5 @@ fn old_slot_map(ignored: Option<CommandOutcome>) -> PhaseClause {
     });
     clause!(" kept its old slot map")
         .with_detail(events.map(|events| format!("this client does not refresh it after {events}")))
-        .governed_by("cluster.every")
+        .governed_by(GoverningSetting::SlotMapPeriod)
 }

@@ -10,17 +10,18 @@ use super::Wording;
 use super::phrases::{count, short_span, times};
 use crate::diagnosis::deciding::DecidingFact;
 use crate::diagnosis::failures::error_code;
+use crate::governing::GoverningSetting;
 use crate::state::retransmissions::HandOverRecord;
 
 /// The most lost packets that one sentence names.
 const MAX_NAMED_LOSSES: usize = 3;
 
 /// Returns the setting that makes a node answer with `error`.
-pub(super) fn setting_behind(error: ErrorKind) -> Option<&'static str> {
+pub(super) fn setting_behind(error: ErrorKind) -> Option<GoverningSetting> {
     if error == ErrorKind::MaxClients {
-        Some("maxclients")
+        Some(GoverningSetting::Maxclients)
     } else if error_code(error) == "NOREPLICAS" {
-        Some("min-replicas-to-write")
+        Some(GoverningSetting::MinReplicasToWrite)
     } else {
         None
     }

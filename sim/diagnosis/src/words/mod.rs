@@ -15,6 +15,7 @@ use rebound_server::valkey::{Addr, NodeId};
 
 pub(crate) use self::phrases::round_span;
 pub use self::phrases::{count, count_votes, join_nodes, join_with_and, short_span, times};
+use crate::governing::GoverningSetting;
 use crate::state::{RoleLogEntry, RoleTransition};
 
 /// Words the facts of a run, with the names of its plan.
@@ -24,11 +25,11 @@ pub struct Wording<'a>(pub &'a Plan);
 /// The reason for a phase of an outage, and the setting that governs its length.
 pub(crate) struct PhaseClause {
     pub(crate) text: String,
-    pub(crate) setting: Option<&'static str>,
+    pub(crate) setting: Option<GoverningSetting>,
 }
 
 impl PhaseClause {
-    fn governed_by(self, setting: &'static str) -> PhaseClause {
+    fn governed_by(self, setting: GoverningSetting) -> PhaseClause {
         let setting = Some(setting);
         PhaseClause { setting, ..self }
     }

@@ -8,6 +8,7 @@ use crate::diagnosis::sentinel::{
     ElectionHandicap, ReplicaObjection, SentinelRefusal, SentinelStage,
 };
 use crate::diagnosis::servers::{FailoverStage, NodeCondition, ServerObstacle, WritePause};
+use crate::governing::GoverningSetting;
 use crate::state::SentinelStall;
 
 impl Wording<'_> {
@@ -25,7 +26,7 @@ impl Wording<'_> {
                 .after(&format!("{} paused writes ", self.node(id))),
             TooFewReplicas(id) => clause!(" refused writes, because too few replicas were current")
                 .after(&self.node(id))
-                .governed_by("min-replicas-to-write"),
+                .governed_by(GoverningSetting::MinReplicasToWrite),
             HandOver(old, new) => clause!("{}", self.hand_over(old, &names.listener(new))),
             HandOverRetransmission(old, ref lost) => clause!(
                 "{} had demoted itself, and its hand-over waited for a retransmission: {} was lost",
@@ -85,7 +86,7 @@ impl Wording<'_> {
             FailoverStage::Manual => clause!("no replica had been promoted"),
             FailoverStage::LoadingCountsAsAlive => {
                 clause!("Sentinel counts a loading primary as alive")
-                    .governed_by("master-reboot-down-after-period")
+                    .governed_by(GoverningSetting::MasterRebootDownAfterPeriod)
             }
             FailoverStage::Cluster(stage) => self.cluster_stage(stage),
             FailoverStage::Sentinel(stage, refusal) => (self.sentinel_stage(stage))
@@ -107,17 +108,17 @@ impl Wording<'_> {
                  of its ACKs",
                 self.node(replica)
             )
-            .governed_by("FAILOVER TIMEOUT"),
+            .governed_by(GoverningSetting::FailoverPauseLimit),
             WritePause::ManualFailover(id) => {
                 clause!("for the manual failover of {}", self.node(id))
-                    .governed_by("cluster-manual-failover-timeout")
+                    .governed_by(GoverningSetting::ClusterManualFailoverTimeout)
             }
             WritePause::Leftover => clause!(
                 "for a manual failover that had already ended: Redis lifts that pause only since \
                  6.2.8"
             ),
             WritePause::Shutdown => clause!("to let its replicas catch up before it shut down")
-                .governed_by("shutdown-timeout"),
+                .governed_by(GoverningSetting::ShutdownTimeout),
             WritePause::ClientPause => clause!("for CLIENT PAUSE"),
         }
     }
@@ -127,14 +128,14 @@ impl Wording<'_> {
         let because = |why: &str| clause!(" answered CLUSTERDOWN, because {why}");
         match reason {
             LostVolume => clause!(" had no volume, and had started with a new ID and no slots")
-                .governed_by("persistence"),
+                .governed_by(GoverningSetting::Persistence),
             JustStarted => clause!(" had just started, and waited for news of a failover"),
             Uncovered(Some(owner)) => because(&self.server_obstacle(owner).text)
-                .governed_by("cluster-require-full-coverage"),
+                .governed_by(GoverningSetting::ClusterRequireFullCoverage),
             Uncovered(None) => because("it knew no working owner of some slots")
-                .governed_by("cluster-require-full-coverage"),
+                .governed_by(GoverningSetting::ClusterRequireFullCoverage),
             Minority => because("it had lost a majority of the primaries")
-                .governed_by("cluster-node-timeout"),
+                .governed_by(GoverningSetting::ClusterNodeTimeout),
         }
     }
 
@@ -142,9 +143,9 @@ impl Wording<'_> {
         use ClusterStage::*;
         let barred = |id: NodeId, why: CannotFailOver, state: &str| {
             let setting = if why == CannotFailOver::Empty {
-                "cluster-replica-no-failover"
+                GoverningSetting::ClusterReplicaNoFailover
             } else {
-                "cluster-replica-validity-factor"
+                GoverningSetting::ClusterReplicaValidityFactor
             };
             clause!("{} could not fail over, because it {state}", self.node(id))
                 .governed_by(setting)
@@ -161,7 +162,7 @@ impl Wording<'_> {
                 self.nodes(voters)
             ),
             OptedOut => clause!("its replicas were not allowed to fail over")
-                .governed_by("cluster-replica-no-failover"),
+                .governed_by(GoverningSetting::ClusterReplicaNoFailover),
             NotPinged => {
                 clause!("too few primaries had sent it the PING that starts their timeout")
             }
@@ -170,11 +171,11 @@ impl Wording<'_> {
             }
             Delaying(id) => clause!("{} was waiting out its election delay", self.node(id)),
             NotMarkedFailed => clause!("the other primaries had not yet marked it as failed")
-                .governed_by("cluster-node-timeout"),
+                .governed_by(GoverningSetting::ClusterNodeTimeout),
             NotStarted(id) => clause!("{} had not started an election yet", self.node(id)),
             Standing(id) => clause!("{} was standing for election", self.node(id)),
             Lost(id) => clause!("{} had not won its last election", self.node(id))
-                .governed_by("cluster-node-timeout"),
+                .governed_by(GoverningSetting::ClusterNodeTimeout),
             SplitVote(epoch, ref results, needed) => {
                 let (names, votes): (Vec<_>, Vec<_>) = results
                     .iter()
@@ -185,14 +186,14 @@ impl Wording<'_> {
                 clause!(
                     "{names} stood in epoch {epoch}, and got {votes} of the {needed} votes needed"
                 )
-                .governed_by("cluster-node-timeout")
+                .governed_by(GoverningSetting::ClusterNodeTimeout)
             }
             Refused(id, (voter, why)) => {
                 let name = self.node(id);
                 let voter = self.node(voter);
                 let why = why.describe();
                 clause!("{voter} had refused to vote for {name}, because {why}")
-                    .governed_by("cluster-node-timeout")
+                    .governed_by(GoverningSetting::ClusterNodeTimeout)
             }
             Barred(id, why) => barred(id, why, "had no recent data"),
             Resyncing(id, why) => barred(id, why, "had not finished a full resync"),
@@ -211,17 +212,17 @@ impl Wording<'_> {
         match *stage {
             ImpossibleQuorum => {
                 clause!("the quorum of {quorum} exceeds the number of Sentinels, {all}")
-                    .governed_by("quorum")
+                    .governed_by(GoverningSetting::Quorum)
             }
             BelowQuorum { running } => {
                 clause!("{}, fewer than the quorum of {quorum}", only(running))
-                    .governed_by("quorum")
+                    .governed_by(GoverningSetting::Quorum)
             }
             BelowMajority { running } => clause!("{}, too few to elect a leader", only(running)),
             Unmonitored => clause!("no Sentinel monitored it as the primary"),
             NotPinged => clause!("too few Sentinels had started their timeout"),
             NotMarkedDown => clause!("too few Sentinels had marked it down")
-                .governed_by("down-after-milliseconds"),
+                .governed_by(GoverningSetting::DownAfterMilliseconds),
             AwaitingReports => {
                 clause!("enough Sentinels had marked it down, but lacked each other's reports")
             }
@@ -238,18 +239,17 @@ impl Wording<'_> {
             NotElected(handicap) => {
                 clause!("the Sentinels had elected no leader, and waited before the next attempt")
                     .with_detail(self.handicap(handicap))
-                    .governed_by("failover-timeout")
+                    .governed_by(GoverningSetting::FailoverTimeout)
             }
             Backoff => clause!("the Sentinels waited after an earlier failover attempt")
-                .governed_by("failover-timeout"),
+                .governed_by(GoverningSetting::FailoverTimeout),
             Selecting => clause!("Sentinel was looking for a replica"),
             NoRunningReplica => clause!("no replica was running for Sentinel to promote"),
-            OnlyPriorityZero => {
-                clause!("every running replica had priority 0").governed_by("replica-priority")
-            }
+            OnlyPriorityZero => clause!("every running replica had priority 0")
+                .governed_by(GoverningSetting::ReplicaPriority),
             OutdatedReplicas => {
                 clause!("its replicas had been disconnected for too long to be promoted")
-                    .governed_by("down-after-milliseconds")
+                    .governed_by(GoverningSetting::DownAfterMilliseconds)
             }
             NoGoodReplica(leader, ref objections) => {
                 let reasons = objections.iter().map(|(id, why)| self.objection(*id, *why));
@@ -264,7 +264,7 @@ impl Wording<'_> {
                 "Sentinel waited for {}, the replica that it had chosen",
                 self.node(id)
             )
-            .governed_by("failover-timeout"),
+            .governed_by(GoverningSetting::FailoverTimeout),
         }
     }
 

@@ -14,16 +14,19 @@ mod site;
 mod workloads;
 
 use itertools::Itertools;
-use rebound_batch::advice::server::{
-    ChangeSite, PendingRollout, RestartNeed, Runbook, ServerChange, SettingChange, TopologyChange,
-    sentinel_majority,
+use rebound_advice::change::Change;
+use rebound_advice::remedy::Remedy;
+use rebound_advice::steps::{
+    ChangeSite, PendingRollout, RestartNeed, Runbook, TopologyChange, sentinel_majority,
 };
 use rebound_sim::scenario::Plan;
 
 use crate::deployment::ImportedDeployment;
 use crate::files::InfoOutput;
+use crate::options::{DeploymentMode, HostPlacement, RolloutPace};
 use crate::process::ContainerFacts;
 use crate::report::SettingSource;
+use crate::variation::Variation;
 use draft::EditedInputs;
 use settings::WantedSetting;
 
@@ -31,8 +34,8 @@ use settings::WantedSetting;
 /// the owner has made and deployed by then.
 pub fn runbook(
     deployment: &ImportedDeployment,
-    change: ServerChange,
-    earlier: &[ServerChange],
+    change: &Remedy,
+    earlier: &[&Remedy],
     plan: &Plan,
 ) -> Runbook {
     if deployment.platform.is_some() {
@@ -53,6 +56,29 @@ pub fn runbook(
     with_diff(change.runbook_at(plan, &site), &draft)
 }
 
+/// Returns the effect of `changes` on the options from which drills are generated.
+pub fn variations_of(changes: &[Change]) -> Vec<Variation> {
+    use TopologyChange::*;
+
+    let mut variations = Vec::new();
+    for change in changes {
+        variations.extend(change.overrides().into_iter().map(Variation::Set));
+        variations.push(match change.remedy.topology() {
+            Some(ReadinessProbe) => Variation::Pace(RolloutPace::InSync),
+            Some(FirstReplica) => Variation::Replicas(1),
+            Some(SecondReplica) => Variation::Replicas(2),
+            Some(FirstSentinels) => Variation::Mode(DeploymentMode::Sentinel),
+            Some(SeparateHosts) => Variation::Placement(HostPlacement::SeparateHosts),
+            Some(
+                CloseProxySessions | PromptProxyRise | SavedRoles | SentinelMajority
+                | PersistentVolume,
+            )
+            | None => continue,
+        });
+    }
+    variations
+}
+
 /// The instructions for several changes that share one rollout.
 pub struct CombinedChanges<'a> {
     deployment: &'a ImportedDeployment,
@@ -71,7 +97,7 @@ impl<'a> CombinedChanges<'a> {
 
     /// Returns the steps of the next change up to its edit, and whether that needs restarts. `plan` is
     /// a drill with those earlier changes that take effect without a restart.
-    pub fn add(&mut self, change: ServerChange, plan: &Plan) -> (Runbook, bool) {
+    pub fn add(&mut self, change: &Remedy, plan: &Plan) -> (Runbook, bool) {
         if self.deployment.platform.is_some() {
             return (change.runbook(plan), false);
         }
@@ -101,7 +127,7 @@ impl<'a> CombinedChanges<'a> {
 fn make(
     deployment: &ImportedDeployment,
     draft: &mut EditedInputs,
-    change: ServerChange,
+    change: &Remedy,
     plan: &Plan,
     site: &mut ChangeSite,
 ) {
@@ -119,17 +145,17 @@ fn with_diff(mut runbook: Runbook, draft: &EditedInputs) -> Runbook {
 }
 
 /// Returns the settings of which `change` consists.
-fn wanted_settings(change: ServerChange, plan: &Plan) -> Vec<WantedSetting> {
+fn wanted_settings(change: &Remedy, plan: &Plan) -> Vec<WantedSetting> {
     let service = plan.sentinel_service();
-    if let ServerChange::Setting(setting) = change {
-        let service = setting.is_for_sentinels().then_some(service);
-        let values = setting.values().into_iter();
+    if change.is_setting() {
+        let service = change.is_for_sentinels().then_some(service);
+        let values = change.values(plan).into_iter();
         values
             .map(|(name, value)| WantedSetting::new(name, value, service))
             .collect()
-    } else if change == ServerChange::Topology(TopologyChange::PersistentVolume) {
-        wanted_settings(ServerChange::Setting(SettingChange::AppendOnly), plan)
-    } else if change == ServerChange::Topology(TopologyChange::SentinelMajority) {
+    } else if change.topology() == Some(TopologyChange::PersistentVolume) {
+        vec![WantedSetting::new("appendonly", "yes".to_owned(), None)]
+    } else if change.topology() == Some(TopologyChange::SentinelMajority) {
         let (_, quorum) = sentinel_majority(plan);
         vec![WantedSetting::new(
             "quorum",
@@ -142,7 +168,7 @@ fn wanted_settings(change: ServerChange, plan: &Plan) -> Vec<WantedSetting> {
 }
 
 /// Makes `change` in the `draft`, and returns a sentence for each place that the owner must edit.
-fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<String> {
+fn edit(draft: &mut EditedInputs, change: &Remedy, plan: &Plan) -> Vec<String> {
     use TopologyChange::*;
 
     let mut sentences = Vec::new();
@@ -152,7 +178,7 @@ fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<Stri
     for setting in wanted_settings(change, plan) {
         sentences.extend(setting.apply(draft));
     }
-    let ServerChange::Topology(topology) = change else {
+    let Some(topology) = change.topology() else {
         return sentences;
     };
 
@@ -168,7 +194,7 @@ fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<Stri
         }
         PersistentVolume => workloads::add_volumes(draft),
         SeparateHosts => workloads::spread(draft),
-        SentinelMajority | FirstSentinels | DirectReplicas | OwnAddresses => None,
+        SentinelMajority | FirstSentinels => None,
     };
     sentences.extend(sentence);
     sentences
@@ -176,7 +202,7 @@ fn edit(draft: &mut EditedInputs, change: ServerChange, plan: &Plan) -> Vec<Stri
 
 fn describe_edit(
     draft: &EditedInputs,
-    change: ServerChange,
+    change: &Remedy,
     restarts: RestartNeed,
     manual_edits: &[String],
 ) -> Option<String> {
@@ -191,7 +217,7 @@ fn describe_edit(
     }
 
     // An input may be a template, or the very file in which a process has just saved the value.
-    if matches!(change, ServerChange::Setting(_)) && restarts == RestartNeed::Nothing {
+    if change.is_setting() && restarts == RestartNeed::Nothing {
         sentences.push(
             "Skip a file in which a process has already saved the value, and never replace it, \
              because it holds the current roles. Make the same edit in any other copy."
@@ -205,7 +231,7 @@ fn describe_edit(
 fn restart_need(
     deployment: &ImportedDeployment,
     draft: &EditedInputs,
-    change: ServerChange,
+    change: &Remedy,
     plan: &Plan,
 ) -> RestartNeed {
     let settings = wanted_settings(change, plan);

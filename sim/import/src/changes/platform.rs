@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use itertools::Itertools;
-use rebound_batch::advice::server::{ChangeSite, PendingRollout, PlatformSteps};
+use rebound_advice::steps::{ChangeSite, PendingRollout, PlatformSteps};
 use rebound_sim::scenario::{shell_path, shell_word};
 
 use super::draft::EditedInputs;

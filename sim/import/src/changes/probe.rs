@@ -1,7 +1,7 @@
 //! The readiness probe that waits for replication, with the container's own command-line client.
 
 use itertools::Itertools;
-use rebound_batch::advice::server::readiness_command;
+use rebound_advice::steps::readiness_command;
 
 use super::draft::{EditedInputs, LineEdit};
 use super::settings::new_field;

@@ -1,6 +1,6 @@
 //! The edits of the servers' options in `haproxy.cfg`.
 
-use rebound_batch::advice::server::PROMPT_RISE;
+use rebound_advice::steps::PROMPT_RISE;
 use rebound_sim::scenario::ProxyHealthCheck;
 
 use super::draft::{DraftLine, EditedInputs, LineEdit};

@@ -1,7 +1,8 @@
 //! The facts about the owner's containers and files that no single change depends on.
 
 use itertools::Itertools;
-use rebound_batch::advice::server::{ChangeSite, ModuleArguments, ServerChange, TopologyChange};
+use rebound_advice::remedy::Remedy;
+use rebound_advice::steps::{ChangeSite, ModuleArguments, TopologyChange};
 use rebound_sim::scenario::Plan;
 
 use super::draft::EditedInputs;
@@ -70,10 +71,14 @@ fn module_arguments(draft: &EditedInputs, process: &ProcessConfig) -> ModuleArgu
 pub fn describe(
     deployment: &ImportedDeployment,
     draft: &EditedInputs,
-    deployed: &[ServerChange],
+    deployed: &[&Remedy],
     plan: &Plan,
 ) -> ChangeSite {
-    let has_made = |change| deployed.contains(&ServerChange::Topology(change));
+    let has_made = |change| {
+        deployed
+            .iter()
+            .any(|remedy| remedy.topology() == Some(change))
+    };
     let containers = draft.containers(false).collect_vec();
     let mut site = ChangeSite::of(plan);
     site.cli = probe::cli_of(deployment, draft);

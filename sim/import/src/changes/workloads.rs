@@ -3,7 +3,8 @@
 //! `tests/system/platform_steps.py` finds each edit by its wording, and gives it to the platform.
 
 use itertools::Itertools;
-use rebound_batch::advice::server::{ServerChange, TopologyChange};
+use rebound_advice::remedy::Remedy;
+use rebound_advice::steps::TopologyChange;
 
 use super::draft::EditedInputs;
 use crate::files::containers::PodSpec;
@@ -43,11 +44,11 @@ impl<'d> OwnerWorkload<'d> {
 }
 
 /// Returns the reason why no tested steps make `change` on this platform.
-pub fn obstacle(draft: &EditedInputs, change: ServerChange) -> Option<String> {
+pub fn obstacle(draft: &EditedInputs, change: &Remedy) -> Option<String> {
     let nodes = OwnerWorkload::all(draft, false);
     let is_compose = !nodes.first()?.facts.is_pod;
 
-    if change == ServerChange::Topology(TopologyChange::SeparateHosts) && is_compose {
+    if change.topology() == Some(TopologyChange::SeparateHosts) && is_compose {
         return Some(
             "Compose runs all services on one host, so no edit of this file spreads them. Rebound \
              has no tested steps for the move to several hosts. Plan it with \
@@ -58,7 +59,7 @@ pub fn obstacle(draft: &EditedInputs, change: ServerChange) -> Option<String> {
     }
 
     let other = nodes.iter().find(|node| node.pod.kind != STATEFUL_SET)?;
-    let needs_claims = change == ServerChange::Topology(TopologyChange::PersistentVolume);
+    let needs_claims = change.topology() == Some(TopologyChange::PersistentVolume);
     (needs_claims && !is_compose).then(|| {
         format!(
             "Only a StatefulSet gives each pod its own volume. Rebound has no tested steps for the \

@@ -1,25 +1,20 @@
 //! `patch` applies each diff, and the drill then has the change.
 
 use itertools::Itertools;
-use rebound_batch::advice::server::ServerChange::{self, Setting, Topology};
-use rebound_batch::advice::server::{SettingChange, TopologyChange};
 use rebound_engine::Duration;
 
 use crate::{OwnerProject, input};
 
-const AOF: ServerChange = Setting(SettingChange::AppendOnly);
-const MIN_REPLICAS: ServerChange = Setting(SettingChange::RequireReplicas {
-    count: 1,
-    lag_seconds: 3,
-});
-const PROBE: ServerChange = Topology(TopologyChange::ReadinessProbe);
+const AOF: &str = "append-only";
+const MIN_REPLICAS: &str = "require-replicas";
+const PROBE: &str = "readiness-probe";
 
 fn service(image: &str, fields: &str) -> String {
     let fields = fields.replace('\n', "\n    ");
     format!("services:\n  db:\n    image: {image}\n    {fields}\n")
 }
 
-fn steps(project: &OwnerProject, change: ServerChange) -> String {
+fn steps(project: &OwnerProject, change: &str) -> String {
     project.runbooks(&[change])[0].steps.iter().join("\n")
 }
 
@@ -78,15 +73,15 @@ fn every_sentinel_gets_its_settings_for_the_monitored_primary() {
         service("bitnami/redis-sentinel:7.2", bitnami),
     ] {
         let plan = OwnerProject::new(&text).patched(&[
-            Setting(SettingChange::DownAfter { millis: 7_000 }),
-            Setting(SettingChange::FailoverTimeout),
-            Topology(TopologyChange::SentinelMajority),
+            "down-after-5s",
+            "failover-timeout",
+            "sentinel-majority",
         ]);
 
         assert!(plan.sentinel.is_some());
         for id in plan.sentinels() {
             let config = plan.sentinel_plan(id).unwrap().config;
-            assert_eq!(config.down_after, Duration::secs(7));
+            assert_eq!(config.down_after, Duration::secs(5));
             assert_eq!(config.failover_timeout, Duration::secs(10));
             assert_eq!(config.quorum, 2);
         }
@@ -116,11 +111,8 @@ fn a_proxy_gets_its_options_for_all_servers() {
         input("slow-rise.cfg").replace("data-secret", "canary"),
         on_each_line,
     ] {
-        let changes = [
-            TopologyChange::PromptProxyRise,
-            TopologyChange::CloseProxySessions,
-        ];
-        let plan = OwnerProject::new(&text).patched(&changes.map(Topology));
+        let changes = ["prompt-proxy-rise", "close-proxy-sessions"];
+        let plan = OwnerProject::new(&text).patched(&changes);
 
         let (_, check) = plan.extensions().proxies[0];
         assert_eq!(check.rise, 2);

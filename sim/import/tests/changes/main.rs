@@ -6,7 +6,8 @@ mod rollouts;
 
 use std::process::Command;
 
-use rebound_batch::advice::server::{Runbook, ServerChange};
+use rebound_advice::remedy::Remedy;
+use rebound_advice::steps::Runbook;
 use rebound_import::deployment::ImportedDeployment;
 use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
@@ -56,8 +57,9 @@ impl OwnerProject {
     }
 
     /// Returns the runbook of each change, on top of the earlier ones. Secrets contain `canary`.
-    fn runbooks(&self, all: &[ServerChange]) -> Vec<Runbook> {
+    fn runbooks(&self, all: &[&str]) -> Vec<Runbook> {
         let (deployment, plan) = self.import();
+        let all: Vec<&Remedy> = all.iter().map(|name| Remedy::named(name)).collect();
         let runbook =
             |index: usize| changes::runbook(&deployment, all[index], &all[..index], &plan);
         let runbooks: Vec<_> = (0..all.len()).map(runbook).collect();
@@ -67,16 +69,19 @@ impl OwnerProject {
     }
 
     /// Returns the steps of each change up to its edit, and then their shared rollout.
-    fn combined(&self, all: &[ServerChange]) -> Vec<Runbook> {
+    fn combined(&self, all: &[&str]) -> Vec<Runbook> {
         let (deployment, plan) = self.import();
         let mut combined = changes::CombinedChanges::new(&deployment);
-        let mut runbooks: Vec<_> = all.iter().map(|own| combined.add(*own, &plan).0).collect();
+        let mut runbooks: Vec<_> = all
+            .iter()
+            .map(|name| combined.add(Remedy::named(name), &plan).0)
+            .collect();
         runbooks.extend(combined.rollout(&plan, None));
         runbooks
     }
 
     /// Runs the printed command of each change from another folder, and returns the new drill.
-    fn patched(&self, all: &[ServerChange]) -> Plan {
+    fn patched(&self, all: &[&str]) -> Plan {
         for runbook in self.runbooks(all) {
             let command = runbook
                 .diff_command

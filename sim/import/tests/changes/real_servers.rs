@@ -5,12 +5,10 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-use rebound_batch::advice::server::ServerChange::{self, Procedure, Setting, Topology};
-use rebound_batch::advice::server::{
-    HandOverProcedure, RunbookAction, RunbookStep, RunbookTarget, SettingChange, TopologyChange,
-};
+use rebound_advice::remedy::{Property, Remedy};
+use rebound_advice::steps::{RunbookAction, RunbookStep, RunbookTarget};
+use rebound_sim::scenario::Plan;
 use serde::Serialize;
-use strum::{IntoEnumIterator, VariantArray};
 
 use crate::{OwnerProject, REPOSITORY, deployment, input};
 
@@ -43,16 +41,14 @@ enum CaseTrouble {
 }
 
 impl PlainRunbookCase {
-    fn expect_settings_of(&mut self, change: ServerChange) {
-        match change {
-            Setting(setting) if setting.is_for_sentinels() => {
-                self.sentinel_settings.extend(setting.values())
-            }
-            Setting(setting) => self.node_settings.extend(setting.values()),
-            Topology(TopologyChange::PersistentVolume) => self
-                .node_settings
-                .extend(SettingChange::AppendOnly.values()),
-            Topology(_) | Procedure(_) => {}
+    fn expect_settings_of(&mut self, change: &str, plan: &Plan) {
+        let remedy = Remedy::named(change);
+        if remedy.is_for_sentinels() {
+            self.sentinel_settings.extend(remedy.values(plan));
+        } else if change == "persistent-volume" {
+            self.expect_settings_of("append-only", plan);
+        } else {
+            self.node_settings.extend(remedy.values(plan));
         }
     }
 
@@ -81,43 +77,32 @@ impl PlainRunbookCase {
 }
 
 /// Returns each change that a drill can recommend.
-fn all_changes() -> Vec<ServerChange> {
-    use SettingChange::{DownAfter, NodeTimeout, RequireReplicas};
-
-    let mut settings: Vec<_> = SettingChange::iter().collect();
-    for setting in &mut settings {
-        if let DownAfter { millis } | NodeTimeout { millis } = setting {
-            *millis = 5_000;
-        } else if let RequireReplicas { count, lag_seconds } = setting {
-            *count = 1;
-            *lag_seconds = 3;
-        }
-    }
-
-    let mut all: Vec<_> = settings.into_iter().map(Setting).collect();
-    all.extend(HandOverProcedure::VARIANTS.iter().copied().map(Procedure));
-    all.extend(TopologyChange::VARIANTS.iter().copied().map(Topology));
-    all.retain(|change| change.suits_deployments());
-    all
+fn all_changes() -> Vec<&'static str> {
+    Remedy::all()
+        .filter(|remedy| remedy.is_for_operators() && remedy.has(Property::SuitsDeployments))
+        .map(|remedy| remedy.name)
+        .collect()
 }
 
-fn case_of(change: ServerChange) -> PlainRunbookCase {
-    use {SettingChange::*, TopologyChange::*};
-
+fn case_of(change: &str) -> PlainRunbookCase {
     let is_cluster = matches!(
         change,
-        Setting(NodeTimeout { .. } | FailoverOnSigterm | ReplicaFailover | AnyReplicaAge)
-            | Procedure(HandOverProcedure::ClusterBeforeStop)
-            | Topology(ReadinessProbe | FirstReplica)
+        "node-timeout-5s"
+            | "failover-on-sigterm"
+            | "replica-failover"
+            | "any-replica-age"
+            | "cluster-before-stop"
+            | "readiness-probe"
+            | "first-replica"
     );
     let compose = input("arguments.yaml").replace("shop", "mymaster");
     let text = if is_cluster {
         input("redis-image.yaml")
-    } else if change == Topology(FirstSentinels) {
+    } else if change == "first-sentinels" {
         compose[..compose.find("  s1:").unwrap()].to_owned()
-    } else if matches!(change, Topology(SeparateHosts | PersistentVolume)) {
+    } else if matches!(change, "separate-hosts" | "persistent-volume") {
         deployment("sidecars.yaml")
-    } else if change == Topology(SentinelMajority) {
+    } else if change == "sentinel-majority" {
         compose.replace("  s3:", "# s3:")
     } else {
         compose
@@ -126,35 +111,36 @@ fn case_of(change: ServerChange) -> PlainRunbookCase {
     let project = OwnerProject::new(&text);
     let steps = project.runbooks(&[change]).remove(0).steps;
     let mut case = PlainRunbookCase {
-        name: format!("{change:?}"),
+        name: change.to_owned(),
         is_cluster,
         sentinels: project.import().1.sentinels().count(),
-        has_new_node: matches!(change, Topology(FirstReplica | SecondReplica)),
+        has_new_node: matches!(change, "first-replica" | "second-replica"),
         has_failed_over: steps
             .iter()
             .any(|step| step.on == RunbookTarget::ConfiguredPrimary),
         steps,
         ..PlainRunbookCase::default()
     };
-    case.expect_settings_of(change);
+    case.expect_settings_of(change, &project.import().1);
     case
 }
 
 /// Returns the steps of `changes` and their shared rollout, as one list.
-fn combined_case(file: &str, changes: &[ServerChange]) -> PlainRunbookCase {
+fn combined_case(file: &str, changes: &[&str]) -> PlainRunbookCase {
     let mut case = PlainRunbookCase {
         name: format!("{file} with {} changes", changes.len()),
         sentinels: 3,
         trouble: CaseTrouble::None,
         has_sidecars: file == "sidecars.yaml",
-        saves_roles: changes.contains(&Topology(TopologyChange::SavedRoles)),
+        saves_roles: changes.contains(&"saved-roles"),
         ..PlainRunbookCase::default()
     };
+    let project = OwnerProject::new(&deployment(file));
     for &change in changes {
-        case.expect_settings_of(change);
+        case.expect_settings_of(change, &project.import().1);
     }
 
-    for runbook in OwnerProject::new(&deployment(file)).combined(changes) {
+    for runbook in project.combined(changes) {
         let offset = case.steps.len();
         for mut step in runbook.steps {
             for action in &mut step.actions {
@@ -172,14 +158,11 @@ fn combined_case(file: &str, changes: &[ServerChange]) -> PlainRunbookCase {
 
 /// Returns several changes with one rollout, in the states in which an operator may meet them.
 fn combined_cases() -> Vec<PlainRunbookCase> {
-    let timeout = Setting(SettingChange::FailoverTimeout);
-    let guard = Setting(SettingChange::RequireReplicas {
-        count: 1,
-        lag_seconds: 3,
-    });
-    let volumes = Topology(TopologyChange::PersistentVolume);
+    let timeout = "failover-timeout";
+    let guard = "require-replicas";
+    let volumes = "persistent-volume";
     let pods = combined_case("sidecars.yaml", &[volumes, timeout, guard]);
-    let roles = Topology(TopologyChange::SavedRoles);
+    let roles = "saved-roles";
     let modules = combined_case("redis-8.yaml", &[roles, timeout, guard]);
 
     let mut cases = vec![
@@ -203,7 +186,7 @@ fn combined_cases() -> Vec<PlainRunbookCase> {
 fn troubled_hand_overs() -> Vec<PlainRunbookCase> {
     let mut cases = Vec::new();
     for change in all_changes() {
-        if matches!(change, Procedure(_)) {
+        if Remedy::named(change).is_procedure() {
             let case = case_of(change);
             cases.extend([CaseTrouble::NodeDown, CaseTrouble::Unsynced].map(|own| case.with(own)));
         }
@@ -217,7 +200,7 @@ fn further_aof_cases() -> [PlainRunbookCase; 2] {
         name: "AppendOnly in a read-only file".to_owned(),
         edits_apply_at_once: true,
         has_failed_over: false,
-        ..case_of(Setting(SettingChange::AppendOnly))
+        ..case_of("append-only")
     };
 
     let mut control = PlainRunbookCase {
@@ -271,7 +254,7 @@ struct PlatformStepsCase {
 /// Returns the steps in the layout of `changes.md`.
 fn platform_case(
     file: &'static str,
-    changes: &[ServerChange],
+    changes: &[&str],
     covers: &[&'static str],
 ) -> PlatformStepsCase {
     let project = OwnerProject::new(&deployment(file));
@@ -302,10 +285,8 @@ fn platform_case(
 #[test]
 #[ignore = "slow: starts the Kubernetes control plane of REBOUND_PLATFORMS"]
 fn each_edit_is_accepted_by_its_platform() {
-    use TopologyChange::{PersistentVolume, ReadinessProbe, SecondReplica, SeparateHosts};
-
-    let volumes = [Topology(PersistentVolume), Topology(SeparateHosts)];
-    let timeout = Setting(SettingChange::FailoverTimeout);
+    let volumes = ["persistent-volume", "separate-hosts"];
+    let timeout = "failover-timeout";
     let cases = [
         PlatformStepsCase {
             control: Some(("by ascending ordinal", "in any order")),
@@ -313,7 +294,7 @@ fn each_edit_is_accepted_by_its_platform() {
         },
         platform_case(
             "separate-sentinels.yaml",
-            &[timeout, Topology(ReadinessProbe), Topology(SecondReplica)],
+            &[timeout, "readiness-probe", "second-replica"],
             &["readinessProbe", "spec.replicas"],
         ),
         platform_case("tmpfs.yaml", &volumes, &["a-volume:/data", "one host"]),

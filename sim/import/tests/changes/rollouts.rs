@@ -1,18 +1,17 @@
 //! Several changes share one rollout, which suits the owner's platform and images.
 
 use itertools::Itertools;
-use rebound_batch::advice::server::ServerChange::{self, Setting, Topology};
-use rebound_batch::advice::server::{Runbook, SettingChange, TopologyChange};
+use rebound_advice::steps::Runbook;
 use rebound_import::files::InitInputs;
 use rebound_import::notes::ImportNotes;
 use rebound_import::source::InputText;
 
 use crate::{OwnerProject, deployment};
 
-const AOF: ServerChange = Setting(SettingChange::AppendOnly);
-const TIMEOUT: ServerChange = Setting(SettingChange::FailoverTimeout);
-const ROLES: ServerChange = Topology(TopologyChange::SavedRoles);
-const RESYNC: ServerChange = Setting(SettingChange::ImmediateResync);
+const AOF: &str = "append-only";
+const TIMEOUT: &str = "failover-timeout";
+const ROLES: &str = "saved-roles";
+const RESYNC: &str = "immediate-resync";
 
 fn text_of(runbooks: &[Runbook]) -> String {
     let mut steps = runbooks.iter().flat_map(|runbook| &runbook.steps);
@@ -83,7 +82,7 @@ fn bitnami_gets_only_variables_that_its_image_reads() {
         );
         format!("{:?}", OwnerProject::new(&text).runbooks(&[change]))
     };
-    let reboot = Setting(SettingChange::RebootDownAfter);
+    let reboot = "reboot-down-after";
 
     assert!(steps("valkey-sentinel:8.1", reboot).contains("VALKEY_SENTINEL_PRIMARY_REBOOT_"));
     assert!(steps("redis-sentinel:7.2", reboot).contains("REDIS_SENTINEL_MASTER_REBOOT_"));

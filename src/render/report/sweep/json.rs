@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use rebound_advice::report::FindingFix;
 use rebound_batch::SweepProgress;
-use rebound_batch::advice::report::FindingFix;
 use rebound_sim::results::{NotableRuns, OwnerTally, SweepExtensions, SweepReport};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -5,7 +5,7 @@ mod flagged_vs_clean;
 mod json;
 mod summary;
 
-use rebound_batch::advice::report::FindingFix;
+use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingWithStatus;
 use rebound_sim::results::{SweepExtensions, SweepReport};
 

@@ -221,6 +221,8 @@ pub fn notes(
         }
         if change.recommended {
             effects.extend(fix::steps(change));
+        } else if change.is_trade_off {
+            effects.push("Not recommended: it adds a worse harm than it reduces.".to_owned());
         } else {
             effects
                 .push("Not recommended: it has no clear gain, or it loses more writes.".to_owned());

@@ -11,9 +11,9 @@ use super::target::SeedRetest;
 use crate::audit::pinned::PinnedSymptom;
 use crate::check::execute::is_excused;
 use crate::error::{Error, RunError};
-use crate::paired::{is_conclusive, rules_out};
 use crate::program_test::KeptTest;
 use crate::run_spec::RunSpec;
+use rebound_trial::paired::{is_conclusive, rules_out};
 
 /// The fate of one finding in a retest.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]

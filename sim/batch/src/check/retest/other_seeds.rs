@@ -17,8 +17,8 @@ use crate::check::RegressionCheckProgress;
 use crate::check::execute::is_excused;
 use crate::error::{Error, RunError};
 use crate::observer::ProgressListener;
-use crate::paired::is_conclusive;
 use crate::run_spec::RunSpec;
+use rebound_trial::paired::is_conclusive;
 
 /// The most runs that one call of the pool gets, which bounds the memory for a huge seed count.
 const BATCH: usize = 256;

@@ -4,7 +4,7 @@ use rebound_sim::results::{CheckId, JudgedExtent, RunReport};
 use rebound_sim::scenario::Plan;
 
 use crate::harm_sink::TracedHarm;
-use crate::paired::rules_out;
+use rebound_trial::paired::rules_out;
 
 /// The part of a run's harm that its report does not divide among the groups.
 #[derive(Clone, Debug, PartialEq, Eq)]

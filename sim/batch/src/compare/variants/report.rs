@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use crate::advice::report::SuggestedScenarioChange;
-pub use crate::advice::server::TimelineStepEdit;
 use crate::compare::metrics::Metric;
 use crate::compare::report::MeanDifference;
+pub use rebound_advice::patch::TimelineStepEdit;
+pub use rebound_advice::report::SuggestedScenarioChange;
 
 /// A comparison of scenarios with each other: of several files, `--vary` or `--suggest`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -4,7 +4,7 @@ mod access;
 pub mod acl;
 
 use itertools::Itertools;
-use rebound_batch::advice::server::PROMPT_RISE;
+use rebound_advice::steps::PROMPT_RISE;
 use rebound_engine::Duration;
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_trial::platform::Platform;

@@ -1,0 +1,22 @@
+//! The instructions with which an operator makes a change to running servers.
+
+mod change;
+mod checks;
+mod procedure;
+mod restarts;
+mod rollout;
+mod runbook;
+mod setting;
+mod site;
+mod topology;
+
+pub(crate) use procedure::{
+    AFTER_DEMOTION, DISCONNECT, FAILOVER_TIMEOUT, PAUSE, REDISCOVERY_SECONDS, REWRITE,
+};
+pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
+pub use rollout::PendingRollout;
+pub(crate) use runbook::MODULE_CAVEAT;
+pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
+pub use site::{ChangeSite, ModuleArguments, PlatformSteps, RestartNeed};
+pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};
+pub(crate) use topology::{lacks_volume, written_nodes};

@@ -1,0 +1,174 @@
+//! The lines below a risk that say what to change, and what that achieves.
+
+use itertools::Itertools;
+use rebound_advice::remedy::Remedy;
+use rebound_advice::rule::HarmKind;
+use rebound_sim::results::Margin;
+
+use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
+use crate::cause::RiskCause;
+use crate::risk::DrillRisk;
+
+/// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
+pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
+    let first = all.first();
+    let remedy = first.and_then(DrillAdvice::recommended);
+    let mut sentences = vec![match first.zip(remedy) {
+        Some((advice, remedy)) => describe_remedy(advice, remedy),
+        None => describe_absence(risk, first),
+    }];
+
+    let others = all
+        .iter()
+        .skip(1)
+        .filter(|advice| !matches!(advice.obstacle, Some(AdviceObstacle::NoFirmAnswer)))
+        .map(|advice| (&advice.drill, advice.recommended()));
+    let numbers = |remedy: Option<&DrillRemedy>| remedy.map(DrillRemedy::numbers);
+    for (_, other) in others.clone().unique_by(|(_, other)| numbers(*other)) {
+        if numbers(other) == numbers(remedy) {
+            continue;
+        }
+
+        let alike = others
+            .clone()
+            .filter(|(_, own)| numbers(*own) == numbers(other));
+        let drills = alike.map(|(drill, _)| drill).join(", ");
+        sentences.push(match other {
+            Some(other) if other.is_trade_off => {
+                format!("Trade-off for {drills}: {}.", name_changes(other))
+            }
+            Some(other) => format!("For {drills}: {}.", name_changes(other)),
+            None => format!("No fix was found for {drills}."),
+        });
+        sentences.extend(other.and_then(order_warning).map(str::to_owned));
+    }
+    sentences.join(" ")
+}
+
+/// Returns whether the report offers a change for `risk`. A trade-off does not count, because a user
+/// may rightly decline its price.
+pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
+    let has_untested_fix = risk.cause.as_ref().and_then(untested_remedy).is_some();
+    let has_fix = |advice: &DrillAdvice| match (advice.recommended(), &advice.obstacle) {
+        (Some(remedy), _) => !remedy.is_trade_off,
+        (None, Some(AdviceObstacle::Unsafe { .. })) => false,
+        // The fix is left for the next report.
+        (None, Some(AdviceObstacle::NoRoom { .. })) => true,
+        (None, _) => has_untested_fix || advice.general_remedy.is_some(),
+    };
+
+    // A defect has its fix in its own words.
+    risk.defect.is_some() || all.iter().any(has_fix) || (all.is_empty() && has_untested_fix)
+}
+
+fn name_changes(remedy: &DrillRemedy) -> String {
+    format!("{} ({})", remedy.with, remedy.numbers())
+}
+
+/// Warns against a shortcut, if one of the changes is safe only in the order of its steps.
+fn order_warning(remedy: &DrillRemedy) -> Option<&'static str> {
+    let needs_order = remedy.changes.iter().any(|change| change.needs_order);
+    needs_order.then_some("Follow its steps: editing the files and restarting erases the data.")
+}
+
+fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
+    let label = if remedy.is_trade_off {
+        "Trade-off"
+    } else if remedy.is_partial {
+        "Partial fix"
+    } else if remedy.has_unknowns {
+        "Likely fix"
+    } else {
+        "Fix"
+    };
+    let mut sentences = vec![
+        format!("{label}: {}.", name_changes(remedy)),
+        describe_effect(advice, remedy),
+    ];
+    sentences.extend(order_warning(remedy).map(str::to_owned));
+
+    if remedy.is_repeated {
+        return sentences.join(" ");
+    }
+
+    if remedy.is_trade_off {
+        for change in &remedy.changes {
+            if let ChangeInstructions::Runbook(runbook) = &change.instructions {
+                sentences.push(runbook.price.clone());
+            }
+        }
+    }
+    let worse = remedy
+        .costs
+        .iter()
+        .filter(|cost| cost.position.is_none())
+        .map(|cost| cost.drill)
+        .filter(|drill| *drill != advice.drill)
+        .join(", ");
+    if !worse.is_empty() {
+        sentences.push(format!("It worsens {worse}."));
+    }
+    sentences.extend(remedy.cautions.iter().cloned());
+    sentences.join(" ")
+}
+
+/// States the harm that remains, and the other harm if that has grown.
+fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
+    let before = advice.harm;
+    let after = remedy.harm;
+    let is_slower = before.recovers_clearly_before(after)
+        && after.outage().severity().0 > Margin::OUTAGE_NOISE.0;
+
+    match advice.worst {
+        HarmKind::Loss if is_slower => format!(
+            "It then {}, but {}.",
+            after.describe_loss(),
+            after.describe_outage()
+        ),
+        HarmKind::Loss if after.loss() == Some(0) => "Nothing is then lost.".to_owned(),
+        HarmKind::Loss => format!("It then {}.", after.describe_loss()),
+        HarmKind::Outage if after.loses_writes() && !before.loses_writes() => {
+            format!(
+                "It then {}, but {}.",
+                after.describe_outage(),
+                after.describe_loss()
+            )
+        }
+        HarmKind::Outage => format!("It then {}.", after.describe_outage()),
+    }
+}
+
+fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
+    // A change that a run has shown to be unsafe must not return as an untested one.
+    match advice.and_then(|advice| advice.obstacle.as_ref()) {
+        Some(obstacle @ AdviceObstacle::Unsafe { .. }) => {
+            return format!("No safe fix was found. {}", obstacle.describe());
+        }
+        Some(obstacle @ AdviceObstacle::NoRoom { .. }) => return obstacle.describe(),
+        Some(
+            AdviceObstacle::NoFirmAnswer | AdviceObstacle::NoModel | AdviceObstacle::NotReproduced,
+        )
+        | None => {}
+    }
+
+    if let Some(remedy) = risk.cause.as_ref().and_then(untested_remedy) {
+        return format!("Untested fix: {remedy}.");
+    }
+    match advice {
+        Some(DrillAdvice {
+            general_remedy: Some(remedy),
+            ..
+        }) => remedy.clone(),
+        Some(advice) => format!(
+            "No fix was found for {}. {}",
+            advice.drill,
+            advice.why_no_remedy()
+        ),
+        None => "No fix is known.".to_owned(),
+    }
+}
+
+/// Returns the change that removes a cause by definition, for when no run could measure one.
+fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
+    Remedy::in_words(cause.symptom()?)
+}
