@@ -78,6 +78,14 @@ fn a_crowded_report_has_its_trace_hash_and_the_command_that_keeps_it() {
 }
 
 #[test]
+fn the_fix_changes_the_clients_that_were_harmed() {
+    let (_, report) = Lab::empty().json(&["run", &input("fix-not-tried")]);
+    let overrides = &report["fix"]["change"]["overrides"];
+    assert_eq!(*overrides, serde_json::json!(["app:preset=sentinel-aware"]));
+    assert_eq!(report["fix"]["status"], "confirmed");
+}
+
+#[test]
 fn a_shrunk_run_is_the_same_bug_and_all_its_steps_take_effect() {
     let lab = Lab::empty();
     let (_, original) = run("shrink-changes-the-bug", &[]);

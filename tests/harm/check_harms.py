@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from extra_minute import claims_no_loss, judge_no_loss
-from fresh_seeds import judge_fix, printed_fixes
+from fresh_seeds import is_printed, judge_fix, judge_offer
 from mistakes import with_mistakes
 from rebound_cli import CommandFailed, Run
 from statements import Outcome, Result
@@ -64,8 +64,12 @@ def judge(run: Run, tally: Tally) -> list[Result]:
         tally.flagged += 1
         results += judge_worst_harm(run, report)
 
-        fixes = printed_fixes(report)
-        if (report.get("fix") or {}).get("change"):
+        main_fix = report.get("fix") or {}
+        stored = [fix for fix in (main_fix, main_fix.get("lesser_fix") or {}) if fix.get("change")]
+        results += [judge_offer(fix, text) for fix in stored]
+
+        fixes = [fix for fix in stored if is_printed(fix, text)]
+        if main_fix in fixes:
             tally.with_fix += 1
         elif fixes:
             tally.with_lesser_fix += 1

@@ -6,11 +6,11 @@ which cannot be paired by seed.
 Seeds are added in rounds until the result is clear. Each seed is a pair of runs, and a difference
 is significant by a one-sided sign test.
 
-- A fix is right if its harm falls significantly and by a tenth, while loss and endless outages rise
-  neither significantly nor by more than a tenth.
-- It is wrong if loss or endless outages rise significantly and by more than a tenth, if at least 8
-  seeds have its harm and none of them gains a twentieth, or if after the last round at least 8 seeds
-  have the harm and their total has not fallen by a twentieth.
+- A fix is right if its harm falls significantly and by a tenth, while no worse harm rises
+  significantly or by more than a tenth. Loss and endless outages count as worse for every fix.
+- It is wrong if a worse harm rises significantly and by more than a tenth, if at least 8 seeds have
+  its harm and none of them gains a twentieth, or if after the last round at least 8 seeds have the
+  harm and their total has not fallen by a twentieth.
 - It is untested if no fresh seed has the harm without it, and undecided in every other case.
 """
 
@@ -27,6 +27,7 @@ from statements import (
     LOST_DATA,
     NO_RECOVERY,
     NO_RECOVERY_AFTER,
+    WORST_FIRST,
     WRONG_DATA,
     WRONG_DATA_CHECKS,
     Outcome,
@@ -91,9 +92,24 @@ def sign_test(lower: list[int], higher: list[int]) -> float:
     return ways / (1 << len(signs))
 
 
-def printed_fixes(report: Json) -> list[Json]:
-    fix = report.get("fix") or {}
-    return [printed for printed in (fix, fix.get("lesser_fix") or {}) if printed.get("change")]
+def is_printed(fix: Json, text: str) -> bool:
+    """Returns whether the text of the report has the change. JSON also keeps trade-offs."""
+    change = fix.get("change")
+    return change is not None and "".join(change["description"].split()) in "".join(text.split())
+
+
+def worse_harms(harm: str) -> tuple[str, ...]:
+    """Returns the harms that a fix for `harm`, or for a mere finding, must not add."""
+    worse = WORST_FIRST[: WORST_FIRST.index(harm)] if harm in WORST_FIRST else WORST_FIRST
+    return tuple(dict.fromkeys((LOST_DATA, NO_RECOVERY, *worse)))
+
+
+def judge_offer(fix: Json, text: str) -> Result:
+    """Tests that the text prints a change exactly if JSON does not mark it as a trade-off."""
+    is_trade_off = fix["change"].get("is_trade_off", False)
+    if is_printed(fix, text) == is_trade_off:
+        return Result("offer", Outcome.WRONG, f"the text and JSON disagree: {fix['change']}")
+    return Result("offer", Outcome.RIGHT, "a trade-off" if is_trade_off else "a fix")
 
 
 def apply(run: Run, change: Json, suffix: str) -> Run:
@@ -183,7 +199,7 @@ def weigh(
     def pairs(name: str) -> Pairs:
         return Pairs([old.get(name, 0) for old in before], [new.get(name, 0) for new in after])
 
-    vetoes = (LOST_DATA, NO_RECOVERY)
+    vetoes = worse_harms(harm)
     for veto in vetoes:
         if pairs(veto).rises():
             return Outcome.WRONG, f"the fix for {harm} adds {veto}: {pairs(veto)}"

@@ -84,6 +84,15 @@ impl RunPair {
     }
 }
 
+/// A count that a change has raised notably.
+pub(super) struct GrownCount {
+    /// The harm that it is a part of.
+    harm: Harm,
+    pub name: &'static str,
+    /// Its sums without and with the change.
+    pub totals: [u64; 2],
+}
+
 /// The runs of some seeds without and with a change.
 #[derive(Clone, Default)]
 pub struct PairedRuns(pub Vec<RunPair>);
@@ -177,6 +186,40 @@ impl PairedRuns {
             || ends_errors
     }
 
+    /// Returns the counts that a report names as the price of a change. Any further lost write is one.
+    pub(super) fn grown_counts(&self) -> Vec<GrownCount> {
+        type Count = fn(&Rerun) -> u64;
+        let counts: [(Harm, &str, Count); 5] = [
+            (Harm::LostData, "the writes lost or at risk", |run| {
+                run.figure(LOSS)
+            }),
+            (Harm::WrongData, "repeated writes", |run| {
+                run.report.writes.duplicated
+            }),
+            (Harm::WrongData, "stale reads", |run| run.stale_reads),
+            (Harm::FailedCommands, "failed commands", |run| {
+                run.harm.failed_commands
+            }),
+            (Harm::NoRecovery, "unfinished commands", |run| {
+                run.report.commands.unfinished
+            }),
+        ];
+
+        let mut grown = Vec::new();
+        for (harm, name, figure) in counts {
+            let margin = if harm == Harm::LostData {
+                Margin::ANY
+            } else {
+                Margin::TOTAL_OF_SEEDS
+            };
+            let totals @ [before, after] = self.totals(figure);
+            if margin.is_worse(after, before) {
+                grown.push(GrownCount { harm, name, totals });
+            }
+        }
+        grown
+    }
+
     /// Returns whether a harm that is worse than `harm` grows by `margin`. A report would otherwise
     /// offer a change after which its own headline is worse.
     fn adds_worse_harm(&self, harm: TargetHarm, margin: Margin) -> bool {
@@ -221,7 +264,10 @@ impl PairedRuns {
         let mut assessment = all.assess(harm, changes);
 
         // A screening tolerates the noise of one run. Many seeds can show a smaller growth.
-        assessment.adds_worse_harm |= all.adds_worse_harm(harm, Margin::TOTAL_OF_SEEDS);
+        let is_worse = |count: &GrownCount| harm.worse_harms().contains(&count.harm);
+        assessment.adds_worse_harm |= all.adds_worse_harm(harm, Margin::TOTAL_OF_SEEDS)
+            || all.grown_counts().iter().any(is_worse);
+
         let [loss_before, loss_after] = all.totals(|run| run.figure(LOSS));
         if Margin::TOTAL_OF_SEEDS.is_worse(loss_after, loss_before) {
             assessment.effect = ChangeEffect::LosesMore;

@@ -112,6 +112,11 @@ fn a_change_that_ends_a_harm_by_adding_a_worse_one_is_only_a_trade_off() {
     assert!(confirm(bounces, with(50, 20), with(0, 21)));
     assert!(!confirm(bounces, with(50, 20), with(0, 25)));
     assert!(confirm(ERRORS, with(0, 20), with(50, 0)));
+
+    // The report would say that this change raises the stale reads, although no check counts them.
+    let mut stale = with(0, 0);
+    stale.stale_reads = 3;
+    assert!(!confirm(ERRORS, with(0, 20), stale));
 }
 
 #[test]

@@ -8,7 +8,7 @@ use rebound_view::{count, grouped, short_span};
 
 use super::experiment::ChangeScreening;
 use super::harm::{HarmMeasure, TargetHarm, count_findings, longest_bounce};
-use super::pairs::PairedRuns;
+use super::pairs::{GrownCount, PairedRuns};
 use super::reruns::Rerun;
 use crate::change::{Change, ChangeBasis};
 use crate::report::FixReruns;
@@ -181,31 +181,11 @@ fn waits(pairs: &PairedRuns, harm: TargetHarm) -> Vec<String> {
 
 /// Describes each count of a harm that has grown notably, and any further lost write.
 fn prices(pairs: &PairedRuns) -> Option<String> {
-    type Count = fn(&Rerun) -> u64;
-    let counts: [(&str, Margin, Count); 5] = [
-        ("the writes lost or at risk", Margin::ANY, |run| {
-            run.harm.amount(Harm::LostData)
-        }),
-        ("repeated writes", Margin::TOTAL_OF_SEEDS, |run| {
-            run.report.writes.duplicated
-        }),
-        ("stale reads", Margin::TOTAL_OF_SEEDS, |run| run.stale_reads),
-        ("failed commands", Margin::TOTAL_OF_SEEDS, |run| {
-            run.harm.failed_commands
-        }),
-        ("unfinished commands", Margin::TOTAL_OF_SEEDS, |run| {
-            run.report.commands.unfinished
-        }),
-    ];
-
-    let mut grown = Vec::new();
-    for (name, margin, figure) in counts {
-        let [before, after] = pairs.totals(figure);
-        if margin.is_worse(after, before) {
-            let [before, after] = [before, after].map(grouped);
-            grown.push(format!("{name} from {before} to {after}"));
-        }
-    }
+    let describe = |count: &GrownCount| {
+        let [before, after] = count.totals.map(grouped);
+        format!("{} from {before} to {after}", count.name)
+    };
+    let grown: Vec<String> = pairs.grown_counts().iter().map(describe).collect();
     (!grown.is_empty()).then(|| format!("Over all seeds, it raises {}.", join_with_and(&grown)))
 }
 

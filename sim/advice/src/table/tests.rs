@@ -92,6 +92,17 @@ fn a_loss_in_a_failover_calls_for_required_replicas() {
 }
 
 #[test]
+fn a_cluster_that_is_down_calls_for_partial_coverage() {
+    let expected = "cluster-require-full-coverage=no";
+    assert_setting(
+        "partial-coverage",
+        Symptom::ClusterDown,
+        "cluster: {}",
+        expected,
+    );
+}
+
+#[test]
 fn a_slow_detection_is_shortened_to_the_next_usual_time() {
     let symptom = Symptom::GovernedBy(GoverningSetting::DownAfterMilliseconds);
     for (name, time, expected) in [
