@@ -15,7 +15,7 @@ from pathlib import Path
 from harm import find_harm
 from matrix import HEALTHY, Cell, list_cells, read_libraries
 from outcome import InvalidRunError
-from page import is_regression, write_page
+from page import is_regression, write_page, write_table
 from runner import CACHE, Runner
 
 
@@ -28,6 +28,7 @@ def parse_options() -> argparse.Namespace:
     add("--cache", type=Path, default=CACHE, help="the folder of results")
     add("--cached", action="store_true", help="run nothing, and show the cached results")
     add("--page", type=Path, help="update this page's tables with the results of seed 1")
+    add("--table", type=Path, help="write the results of seed 1 as in sim/recipes/scorecard.tsv")
     add("--seed", type=int, default=1)
     add("--jobs", type=int, default=1)
     return parser.parse_args()
@@ -102,6 +103,8 @@ def main() -> int:
 
     if options.page:
         write_page(options.page, libraries, runner.read)
+    if options.table:
+        write_table(options.table, libraries, runner.read)
     return 0 if passes else 1
 
 

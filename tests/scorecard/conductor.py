@@ -131,7 +131,7 @@ class Conductor:
             sys.exit(f"the driver did not start: {', '.join(idle or self.plan.workloads)}")
         mark("started")
 
-        lengths = {"idle": 35, "endless": 23, "tls": 4, "start": 1}
+        lengths = {"idle": 35, "endless": 23, "tls": 4}
         if self.plan.case in lengths:
             time.sleep(lengths[self.plan.case])
         else:

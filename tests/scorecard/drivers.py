@@ -58,19 +58,19 @@ def driver_of(cell: Cell) -> Driver:
         return Driver(library, cell.mode, None)
 
     block = "unlimited" if cell.case == "endless" else str(library.longest_block(cell.mode))
-    excerpt = render_excerpt(library.recipe, cell.mode, "all", block, library.version)
+    excerpt = render_excerpt(library.recipe, cell.mode, block, library.version)
     return Driver(library, cell.mode, excerpt)
 
 
 @cache
-def render_excerpt(recipe: str, mode: str, tags: str, block: str, version: str) -> str:
+def render_excerpt(recipe: str, mode: str, block: str, version: str) -> str:
     """Returns the text that a report would print."""
     built = ROOT / os.environ.get("CARGO_TARGET_DIR", "target") / "debug/examples/excerpt"
     program = Path(os.environ.get("REBOUND_EXCERPT", built)).resolve()
     if not program.exists():
         sys.exit(f"{program} is absent: run `cargo build --workspace --example excerpt`")
 
-    options = ["--tags", tags, "--block", block]
+    options = ["--block", block]
     if version:
         options += ["--version", version]
     return run_tool([program, RECIPES / recipe, mode, *options], None)

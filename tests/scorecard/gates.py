@@ -5,8 +5,8 @@ Usage: gates.py REBOUND SERVER [--only PATTERN]
 
 Each driver runs with TLS and a password in each of its modes, once with the library's defaults and
 once with its recipe. Every test must end with a report. With the recipe, no row may be undecided,
-each failure must have a remedy, and its own baseline must give exit code 0. The report must not
-print the recipe again to a program whose source has it.
+and its own baseline must give exit code 0. The report must mark each option of a program whose
+source has the recipe.
 """
 
 import argparse
@@ -55,8 +55,6 @@ def judge_rows(rows: list[Json]) -> list[str]:
         if row["result"] in UNDECIDED:
             reasons = [doubt["why"] for doubt in row["doubts"]] or list(row["not_judged"])
             problems.append(f"{row['failover']} is {row['result']}: {' '.join(reasons)}")
-        elif row["failures"] and not any(failure.get("remedies") for failure in row["failures"]):
-            problems.append(f"{row['failover']} fails without a remedy")
     return problems
 
 
@@ -78,8 +76,10 @@ def check(cell: Cell, gate: Gate) -> list[str]:
         return []
 
     problems = judge_rows(rows)
-    if cell.library.language in ("python", "node") and program.get("recipes"):
-        problems.append("the report advises options that the program has")
+    if cell.library.language in ("python", "node"):
+        options = [option for recipe in program.get("recipes", []) for option in recipe["options"]]
+        if not all(option["seems_set"] for option in options):
+            problems.append("the report does not mark an option that the program has")
 
     baseline = gate.checkpoint.with_name("baseline.json")
     baseline.write_text(first.stdout)

@@ -1,4 +1,4 @@
-"""The generated parts of reports/clients.md."""
+"""The generated parts of reports/clients.md, and the table that `rebound test` quotes."""
 
 import re
 import statistics
@@ -25,6 +25,33 @@ def write_page(page: Path, libraries: list[Library], lookup: Lookup) -> None:
         before, after = re.split(f"{marker}.*?<!-- end -->", text, flags=re.DOTALL)
         text = f"{before}{marker}\n\n{part}\n\n<!-- end -->{after}"
     page.write_text(text)
+
+
+def write_table(file: Path, libraries: list[Library], lookup: Lookup) -> None:
+    """Writes sim/recipes/scorecard.tsv. A variant has a title, and shares another's recipe."""
+    rows = [["recipe", "mode", "failover", "with the defaults", "with the recipe"]]
+    for cell in list_cells([library for library in libraries if not library.title], 1):
+        if cell.settings == "recipe" and cell.case not in HEALTHY:
+            defaults = lookup(replace(cell, settings="defaults"))
+            recipe = lookup(cell)
+            if defaults and recipe:
+                results = [list_symptoms(defaults), list_symptoms(recipe)]
+                rows.append([cell.library.recipe, cell.mode, cell.case, *results])
+    file.write_text("".join("\t".join(row) + "\n" for row in rows))
+
+
+def list_symptoms(outcome: Outcome) -> str:
+    """Returns the names of `ScoredOutcome` in sim/recipes/src/scorecard.rs."""
+    symptoms = set()
+    for failure, workloads in outcome.failures.items():
+        for workload in workloads:
+            if failure in ("duplicate", "lost job"):
+                symptoms.add(failure.replace(" ", "-"))
+            elif workload in ("worker", "subscriber"):
+                symptoms.add(f"stuck-{workload}")
+            else:
+                symptoms.add("stuck")
+    return ",".join(sorted(symptoms)) or "ok"
 
 
 def summary(libraries: list[Library], lookup: Lookup) -> str:

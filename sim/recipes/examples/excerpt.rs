@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use rebound_engine::Duration;
-use rebound_recipes::{ClientRecipe, LibraryVersion, RecipeTag, RecipeUse};
+use rebound_recipes::{ClientRecipe, LibraryVersion, RecipeUse};
 
 #[derive(Parser)]
 struct ExcerptArguments {
@@ -16,9 +16,6 @@ struct ExcerptArguments {
     /// The deployment's mode
     #[arg(value_parser = ["standalone", "dns", "sentinel", "cluster"])]
     mode: String,
-    /// The causes to address, or `all`
-    #[arg(long, value_delimiter = ',', default_value = "all")]
-    tags: Vec<String>,
     /// The seconds of the program's longest blocking call, or `unlimited`
     #[arg(long, default_value = "2")]
     block: String,
@@ -42,14 +39,6 @@ fn render(arguments: &ExcerptArguments) -> Result<String, Box<dyn Error>> {
     if let Some(version) = &arguments.version {
         let version = LibraryVersion::parse(version);
         usage.version = Some(version.ok_or("--version takes a version such as 6.0")?);
-    }
-    for name in &arguments.tags {
-        if name == "all" {
-            usage.causes = RecipeTag::all();
-        } else {
-            let tag = name.parse().map_err(|_| format!("`{name}` is not a tag"))?;
-            usage.causes.insert(tag);
-        }
     }
 
     let text = fs::read_to_string(&arguments.file)?;

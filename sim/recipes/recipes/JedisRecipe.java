@@ -2,9 +2,9 @@
 // Requires: 5.0
 // Recovery: 10 s
 // Recovery (cluster): 35 s
-// Price: Subscriptions need a client of their own. A cluster client opens a connection
-//   every 30 s to reload the slot map. Connects and ordinary calls keep Jedis's timeouts
-//   of 2 s.
+// Price (dns): The JVM looks up every name every 5 s. Set this before its first lookup.
+// Price (timeout): It would end an idle subscription, which so needs a client of its own.
+// Price (topology): A cluster client opens a connection every 30 s.
 // Limit (standalone, redirect, readonly): Jedis does not follow REDIRECT, so it needs
 //   Sentinel or a name that moves to the new primary.
 // Limit (dns, readonly): No option makes Jedis leave a demoted primary. Call

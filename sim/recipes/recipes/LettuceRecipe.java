@@ -2,11 +2,16 @@
 // Requires: 6.1
 // Recovery: 10 s
 // Recovery (cluster): 15 s
-// Price: The TCP options need Netty's native transport. A connection closes if the network
-//   is down for 7 s, or if a stalled server leaves its receive buffer full for that long.
-//   Outside a cluster, calls fail instead of waiting while the client is disconnected.
-//   A cluster client connects to every node once a minute, and up to every 5 s while a node
-//   is unreachable.
+// Price (reconnect): A server that is down gets more connection attempts.
+// Price (connect): A slower connection attempt fails.
+// Price (dead-connection): The TCP options need io.netty:netty-transport-native-epoll. A
+//   connection closes if the network is down, or a stalled server leaves its buffer full,
+//   for 7 s.
+// Price (dns): The JVM looks up every name every 5 s. Set this before its first lookup.
+// Price (sentinel): A Sentinel that takes over 5 s is skipped.
+// Price (resend): Calls fail instead of waiting while the client is disconnected.
+// Price (topology): A cluster client connects to every node once a minute, and up to every
+//   5 s while a node is unreachable.
 // Limit (standalone, redirect, readonly): Lettuce does not follow REDIRECT, so it needs
 //   Sentinel or a name that moves to the new primary.
 // Limit (dns, readonly): No option makes Lettuce leave a demoted primary. Open a
@@ -67,7 +72,7 @@ final class LettuceRecipe {
         var socket = SocketOptions.builder();
         // [connect] Gives up on a lost host. This limits only TCP's handshake, not TLS's.
         socket.connectTimeout(Duration.ofSeconds(2));
-        // [dead-connection, subscriber, since 6.2.7] Leaves a lost host after 7 s. Add the
+        // [dead-connection, since 6.2.7] Leaves a lost host after 7 s. Add the
         // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
         // or, on Arm, linux-aarch_64.
         if (EpollProvider.isAvailable()) {
@@ -91,7 +96,7 @@ final class LettuceRecipe {
         // [dns] Lettuce 6 uses the JVM's cache of 30 s. Set this before the first lookup.
         java.security.Security.setProperty("networkaddress.cache.ttl", "5");
         // --- sentinel
-        // [sentinel, connect] Asks the next Sentinel if one is frozen. The default is 60 s.
+        // [sentinel] Asks the next Sentinel if one is frozen. The default is 60 s.
         uri.getSentinels().forEach(sentinel -> sentinel.setTimeout(Duration.ofSeconds(5)));
         // --- dns, standalone, sentinel
         // [resend, since 6.7.1] Fails unanswered calls, and all calls while disconnected.

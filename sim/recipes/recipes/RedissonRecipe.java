@@ -1,7 +1,8 @@
 // Recipe: Redisson 4.8.0
 // Recovery: 10 s
-// Price: Each connection sends a PING every 10 s instead of every 30 s, and a client tries
-//   to reconnect more often during a long outage.
+// Price (connect): A slower connection attempt fails.
+// Price (timeout): Each connection sends a PING every 10 s, and no call may run for longer.
+// Price (reconnect): A server that is down gets more connection attempts.
 // Limit (standalone, redirect, readonly): useSingleServer() stays with a demoted primary.
 //   List all nodes in useReplicatedServers(), and set its ReadMode to MASTER.
 // Limit (dns, cluster, readonly, topology): Redisson finds a new primary by polling, every
@@ -21,7 +22,7 @@ final class RedissonRecipe {
     static void configure(BaseConfig<?> servers) {
         // [connect] Gives up on a host that does not answer. The default is 10 s.
         servers.setConnectTimeout(5000);
-        // [timeout, dead-connection, subscriber] Replaces a silent connection sooner. This
+        // [timeout] Replaces a silent connection sooner. This
         // must exceed the time for which a call or a batch runs, not counting blocking.
         servers.setPingConnectionInterval(10_000);
         // [reconnect, since 3.48] Backs off to 4 s instead of 10 s, with the same jitter.

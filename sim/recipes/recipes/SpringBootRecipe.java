@@ -2,11 +2,15 @@
 // Requires: 6.3
 // Recovery: 10 s
 // Recovery (cluster): 15 s
-// Price: The TCP options need Netty's native transport. A connection closes if the network
-//   is down for 7 s, or if a stalled server leaves its receive buffer full for that long.
-//   Outside a cluster, calls fail instead of waiting while the client is disconnected.
-//   A cluster client connects to every node once a minute, and up to every 5 s while a node
-//   is unreachable. A factory that starts late or restarts gets only the reconnect delay.
+// Price (dns): The JVM looks up every name every 5 s. Set this before its first lookup.
+// Price (reconnect): A server that is down gets more connection attempts. A factory that
+//   starts late or restarts gets only this option.
+// Price (dead-connection): The TCP options need io.netty:netty-transport-native-epoll. A
+//   connection closes if the network is down, or a stalled server leaves its buffer full,
+//   for 7 s.
+// Price (resend): Calls fail instead of waiting while the client is disconnected.
+// Price (topology): A cluster client connects to every node once a minute, and up to every
+//   5 s while a node is unreachable.
 // Limit (standalone, redirect, readonly): Lettuce does not follow REDIRECT, so it needs
 //   Sentinel or a name that moves to the new primary.
 // Limit (dns, readonly): No setting makes Lettuce leave a demoted primary. Call
@@ -107,7 +111,7 @@ class SpringBootRecipe implements BeanPostProcessor {
     private static void configure(RedisClient client) {
         var own = client.getOptions();
         var options = own.mutate();
-        // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
+        // [dead-connection] Leaves a lost host after 7 s. Add the
         // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
         // or, on Arm, linux-aarch_64.
         options.socketOptions(withTimeouts(own.getSocketOptions()));
@@ -128,7 +132,7 @@ class SpringBootRecipe implements BeanPostProcessor {
     private static void configure(RedisClusterClient client) {
         var own = (ClusterClientOptions) client.getOptions();
         var options = own.mutate();
-        // [dead-connection, connect, subscriber] Leaves a lost host after 7 s. Add the
+        // [dead-connection] Leaves a lost host after 7 s. Add the
         // dependency io.netty:netty-transport-native-epoll, with classifier linux-x86_64
         // or, on Arm, linux-aarch_64.
         options.socketOptions(withTimeouts(own.getSocketOptions()));

@@ -3,9 +3,13 @@
 // Recovery: 30 s
 // Blocks: 10 s
 // Marker: *:marker
-// Price: A stall of the server for over 5 s can add a job twice, unless it has a jobId.
-//   Each idle connection sends a keepalive probe every second. A Sentinel client stays
-//   connected to two Sentinels, and a cluster client opens a short connection every 30 s.
+// Price (timeout): A stall of over 5 s can add a job twice, unless it has a jobId.
+// Price (dead-connection): An idle connection sends a keepalive probe every second.
+// Price (connect): A slower connection attempt fails.
+// Price (readonly): A write to the address of a replica is retried forever.
+// Price (reconnect): A server that is down gets more connection attempts.
+// Price (sentinel): Each connection also stays connected to two Sentinels.
+// Price (topology): A cluster client opens a short connection every 30 s.
 // Limit (standalone, redirect): ioredis does not follow REDIRECT, so it needs a name that
 //   moves.
 // Limit (timeout): A Worker can still need 30 s to leave a silent server,
@@ -47,7 +51,7 @@ export const options = {
   // [connect] Gives up on an address that does not answer.
   connectTimeout: 5000,
   // --- dns, standalone, sentinel
-  // [readonly, dns, timeout] Leaves a demoted primary, and resends the refused command.
+  // [readonly] Leaves a demoted primary, and resends the refused command.
   // A frozen primary can return as a replica before socketTimeout expires.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
   // [reconnect] Caps BullMQ's backoff at 5 s instead of 20 s, and adds jitter.

@@ -2,8 +2,12 @@
 # Modes: dns, standalone, sentinel
 # Blocks: 1 s
 # Recovery: 20 s
-# Price: A call that waits for over 5 s is sent again or raises an error, so a task can run
-#   twice. An idle connection to the broker sends a keepalive probe every 4 s.
+# Price (timeout): A call that waits for over 5 s is sent again or fails, so a task can run
+#   twice.
+# Price (connect): A slower connection attempt fails.
+# Price (dead-connection): An idle connection sends a keepalive probe every 4 s.
+# Price (readonly): The result backend sends any failed call once more.
+# Price (sentinel): A Sentinel that takes over 0.5 s is skipped.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so Celery needs a name
 #   that moves.
 # Limit (timeout, subscriber): No setting helps a worker at a frozen server. Celery 5.7
@@ -37,14 +41,14 @@ app.conf.redis_socket_timeout = min(app.conf.redis_socket_timeout or 5, 5)
 # [connect] Gives up on an address that does not answer.
 transport.setdefault("socket_connect_timeout", 5)
 app.conf.redis_socket_connect_timeout = app.conf.redis_socket_connect_timeout or 5
-# [dead-connection, subscriber] Notices a lost host after 8 s. A worker waits for tasks
+# [dead-connection] Notices a lost host after 8 s. A worker waits for tasks
 # without a timeout.
 if sys.platform == "linux":
     transport.setdefault("socket_keepalive", True)
     transport.setdefault("socket_keepalive_options", {
         socket.TCP_KEEPIDLE: 4, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 8000,
     })
-# [readonly, reconnect, dns] A worker reconnects instead of exiting when its primary is
+# [readonly] A worker reconnects instead of exiting when its primary is
 # demoted. This needs Celery 5.3.
 app.conf.broker_channel_error_retry = True
 # --- dns, standalone

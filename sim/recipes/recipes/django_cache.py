@@ -2,8 +2,8 @@
 # Requires: 4.2
 # Modes: dns, standalone
 # Recovery: 10 s
-# Price: A call that waits for over 5 s raises an error, as by default since redis-py 8.
-#   After a planned failover, one write fails on each connection.
+# Price (timeout): A call that waits for over 5 s fails, as by default since redis-py 8.
+# Price (readonly): After a planned failover, one write fails on each connection.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so LOCATION needs a name
 #   that moves.
 # Limit (resend): The cache resends only if its OPTIONS ask for that. Set "retry" to
@@ -28,9 +28,9 @@ if redis.VERSION < (4, 2):
 for cache_settings in CACHES.values():
     if cache_settings["BACKEND"] == "django.core.cache.backends.redis.RedisCache":
         options = cache_settings.setdefault("OPTIONS", {})
-        # [timeout, dead-connection, connect] Limits the wait for a reply or a connection.
+        # [timeout] Limits the wait for a reply or a connection.
         options.setdefault("socket_timeout", 5)
-        # [readonly, dns] Leaves a demoted primary after one failed write. Without "retry",
+        # [readonly] Leaves a demoted primary after one failed write. Without "retry",
         # "retry_on_error" would turn on resends.
         if not options.get("retry_on_timeout") and not options.get("retry_on_error"):
             options.setdefault("retry", Retry(NoBackoff(), 0))

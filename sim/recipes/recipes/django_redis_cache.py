@@ -2,8 +2,11 @@
 # Requires: 4.2
 # Modes: dns, standalone, sentinel
 # Recovery: 10 s
-# Price: A call that exceeds the read timeout raises an error, as by default since
-#   redis-py 8. After a planned failover, one write fails on each connection.
+# Price (timeout): A call that waits longer for its reply fails.
+# Price (connect): A slower connection attempt fails.
+# Price (dead-connection): An idle connection sends a keepalive probe every 4 s.
+# Price (readonly): After a planned failover, one write fails on each connection.
+# Price (sentinel): A Sentinel that takes over 2 s is skipped.
 # Subscription (since 8.1): Before redis-py 8.1, SOCKET_TIMEOUT also ends PubSub.listen() on
 #   a quiet channel. Upgrade, or set it only on the caches whose pool no subscriber uses.
 # Limit (standalone, redirect): redis-py does not follow REDIRECT, so LOCATION needs a name
@@ -47,7 +50,7 @@ for cache_settings in CACHES.values():
         options.setdefault("SOCKET_TIMEOUT", READ_TIMEOUT_SECONDS)
         # [connect] Gives up on an address that does not answer.
         options.setdefault("SOCKET_CONNECT_TIMEOUT", 5)
-        # [dead-connection, subscriber] Notices a lost host after 8 s.
+        # [dead-connection] Notices a lost host after 8 s.
         if sys.platform == "linux" and "unix://" not in str(cache_settings["LOCATION"]):
             pool.setdefault("socket_keepalive", True)
             pool.setdefault("socket_keepalive_options", {
@@ -55,7 +58,7 @@ for cache_settings in CACHES.values():
                 socket.TCP_USER_TIMEOUT: 8000,
             })
         # --- dns, standalone
-        # [readonly, dns] Leaves a demoted primary after one failed write. Without "retry",
+        # [readonly] Leaves a demoted primary after one failed write. Without "retry",
         # "retry_on_error" would turn on resends.
         if not pool.get("retry_on_timeout") and not pool.get("retry_on_error"):
             pool.setdefault("retry", Retry(NoBackoff(), 0))

@@ -2,8 +2,13 @@
 // Requires: 9.0
 // Recovery: 15 s
 // Recovery (cluster): 20 s
-// Price: Without retries, calls return errors during a failover, and a write that failed
-//   may have run. A cluster client that is in use asks one node for the slot map every 5 s.
+// Price (dead-connection): A dial fails after 5 s, and an idle connection sends a probe
+//   every 4 s.
+// Price (reconnect): A call fails after one failed dial for each try.
+// Price (resend): Calls return errors in a failover, and a failed write may have run.
+// Price (topology): A cluster client that is in use asks one node for the slot map every 5
+//   s.
+// Price (subscriber): A proxy may close a subscription that sends no PING.
 // Limit (standalone, redirect, readonly): The library does not follow REDIRECT, so it needs
 //   a name that moves.
 // Limit (dns, readonly): A transaction, or a pipeline that begins with a read, keeps its
@@ -43,9 +48,9 @@ var _ = needsGoRedis_9_18_OrLater{ClusterStateReloadInterval: 0}
 
 // --- dns, standalone
 func connect(options *redis.Options) *redis.Client {
-	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
+	// [dead-connection] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [dead-connection, connect, subscriber, since 9.17] Dials once for each try of a call.
+	// [reconnect, since 9.17] Dials once for each try of a call.
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
@@ -57,9 +62,9 @@ func connect(options *redis.Options) *redis.Client {
 
 // --- sentinel
 func connectSentinel(options *redis.FailoverOptions) *redis.Client {
-	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
+	// [dead-connection] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
+	// [reconnect, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1
 	// [resend] Returns an error instead of repeating a write. Reads lose their retries too.
 	options.MaxRetries = -1
@@ -71,11 +76,11 @@ func connectSentinel(options *redis.FailoverOptions) *redis.Client {
 
 // --- cluster
 func connectCluster(options *redis.ClusterOptions) *redis.ClusterClient {
-	// [dead-connection, connect, subscriber] Ends a dial after 5 s, and a dead link after 10.
+	// [dead-connection] Ends a dial after 5 s, and a dead link after 10.
 	options.Dialer = keepAlive(options.TLSConfig)
-	// [dead-connection, connect, subscriber, since 9.17.3] Dials once for each try of a call.
+	// [reconnect, since 9.17.3] Dials once for each try of a call.
 	options.DialerRetries = 1
-	// [topology, subscriber, since 9.18] A timeout reloads no slot map, so
+	// [topology, since 9.18] A timeout reloads no slot map, so
 	// this limits the outage. A client that is in use asks one node this often.
 	options.ClusterStateReloadInterval = 5 * time.Second
 

@@ -2,10 +2,15 @@
 // Requires: 5.2.5
 // Recovery: 15 s
 // Recovery (cluster): 35 s
-// Price: A call in flight is rejected when its connection closes, and its write may have
-//   run. Each idle connection sends a keepalive probe every second.
+// Price (timeout): A slower reply closes the connection, so its calls fail or are resent.
+// Price (dead-connection): An idle connection sends a keepalive probe every second.
+// Price (connect): A slower connection attempt fails.
+// Price (readonly): A write to the address of a replica is retried forever.
+// Price (reconnect): During an outage, calls wait in memory for about 75 s.
+// Price (resend): A call in flight is rejected when its connection closes, and may have
+//   run. An uncaught rejection ends the process, as with socket.io's adapter.
 // Price (sentinel): The client stays connected to two Sentinels.
-// Price (cluster): The client opens a short connection every 30 s.
+// Price (topology): A cluster client opens a short connection every 30 s.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, subscriber): No option makes a subscriber leave a frozen server,
@@ -41,12 +46,12 @@ const options = {
   // default, the calls in flight are then resent, so a longer stall can repeat a write.
   // If a call blocks without a limit, omit this.
   socketTimeout: READ_TIMEOUT_SECONDS * 1000,
-  // [dead-connection, subscriber] Probes an idle connection, to notice a lost host in 11 s.
+  // [dead-connection] Probes an idle connection, to notice a lost host in 11 s.
   keepAlive: 1000,
   // [connect] Gives up on an address that does not answer.
   connectTimeout: 5000,
   // --- dns, standalone, sentinel
-  // [readonly, dns] Leaves a demoted primary, and sends the refused command again.
+  // [readonly] Leaves a demoted primary, and sends the refused command again.
   // Omit this for a replica's address, where a write would be retried forever.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
   // [reconnect] Backs off to 2 s, with jitter. Calls wait in memory for about 75 s.
@@ -58,7 +63,7 @@ const options = {
   // --- sentinel
   // [sentinel] Asks the next Sentinel if one is silent.
   sentinelCommandTimeout: 2000,
-  // [sentinel, subscriber, since 6.2] Follows the announcement of a failover. This keeps
+  // [sentinel, since 6.2] Follows the announcement of a failover. This keeps
   // connections to two Sentinels, so that one of them may fail.
   failoverDetector: true,
   sentinelMaxConnections: 2,
@@ -82,7 +87,7 @@ export function connectSentinel(sentinels, name, extra = {}) {
 export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
     redisOptions: { ...options, ...extra },
-    // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
+    // [topology] Leaves a failed node even if no call fails. Each refresh
     // opens a short connection to one node.
     slotsRefreshInterval: 30000,
     // [resend] Rejects a call instead of repeating it. That ends the process if nothing

@@ -1,9 +1,15 @@
 // Recipe: iovalkey 0.4.0
 // Recovery: 15 s
 // Recovery (cluster): 35 s
-// Price: Calls are rejected during a failover, and a rejected write may have run. Each idle
-//   connection sends a keepalive probe every second. A cluster client opens a short
-//   connection every 30 s.
+// Price (timeout): A slower reply closes the connection, so its calls fail or are resent.
+// Price (dead-connection): An idle connection sends a keepalive probe every second.
+// Price (connect): A slower connection attempt fails.
+// Price (readonly): A write to the address of a replica is retried forever.
+// Price (reconnect): The client never stops trying to connect.
+// Price (resend): A call in flight is rejected when its connection closes, and may have
+//   run. An uncaught rejection ends the process, as with socket.io's adapter.
+// Price (sentinel): A Sentinel that takes over 2 s is skipped.
+// Price (topology): A cluster client opens a short connection every 30 s.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, sentinel, subscriber): No option makes a subscriber leave a
@@ -42,12 +48,12 @@ const options = {
   // default, the calls in flight are then resent, so a longer stall can repeat a write.
   // If a call blocks without a limit, omit this.
   socketTimeout: READ_TIMEOUT_SECONDS * 1000,
-  // [dead-connection, subscriber] Probes an idle connection, to notice a lost host in 11 s.
+  // [dead-connection] Probes an idle connection, to notice a lost host in 11 s.
   keepAlive: 1000,
   // [connect] Gives up on an address that does not answer.
   connectTimeout: 5000,
   // --- dns, standalone, sentinel
-  // [readonly, dns] Leaves a demoted primary, and sends the refused command again.
+  // [readonly] Leaves a demoted primary, and sends the refused command again.
   // Omit this for a replica's address, where a write would be retried forever.
   reconnectOnError: (error) => (error.message.includes("READONLY") ? 2 : false),
   // [reconnect] Adds jitter to the default backoff, and never gives up.
@@ -79,7 +85,7 @@ export function connectSentinel(sentinels, name, extra = {}) {
 export function connectCluster(seeds, extra = {}) {
   return new Cluster(seeds, {
     redisOptions: { ...options, ...extra },
-    // [topology, subscriber] Leaves a failed node even if no call fails. Each refresh
+    // [topology] Leaves a failed node even if no call fails. Each refresh
     // opens a short connection to one node.
     slotsRefreshInterval: 30000,
   });

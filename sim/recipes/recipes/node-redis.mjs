@@ -1,7 +1,13 @@
 // Recipe: node-redis 6.4.0
 // Recovery: 15 s
-// Price: Each connection sends a PING every second. The calls in flight are rejected when
-//   a connection times out, and their writes may have run.
+// Price (dead-connection): An idle connection sends a keepalive probe every second.
+// Price (timeout): Each connection sends a PING every second. A timeout rejects the calls
+//   in flight, which may have run. An uncaught rejection ends the process, as with
+//   socket.io's adapter.
+// Price (connect): A slower connection attempt fails.
+// Price (sentinel): The connection to a Sentinel sends a PING every second.
+// Price (topology): While a node is unreachable, the client asks for the slot map every
+//   second.
 // Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 //   that moves.
 // Limit (dns, standalone, readonly): No option leaves a demoted primary. When a call fails
@@ -39,14 +45,14 @@ const READ_TIMEOUT_SECONDS = 7;
 /** @satisfies {redis.RedisClientOptions} */
 const options = {
   socket: {
-    // [dead-connection, subscriber, since 5.0] Notices a lost host in 11 s while idle.
+    // [dead-connection, since 5.0] Notices a lost host in 11 s while idle.
     // With TLS, Node 20 ignores this, and Node 24.16 applies it.
     keepAliveInitialDelay: 1000,
-    // [timeout, subscriber, since 5.1] Leaves a silent server, rejecting calls in flight.
+    // [timeout, since 5.1] Leaves a silent server, rejecting calls in flight.
     // socket.io's adapter does not catch that: handle "unhandledRejection", or Node exits.
     // If a call blocks without a limit, omit this.
     socketTimeout: READ_TIMEOUT_SECONDS * 1000,
-    // [timeout, subscriber, reconnect] Backs off with jitter, and never gives up.
+    // [timeout] Backs off with jitter, and never gives up.
     // The default gives up after a socketTimeout.
     reconnectStrategy: (retries) => Math.min(50 * 2 ** retries, 2000) + Math.random() * 200,
     // --- cluster
@@ -54,7 +60,7 @@ const options = {
     connectTimeout: 3500,
     // --- all
   },
-  // [timeout, subscriber, since 5.1] Stops socketTimeout from closing an idle connection.
+  // [timeout, since 5.1] Stops socketTimeout from closing an idle connection.
   // If a call blocks without a limit, omit this.
   pingInterval: 1000,
 };
@@ -91,7 +97,7 @@ export async function connectCluster(seeds, extra = {}) {
   const cluster = redis.createCluster({
     rootNodes: seeds.map((socket) => ({ socket })),
     defaults: { ...options, ...extra, socket: { ...options.socket, ...extra.socket } },
-    // [topology, subscriber, since 6.0] Reloads the slot map while a node is unreachable,
+    // [topology, since 6.0] Reloads the slot map while a node is unreachable,
     // at most once a second.
     topologyRefreshOnReconnectionAttemptStrategy: 1000,
   });

@@ -2,8 +2,13 @@
 # Requires: 5.0
 # Recovery: 10 s
 # Recovery (cluster): 15 s
-# Price: Without retries, calls raise errors during a failover, and a write that failed may
-#   have run. An idle connection sends a keepalive probe every 4 s.
+# Price (timeout): A call that waits longer for its reply fails.
+# Price (connect): A slower connection attempt fails.
+# Price (readonly): The refused call can still fail. Without the "retry" below, it turns on
+#   resends.
+# Price (resend): Calls raise errors in a failover, and a failed write may have run.
+# Price (dead-connection): An idle connection sends a keepalive probe every 4 s.
+# Price (sentinel): A Sentinel that takes over 2 s is skipped.
 # Subscription (since 8.1): Before 8.1, socket_timeout also ends PubSub.listen() on a quiet
 #   channel. Set it only on clients that do not listen, to 5 s more than their longest call.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
@@ -46,14 +51,14 @@ READ_TIMEOUT_SECONDS = 7
 # --- all
 # These also suit redis.asyncio. If you build a connection pool, pass them to the pool.
 OPTIONS: dict[str, Any] = {
-    # [timeout, topology] Closes the connection to a server that has gone silent. Before
+    # [timeout] Closes the connection to a server that has gone silent. Before
     # 8.1, a client that calls PubSub.listen() needs None, or it fails on a quiet channel.
     # If a call blocks without a limit: "socket_timeout": None,
     "socket_timeout": READ_TIMEOUT_SECONDS,
-    # [connect, topology] Gives up on an address that does not answer.
+    # [connect] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary. If you pass your own list, add this to it.
+    # [readonly] Leaves a demoted primary. If you pass your own list, add this to it.
     "retry_on_error": [redis.ReadOnlyError],
     # --- dns, standalone, sentinel
     # [resend] Never repeats a write, if you pass no `retry` of your own. Calls and
@@ -67,7 +72,7 @@ OPTIONS: dict[str, Any] = {
 OPTIONS["retry"] = Retry(default_backoff(), 0)
 
 # --- all
-# [dead-connection, subscriber] Notices a lost host after 8 s, even without a timeout.
+# [dead-connection] Notices a lost host after 8 s, even without a timeout.
 if sys.platform == "linux":
     OPTIONS["socket_keepalive"] = True
     OPTIONS["socket_keepalive_options"] = {
@@ -81,7 +86,7 @@ def connect(host: str, port: int, **extra: Any) -> redis.Redis:
 
 
 def connect_url(url: str, **extra: Any) -> redis.Redis:
-    # [readonly, dns] With a URL or a pool, retry_on_error alone would turn on resends.
+    # [readonly] With a URL or a pool, retry_on_error alone would turn on resends.
     extra.setdefault("retry", Retry(default_backoff(), 0))
 
     return redis.Redis.from_url(url, **(OPTIONS | extra))

@@ -2,8 +2,8 @@
 # Modes: dns, standalone, cluster
 # Recovery: 10 s
 # Recovery (cluster): 35 s
-# Price: During an outage, a call fails after 5 s instead of 250 ms. A cluster client makes
-#   12 times as many checks of the slot map.
+# Price (reconnect): During an outage, a call fails after 5 s instead of 250 ms.
+# Price (topology): A cluster client checks the slot map 12 times as often.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
 #   that moves.
 # Limit (dns, standalone, readonly): No option makes the client leave a demoted primary.
@@ -30,7 +30,7 @@ OPTIONS: dict[str, Any] = {
     # [reconnect] Lets a call wait 5 s for a new connection, instead of 250 ms.
     "request_timeout": 5000,
     # --- cluster
-    # [topology, subscriber] Checks the slot map every 5 s instead of 60 s, since a timeout
+    # [topology] Checks the slot map every 5 s instead of 60 s, since a timeout
     # does not refresh it. Each check asks a few nodes over the existing connections.
     "periodic_checks": glide.PeriodicChecksManualInterval(5),
     # --- all

@@ -1,7 +1,8 @@
 // Recipe: valkey-go 1.0.80
 // Recovery: 15 s
 // Recovery (sentinel): 25 s
-// Price: An idle connection sends a keepalive probe every 4 s.
+// Price (dead-connection): An idle connection sends a keepalive probe every 4 s.
+// Price (redirect): A whole pipeline is repeated if a part of it is redirected.
 // Price (sentinel): The client sends its Sentinel a PING every second.
 // Limit (sentinel, readonly): A client that misses Sentinel's announcement keeps the old
 //   primary. Create a new client after READONLY. TopologyRefreshInterval would ask again,
@@ -43,11 +44,11 @@ func connect(option valkey.ClientOption) (valkey.Client, error) {
 		Enable: true, Idle: 4 * time.Second, Interval: 2 * time.Second, Count: 3,
 	}
 	// --- standalone
-	// [redirect, readonly, since 1.0.67] Follows a hand-over. It needs Valkey 8 or later, and
+	// [redirect, since 1.0.67] Follows a hand-over. It needs Valkey 8 or later, and
 	// repeats a whole pipeline if a part of it is redirected.
 	option.Standalone.EnableRedirect = true
 	// --- sentinel
-	// [sentinel, connect] Skips a silent Sentinel. KeepAlive turns on a PING every second.
+	// [sentinel] Skips a silent Sentinel. KeepAlive turns on a PING every second.
 	option.Sentinel.Dialer.Timeout = 5 * time.Second
 	option.Sentinel.Dialer.KeepAlive = time.Second
 

@@ -1,8 +1,13 @@
 # Recipe: valkey-py 6.2.0
 # Recovery: 10 s
 # Recovery (cluster): 15 s
-# Price: Without retries, a cluster's calls raise errors during a failover, and a write that
-#   failed may have run. An idle connection sends a keepalive probe every 4 s.
+# Price (timeout): A call that waits longer for its reply fails.
+# Price (connect): A slower connection attempt fails.
+# Price (readonly): A refused call, or its whole pipeline, is sent once more.
+# Price (resend): Calls raise errors in a failover, and a failed write may have run.
+#   Pipelines with asyncio need at least 1.
+# Price (dead-connection): An idle connection sends a keepalive probe every 4 s.
+# Price (sentinel): A Sentinel that takes over 2 s is skipped.
 # Subscription: socket_timeout also ends PubSub.listen() on a quiet channel. Set it only on
 #   clients that do not listen, to 5 s more than their longest call.
 # Limit (standalone, redirect): The library does not follow REDIRECT, so it needs a name
@@ -42,14 +47,14 @@ READ_TIMEOUT_SECONDS = 7
 # --- all
 # These also suit from_url() and asyncio. If you build a pool, pass them to the pool.
 OPTIONS: dict[str, Any] = {
-    # [timeout, topology] Closes the connection to a server that has gone silent. A client
+    # [timeout] Closes the connection to a server that has gone silent. A client
     # that calls PubSub.listen() needs None, or it fails on a quiet channel.
     # If a call blocks without a limit: "socket_timeout": None,
     "socket_timeout": READ_TIMEOUT_SECONDS,
-    # [connect, topology] Gives up on an address that does not answer.
+    # [connect] Gives up on an address that does not answer.
     "socket_connect_timeout": 5,
     # --- dns, standalone
-    # [readonly, dns] Leaves a demoted primary, and repeats the call or the whole pipeline
+    # [readonly] Leaves a demoted primary, and repeats the call or the whole pipeline
     # once. If you pass your own list, add this to it.
     "retry_on_error": [valkey.ReadOnlyError],
     # --- cluster
@@ -59,7 +64,7 @@ OPTIONS: dict[str, Any] = {
     # --- all
 }
 
-# [dead-connection, subscriber] Notices a lost host after 8 s, even without a timeout.
+# [dead-connection] Notices a lost host after 8 s, even without a timeout.
 if sys.platform == "linux":
     OPTIONS["socket_keepalive"] = True
     OPTIONS["socket_keepalive_options"] = {

@@ -152,7 +152,8 @@ impl DetectedLibraries {
                 version: self.version_of(client),
                 ..usage.clone()
             };
-            if let Some(recipe) = FittedRecipe::new(library, usage) {
+            if let Some(mut recipe) = FittedRecipe::new(library, usage) {
+                recipe.protect_subscription();
                 recipes.push(recipe);
                 replaced.extend(library.built_on);
             }

@@ -1,21 +1,32 @@
-//! A recipe as it applies to one program: its code, and what a report must say beside that.
+//! A recipe as it applies to one program: its code, its prices, and the scorecard's evidence.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
 use itertools::Itertools;
+use rebound_engine::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::libraries::KnownLibrary;
-use crate::program_source::{ProgramSource, source_extensions};
-use crate::source::{ClientRecipe, RecipeOption};
+use crate::program_source::ProgramSource;
+use crate::scorecard::{RecipeSymptom, ScorecardResult, ScorecardRow};
+use crate::selection::READ_TIMEOUT_NAMES;
+use crate::source::{
+    ClientRecipe, EndlessVariant, RecipeOption, RecipeRemark, comment, indentation,
+};
 use crate::usage::{RecipeTag, RecipeUse};
 use crate::version::LibraryVersion;
 
 /// A preset imitates the whole recipe, and a modelled client does not show which writes are idempotent.
 const OPTIONAL_RESEND: &str = "Set the options marked [resend] only if a write must never run \
     twice, because they turn resends into errors. The figures were measured with them.";
+
+const ENDLESS_CALL: &str = "The program has a blocking call without a limit, which a read timeout \
+    would break. Give that call a limit and test again, or it stays with a frozen server.";
+
+/// A longer call needs a read timeout that delays the recovery beyond what the scorecard measured.
+const LONGEST_SCORED_CALL: Duration = Duration::secs(5);
 
 /// The lines of a recipe that apply to one program.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -27,9 +38,29 @@ pub struct RecipeExcerpt {
     pub file: String,
     /// Sentences to read before applying it. A needed upgrade comes first.
     pub notes: Vec<String>,
-    /// Source code with the options that address the causes found.
+    /// Source code with all options for the deployment's mode.
     pub text: String,
+    /// The options in `text`. Missing for modelled clients, and up to release `28c4946`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<PricedOption>,
 }
+
+/// The settings of a recipe that have one purpose.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PricedOption {
+    /// The tag in their comments, such as `timeout`.
+    pub purpose: String,
+    /// Their lines, without comments.
+    pub code: String,
+    /// Their cost, as sentences.
+    pub price: String,
+    /// True if the program's source or its traffic shows them. They may not reach all its clients.
+    pub seems_set: bool,
+}
+
+/// The failovers that a program has failed, by name, each with its symptoms.
+pub type FailedFailovers = Vec<(&'static str, Vec<RecipeSymptom>)>;
 
 /// A recipe, and one program's use of its library.
 #[derive(Debug)]
@@ -38,35 +69,40 @@ pub struct FittedRecipe {
     file: &'static str,
     recipe: ClientRecipe<'static>,
     usage: RecipeUse,
+    /// The reason why the program must do without a read timeout.
+    untimed_reason: Option<String>,
 }
 
 impl FittedRecipe {
     /// Returns `None` if the library has no recipe for the program's mode.
-    pub fn new(library: &'static KnownLibrary, mut usage: RecipeUse) -> Option<FittedRecipe> {
+    pub fn new(library: &'static KnownLibrary, usage: RecipeUse) -> Option<FittedRecipe> {
         let file = library.recipe?;
-        let mut recipe = file.parse();
+        let recipe = file.parse();
         if !recipe.header.modes.has_mode(&usage.mode) {
             return None;
-        }
-
-        // The traffic does not show how a subscriber reads, so it may wait without a limit.
-        if usage.subscribes
-            && let Some(mut limit) = recipe.header.subscription.take()
-        {
-            let is_fixed = limit.scope.since.is_some() && usage.version >= limit.scope.since;
-            if !is_fixed {
-                usage.blocks_endlessly = true;
-                limit.scope.tags.insert(RecipeTag::Timeout);
-                recipe.header.limits.push(limit);
-            }
         }
 
         Some(FittedRecipe {
             library,
             file: file.name,
             recipe,
+            untimed_reason: usage.blocks_endlessly.then(|| ENDLESS_CALL.to_owned()),
             usage,
         })
+    }
+
+    /// Removes a read timeout that would end a quiet subscription. The traffic does not show how a
+    /// subscriber reads, so it may wait without a limit.
+    pub(crate) fn protect_subscription(&mut self) {
+        if self.usage.subscribes
+            && let Some(limit) = &self.recipe.header.subscription
+        {
+            let is_fixed = limit.scope.since.is_some() && self.usage.version >= limit.scope.since;
+            if !is_fixed {
+                self.usage.blocks_endlessly = true;
+                self.untimed_reason = Some(limit.text.clone());
+            }
+        }
     }
 
     /// Returns the name and the tested version, as in `redis-py 8.2.1`.
@@ -74,66 +110,14 @@ impl FittedRecipe {
         &self.recipe.header.title
     }
 
-    /// Returns the title without its version.
-    pub fn name(&self) -> &str {
-        let title = self.title();
-        title.rsplit_once(' ').map_or(title, |(name, _)| name)
+    fn name_and_version(&self) -> (&str, &str) {
+        self.title().rsplit_once(' ').unwrap_or((self.title(), ""))
     }
 
-    /// Returns whether it configures a framework, whose user does not write the calls.
-    pub fn is_of_framework(&self) -> bool {
-        self.library.built_on.is_some()
-    }
-
-    fn client_name(&self) -> &str {
-        self.library.built_on.unwrap_or(self.name())
-    }
-
-    fn options(&self) -> Vec<&RecipeOption<'_>> {
-        self.recipe.useful_options(&self.usage)
-    }
-
-    /// Returns whether an option that the program lacks addresses `cause`, at least after an upgrade.
-    pub fn has_option_for(&self, cause: RecipeTag) -> bool {
-        self.options()
-            .iter()
-            .any(|option| option.scope.tags.contains(&cause))
-    }
-
-    /// Returns the purposes of the options that are left out because the program has them.
-    pub fn settings_in_place(&self) -> impl Iterator<Item = RecipeTag> {
-        let usage = &self.usage;
-        self.recipe
-            .options_in(&usage.mode)
-            .filter(|option| option.is_relevant(usage) && option.is_in_place(usage))
-            .filter(|option| !usage.written.contains(&option.purpose))
-            .map(|option| option.purpose)
-    }
-
-    fn written_options(&self) -> impl Iterator<Item = &RecipeOption<'_>> {
-        let usage = &self.usage;
-        self.recipe
-            .options_in(&usage.mode)
-            .filter(|option| option.is_relevant(usage) && usage.written.contains(&option.purpose))
-    }
-
-    /// Returns the purposes of the options that are left out because the program's code has them.
-    pub fn written_purposes(&self) -> BTreeSet<RecipeTag> {
-        self.written_options()
-            .map(|option| option.purpose)
-            .collect()
-    }
-
-    /// Returns whether an option in the program's code addresses `cause`.
-    pub fn has_written_option_for(&self, cause: RecipeTag) -> bool {
-        self.written_options()
-            .any(|option| option.scope.tags.contains(&cause))
-    }
-
-    /// Returns whether a program in its language runs without its source, so that only the traffic
-    /// can show its options.
-    pub fn is_compiled(&self) -> bool {
-        source_extensions(self.file).is_empty()
+    /// Returns the options that break no call, including those that the installed version lacks.
+    fn harmless_options(&self) -> impl Iterator<Item = &RecipeOption<'_>> {
+        let options = self.recipe.options_in(&self.usage.mode);
+        options.filter(|option| !option.breaks_call(&self.usage))
     }
 
     /// Returns the purpose of each option, and whether the `opened` files of the program have it.
@@ -147,57 +131,86 @@ impl FittedRecipe {
             let is_found = is_supported && source.has(option, longest_timeout);
             (option.purpose, is_found)
         };
-        self.recipe.options_in(&self.usage.mode).map(find).collect()
+        self.harmless_options().map(find).collect()
     }
 
     /// Returns the purposes of the options in the excerpt.
     pub fn printed_purposes(&self) -> BTreeSet<RecipeTag> {
-        self.options()
-            .into_iter()
+        self.harmless_options()
             .filter(|option| !self.usage.predates(option.scope.since))
             .map(|option| option.purpose)
             .collect()
     }
 
-    /// Returns the sentences about what no option does for `cause`.
-    pub fn limits_for(&self, cause: RecipeTag) -> impl Iterator<Item = &str> {
-        self.limits_in_fault(cause, true)
+    fn seems_set(&self, purpose: RecipeTag) -> bool {
+        // The traffic shows an effect, and so cannot tell several options with one purpose apart.
+        let options = self.harmless_options();
+        let is_single = options.filter(|option| option.purpose == purpose).count() == 1;
+        let is_observed = is_single && self.usage.in_place.contains(&purpose);
+        is_observed || self.usage.written.contains(&purpose)
     }
 
-    /// Returns those of them that apply to a fault, which may have frozen a process.
-    pub fn limits_in_fault(
-        &self,
-        cause: RecipeTag,
-        has_freeze: bool,
-    ) -> impl Iterator<Item = &str> {
-        let limits = self.recipe.header.limits.iter();
-        limits
-            .filter(move |limit| has_freeze || !limit.is_about_freeze)
-            .filter(|limit| limit.scope.has_mode(&self.usage.mode))
-            .filter(move |limit| limit.scope.tags.contains(&cause))
-            .map(|limit| limit.text.as_str())
+    /// Returns whether the program seems to have all options.
+    pub fn seems_applied(&self) -> bool {
+        self.harmless_options()
+            .all(|option| self.seems_set(option.purpose))
     }
 
-    /// Returns the oldest client library that has all options for the program's causes.
-    fn needed_version(&self) -> Option<LibraryVersion> {
-        let of_options = self
-            .options()
-            .iter()
-            .map(|option| option.scope.since)
-            .max()?;
-        of_options.max(self.recipe.header.requires)
+    fn priced_options(&self) -> Vec<PricedOption> {
+        let usage = &self.usage;
+        let options = self.recipe.options_in(&usage.mode).collect_vec();
+        let seconds = usage.read_timeout_seconds().to_string();
+
+        let mut priced = Vec::new();
+        for purpose in options.iter().map(|option| option.purpose).unique() {
+            let own = options.iter().filter(|option| option.purpose == purpose);
+            let mut code = own
+                .clone()
+                .flat_map(|option| bare_code(option, usage))
+                .join("\n");
+            if code.is_empty() {
+                continue;
+            }
+            for name in READ_TIMEOUT_NAMES {
+                code = code.replace(name, &seconds);
+            }
+
+            let price = if own.clone().all(|option| option.breaks_call(usage)) {
+                "Set this only on the client that waits without a limit."
+            } else {
+                self.recipe.header.price_of(purpose).unwrap_or_default()
+            };
+            priced.push(PricedOption {
+                purpose: purpose.to_string(),
+                code,
+                price: price.to_owned(),
+                seems_set: self.seems_set(purpose),
+            });
+        }
+        priced
     }
 
-    /// Returns the advice to upgrade, if the installed library lacks an option.
-    pub fn upgrade(&self) -> Option<String> {
-        let installed = self.usage.version?;
-        let needed = self.needed_version().filter(|needed| installed < *needed)?;
-        let mut advice = format!("Upgrade {} to {needed} or later first", self.client_name());
-        if self.is_of_framework() {
-            // A framework can pin the version of its client.
-            advice += &format!(", with a {} that allows it", self.name());
+    /// Returns the advice to upgrade or to check the version, if an option needs a newer library.
+    fn version_note(&self) -> Option<String> {
+        let of_options = self.harmless_options().map(|option| option.scope.since);
+        let needed = of_options.max()?.max(self.recipe.header.requires)?;
+        let (name, _) = self.name_and_version();
+        let client = self.library.built_on.unwrap_or(name);
+
+        let Some(installed) = self.usage.version else {
+            return Some(format!(
+                "First check that you have {client} {needed} or later."
+            ));
+        };
+        if installed >= needed {
+            return None;
         }
 
+        let mut advice = format!("Upgrade {client} to {needed} or later first");
+        if self.library.built_on.is_some() {
+            // A framework can pin the version of its client.
+            advice += &format!(", with a {name} that allows it");
+        }
         if self.usage.predates(self.recipe.header.requires) {
             return Some(format!(
                 "{advice}. Its version reads {installed}, with which the recipe does not work."
@@ -205,94 +218,164 @@ impl FittedRecipe {
         }
 
         let lacking = self
-            .options()
-            .into_iter()
+            .harmless_options()
             .filter(|option| self.usage.predates(option.scope.since))
-            .map(name_option)
+            .map(|option| format!("[{}]", option.purpose))
             .unique()
-            .join(" and ");
+            .join(", ");
         Some(format!(
-            "{advice}, and test again. Its version reads {installed}, which lacks or mishandles \
-             {lacking}."
+            "{advice}, and test again. Its version reads {installed}, so the recipe leaves out \
+             options for {lacking}."
         ))
     }
 
-    fn version_note(&self) -> Option<String> {
-        if self.usage.version.is_some() {
-            return self.upgrade();
-        }
-
-        Some(format!(
-            "First check that you have {} {} or later. An older version can lack or mishandle an \
-             option.",
-            self.client_name(),
-            self.needed_version()?
-        ))
-    }
-
-    /// Says which clients the options must reach, and how to confirm that they did.
-    fn placement_note(&self) -> String {
-        let client = self.client_name();
-        let place = if self.is_of_framework() {
-            format!("Any {client} client that you build yourself needs that library's recipe.")
-        } else {
-            format!(
-                "If a framework builds the client, they must reach each of its {client} \
-                 connections. If it does not pass them on, give it a client or a pool of your own. \
-                 A worker that exits on an error also needs a supervisor."
-            )
-        };
-
-        format!(
-            "Add these options to your own. {place} To confirm that they took effect, test again: \
-             each row then passes, or says what is in place and what remains."
-        )
-    }
-
-    /// Returns the excerpt for a program, unless no option addresses its causes.
-    pub fn excerpt(&self) -> Option<RecipeExcerpt> {
-        if self.printed_purposes().is_empty() {
+    /// Explains why the program cannot have the read timeout with which the scorecard ran.
+    fn timeout_note(&self) -> Option<String> {
+        let mut options = self.recipe.options_in(&self.usage.mode);
+        if !options.any(|option| option.if_endless != EndlessVariant::Unchanged) {
             return None;
         }
-        Some(self.excerpt_with([self.placement_note()]))
+        if self.untimed_reason.is_some() {
+            return self.untimed_reason.clone();
+        }
+
+        if self.usage.longest_command <= LONGEST_SCORED_CALL.max(self.recipe.longest_block()) {
+            return None;
+        }
+        Some(format!(
+            "The program's longest call needs a read timeout of {} s. Shorten that call, and test \
+             again, to leave a frozen server sooner.",
+            self.usage.read_timeout_seconds()
+        ))
     }
 
-    /// Returns the excerpt for modelled clients. No remedy stands beside it, so it states the
-    /// recipe's price and limits itself.
-    pub fn excerpt_with_price(&self) -> RecipeExcerpt {
-        let prices = self.recipe.header.prices.iter();
-        let prices = prices
-            .filter(|price| price.scope.has_mode(&self.usage.mode))
-            .map(|price| format!("Price: {}", price.text));
+    /// Returns what the scorecard shows about a symptom of the program in one failover.
+    pub fn scorecard_result(&self, failover: &str, symptom: RecipeSymptom) -> ScorecardResult {
+        let found = ScorecardRow::all().find(|row| {
+            row.file == self.file && row.mode == self.usage.mode && row.failover == failover
+        });
+        let Some(row) = found else {
+            return ScorecardResult::Unmeasured;
+        };
 
-        let causes = self.usage.causes.iter();
-        let limits = causes
-            .flat_map(|cause| self.limits_for(*cause))
-            .unique()
-            .map(|limit| format!("Limit: {limit}"));
-
-        let mut notes = prices.chain(limits).collect_vec();
-        if self.printed_purposes().contains(&RecipeTag::Resend) {
-            notes.insert(0, OPTIONAL_RESEND.to_owned());
+        let result = row.result(symptom, &self.usage);
+        if symptom == RecipeSymptom::Stuck && self.timeout_note().is_some() {
+            result.max(ScorecardResult::Unmeasured)
+        } else {
+            result
         }
+    }
+
+    /// Says what the scorecard shows about each failed failover, in one paragraph.
+    fn scorecard_note(&self, by_result: &BTreeMap<ScorecardResult, Vec<&str>>) -> String {
+        let (name, tested) = self.name_and_version();
+        let mut sentences = Vec::new();
+
+        for (result, failovers) in by_result {
+            let failovers = failovers.join(", ");
+            sentences.push(match result {
+                ScorecardResult::Fixed => format!(
+                    "In the scorecard, which allows {} s to recover, the recipe fixes {failovers}.",
+                    self.recipe.header.recovery_seconds(&self.usage.mode)
+                ),
+                ScorecardResult::Absent => format!(
+                    "In the scorecard, {name} {tested} passes {failovers} with or without the \
+                     recipe."
+                ),
+                ScorecardResult::Unmeasured => {
+                    format!("The scorecard has no comparable run for {failovers}.")
+                }
+                ScorecardResult::Remains => format!(
+                    "The recipe does not fix {failovers} in the scorecard: that is a fault of \
+                     {name} itself, also in {tested}."
+                ),
+            });
+
+            // The version of a framework's program is that of its client library.
+            if *result == ScorecardResult::Absent
+                && self.library.built_on.is_none()
+                && self.usage.predates(LibraryVersion::parse(tested))
+                && let Some(installed) = self.usage.version
+            {
+                sentences.push(format!("The program has {installed}, so try that release."));
+            }
+        }
+        sentences.join(" ")
+    }
+
+    /// Returns the limits of the recipe in the program's mode that concern its workloads.
+    fn limits(&self) -> impl Iterator<Item = &RecipeRemark> {
+        self.recipe.header.limits.iter().filter(|limit| {
+            let is_for_subscribers = limit.scope.tags.iter().eq([&RecipeTag::Subscriber]);
+            limit.scope.has_mode(&self.usage.mode) && (self.usage.subscribes || !is_for_subscribers)
+        })
+    }
+
+    /// Returns the recipe for a program, with the scorecard's evidence about its failures.
+    pub fn excerpt_for(&self, failed: &FailedFailovers) -> RecipeExcerpt {
+        let mut by_result = BTreeMap::<ScorecardResult, Vec<&str>>::new();
+        for (failover, symptoms) in failed {
+            let results = symptoms
+                .iter()
+                .map(|symptom| self.scorecard_result(failover, *symptom));
+            let result = results.max().unwrap_or(ScorecardResult::Unmeasured);
+            by_result.entry(result).or_default().push(failover);
+        }
+
+        let mut notes: Vec<String> = self.timeout_note().into_iter().collect();
+        notes.push(self.scorecard_note(&by_result));
+
+        // A library that cannot follow REDIRECT fails in that mode, where no scorecard has run it.
+        let remaining = by_result
+            .remove(&ScorecardResult::Remains)
+            .unwrap_or_default();
+        for limit in self.limits() {
+            let explains_failure = limit.fails.iter().any(|name| remaining.contains(&&**name));
+            if explains_failure || limit.scope.tags.contains(&RecipeTag::Redirect) {
+                notes.push(limit.text.clone());
+            }
+        }
+
+        RecipeExcerpt {
+            options: self.priced_options(),
+            ..self.excerpt_with(notes)
+        }
+    }
+
+    /// Returns the recipe for modelled clients, with its price and all its limits as notes.
+    pub fn excerpt_with_price(&self) -> RecipeExcerpt {
+        let purposes = self.printed_purposes();
+
+        let mut notes = Vec::new();
+        if purposes.contains(&RecipeTag::Resend) {
+            notes.push(OPTIONAL_RESEND.to_owned());
+        }
+        let header = &self.recipe.header;
+        let mut prices = purposes.iter().filter_map(|tag| header.price_of(*tag));
+        notes.push(format!("Price: {}", prices.join(" ")));
+        notes.extend(self.limits().map(|limit| format!("Limit: {}", limit.text)));
+
         self.excerpt_with(notes)
     }
 
-    fn excerpt_with(&self, notes: impl IntoIterator<Item = String>) -> RecipeExcerpt {
+    fn excerpt_with(&self, notes: Vec<String>) -> RecipeExcerpt {
         RecipeExcerpt {
             library: self.title().to_owned(),
             file: self.file.to_owned(),
             notes: self.version_note().into_iter().chain(notes).collect(),
             text: self.recipe.code_for(&self.usage),
+            options: Vec::new(),
         }
     }
 }
 
-/// Returns an option's code if that is one line, and otherwise its tags.
-fn name_option(option: &RecipeOption<'_>) -> String {
-    if let [line] = option.code[..] {
-        format!("`{}`", line.trim().trim_end_matches([',', ';']))
-    } else {
-        format!("the option for [{}]", option.scope.tags.iter().join(", "))
-    }
+/// Returns an option's lines without its comments and its indentation.
+fn bare_code(option: &RecipeOption<'_>, usage: &RecipeUse) -> Vec<String> {
+    let indent = indentation(option.comments[0]);
+    option
+        .lines(usage)
+        .iter()
+        .filter(|line| comment(line).is_none())
+        .map(|line| line.strip_prefix(indent).unwrap_or(line).to_owned())
+        .collect()
 }

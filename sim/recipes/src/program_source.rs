@@ -1,7 +1,7 @@
 //! The source code of a program, in which the options of a recipe may already stand.
 //!
-//! The traffic shows few of a client's settings. Without its source, a report would ask a user who
-//! has just pasted a recipe to paste it again.
+//! The traffic shows few of a client's settings. Without its source, a report could not mark the
+//! options that a user has just pasted.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -79,7 +79,7 @@ impl ProgramSource {
 }
 
 /// Returns the extensions of the source files that a program in the language of `recipe_file` opens.
-pub(crate) fn source_extensions(recipe_file: &str) -> &'static [&'static str] {
+fn source_extensions(recipe_file: &str) -> &'static [&'static str] {
     match Path::new(recipe_file).extension().and_then(OsStr::to_str) {
         Some("py") => &["py"],
         Some("mjs") => &["js", "mjs", "cjs", "ts", "mts"],

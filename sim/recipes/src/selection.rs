@@ -1,4 +1,4 @@
-//! The choice of a recipe's options and lines for one program.
+//! The lines of a recipe that suit a program's mode, its library's version and its blocking calls.
 
 use std::collections::BTreeSet;
 
@@ -11,59 +11,30 @@ use crate::usage::{RecipeTag, RecipeUse};
 pub(crate) const READ_TIMEOUT_NAMES: [&str; 2] = ["READ_TIMEOUT_SECONDS", "readTimeoutSeconds"];
 
 impl RecipeOption<'_> {
-    /// Returns whether the program lacks it, and can gain from it.
-    fn is_useful(&self, usage: &RecipeUse) -> bool {
-        let breaks_call = usage.blocks_endlessly && self.if_endless != EndlessVariant::Unchanged;
-        let is_present = self.is_in_place(usage) || usage.written.contains(&self.purpose);
-        self.is_relevant(usage) && !breaks_call && !is_present
+    /// Returns whether it would break the program's blocking call.
+    pub(crate) fn breaks_call(&self, usage: &RecipeUse) -> bool {
+        usage.blocks_endlessly && self.if_endless != EndlessVariant::Unchanged
     }
 
-    /// Returns whether it addresses one of the program's causes.
-    ///
-    /// An option that ends a wait can serve another cause, as when a timeout makes a library fetch
-    /// the slot map. It does so only if the program has had to wait.
-    pub(crate) fn is_relevant(&self, usage: &RecipeUse) -> bool {
-        use RecipeTag::{Connect, DeadConnection, Timeout};
-
-        let ends_wait = matches!(self.purpose, Timeout | Connect | DeadConnection);
-        if ends_wait && usage.has_waited == Some(false) {
-            return usage.causes.contains(&self.purpose);
-        }
-        self.scope.has_any(&usage.causes)
-    }
-
-    /// Returns whether the program already has this setting.
-    ///
-    /// Keepalive is observed on every connection, but a timeout only where it expires. If a run
-    /// names that timeout as a cause, another connection lacks it.
-    pub(crate) fn is_in_place(&self, usage: &RecipeUse) -> bool {
-        let is_lacking_elsewhere =
-            self.purpose != RecipeTag::DeadConnection && usage.causes.contains(&self.purpose);
-        usage.in_place.contains(&self.purpose) && !is_lacking_elsewhere
-    }
-
-    fn lines(&self, usage: &RecipeUse) -> Vec<String> {
+    /// Returns its comments and its code, or nothing if the program cannot have it.
+    pub(crate) fn lines(&self, usage: &RecipeUse) -> Vec<String> {
         if usage.predates(self.scope.since) {
             return Vec::new();
         }
-
-        // Whatever the causes are, an excerpt builds a new client, on which the call must still work.
-        if usage.blocks_endlessly
-            && let EndlessVariant::Replaced(code) = self.if_endless
-        {
-            let first = self.comments[0];
-            let (comment_start, _) = first.split_once('[').unwrap_or_default();
-            return vec![
-                format!("{comment_start}Set this only on the client that waits without a limit."),
-                format!("{}{code}", indentation(first)),
-            ];
+        if !self.breaks_call(usage) {
+            let lines = self.comments.iter().chain(&self.code);
+            return lines.map(|line| (*line).to_owned()).collect();
         }
 
-        if !self.is_useful(usage) {
+        let EndlessVariant::Replaced(code) = self.if_endless else {
             return Vec::new();
-        }
-        let lines = self.comments.iter().chain(&self.code);
-        lines.map(|line| (*line).to_owned()).collect()
+        };
+        let first = self.comments[0];
+        let (comment_start, _) = first.split_once('[').unwrap_or_default();
+        vec![
+            format!("{comment_start}Set this only on the client that waits without a limit."),
+            format!("{}{code}", indentation(first)),
+        ]
     }
 }
 
@@ -84,19 +55,12 @@ impl ClientRecipe<'_> {
             })
     }
 
-    /// Returns the options for the program's causes, including those that its version lacks.
-    pub(crate) fn useful_options(&self, usage: &RecipeUse) -> Vec<&RecipeOption<'_>> {
-        self.options_in(&usage.mode)
-            .filter(|option| option.is_useful(usage))
-            .collect()
-    }
-
     /// Returns the code that a report prints for this program.
     pub fn code_for(&self, usage: &RecipeUse) -> String {
         let printed_tags: BTreeSet<RecipeTag> = self
             .options_in(&usage.mode)
             .filter(|option| !option.lines(usage).is_empty())
-            .flat_map(|option| option.scope.tags.iter().copied())
+            .map(|option| option.purpose)
             .collect();
 
         let mut lines = Vec::new();

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 
 use rebound_engine::Duration;
 
-use crate::RecipeTag::{DeadConnection, Readonly, Resend, Subscriber, Timeout, Topology};
+use crate::RecipeSymptom::{RepeatedWrite, Stuck};
+use crate::RecipeTag::{DeadConnection, Resend, Timeout, Topology};
 use crate::source::MODES;
 use crate::*;
 
@@ -19,10 +20,10 @@ import retries
 # The limit.
 READ_TIMEOUT_SECONDS = 7
 OPTIONS = {
-    # [timeout, topology] Reads.
+    # [timeout] Reads.
     # If a call blocks without a limit: read=None
     read=READ_TIMEOUT_SECONDS
-    # [dead-connection, subscriber] Probes.
+    # [dead-connection] Probes.
     keepalive=1
     # [resend, since 2.0] Resends.
     retry=retries.never
@@ -33,10 +34,9 @@ OPTIONS = {
     # --- all
 }";
 
-fn usage(mode: &str, causes: &[RecipeTag]) -> RecipeUse {
+fn usage(mode: &str) -> RecipeUse {
     RecipeUse {
         mode: mode.to_owned(),
-        causes: causes.iter().copied().collect(),
         ..RecipeUse::default()
     }
 }
@@ -49,16 +49,6 @@ fn code(usage: &RecipeUse) -> String {
         .filter(|line| !line.starts_with('#'))
         .collect::<Vec<_>>()
         .join(" ")
-}
-
-#[test]
-fn an_option_that_ends_a_wait_serves_another_cause_only_after_a_wait() {
-    let mut refused = usage("cluster", &[Topology]);
-    refused.has_waited = Some(false);
-    assert_eq!(code(&refused), "OPTIONS = { poll=30 }");
-
-    refused.has_waited = Some(true);
-    assert!(code(&refused).contains("read=READ_TIMEOUT_SECONDS"));
 }
 
 #[test]
@@ -85,60 +75,41 @@ fn a_program_has_an_option_only_with_the_advised_value_and_outside_comments() {
 }
 
 #[test]
-fn an_excerpt_has_only_the_options_and_imports_of_its_causes() {
-    assert_eq!(
-        code(&usage("dns", &[Subscriber])),
-        "OPTIONS = { keepalive=1 }"
-    );
-    assert_eq!(
-        code(&usage("dns", &[Resend])),
-        "import retries OPTIONS = { retry=retries.never }"
-    );
-}
-
-#[test]
-fn the_read_timeout_exceeds_the_longest_call_by_five_seconds() {
-    let mut worker = usage("dns", &[Topology]);
+fn an_excerpt_has_all_options_of_its_mode_and_a_timeout_above_the_longest_call() {
+    let mut worker = usage("dns");
     worker.longest_command = Duration::millis(9500);
     assert_eq!(
         code(&worker),
-        "READ_TIMEOUT_SECONDS = 15 OPTIONS = { read=READ_TIMEOUT_SECONDS }"
+        "import retries READ_TIMEOUT_SECONDS = 15 OPTIONS = { read=READ_TIMEOUT_SECONDS \
+         keepalive=1 retry=retries.never }"
+    );
+    assert!(code(&usage("cluster")).contains("poll=30"));
+}
+
+#[test]
+fn an_unlimited_call_turns_the_default_timeout_off() {
+    let mut worker = usage("cluster");
+    worker.blocks_endlessly = true;
+    assert_eq!(
+        code(&worker),
+        "import retries OPTIONS = { read=None keepalive=1 retry=retries.never }"
     );
 }
 
 #[test]
-fn an_unlimited_call_turns_the_default_timeout_off_whatever_the_cause_is() {
-    for (cause, expected) in [
-        (Topology, "OPTIONS = { read=None }"),
-        (Subscriber, "OPTIONS = { read=None keepalive=1 }"),
-    ] {
-        let mut worker = usage("cluster", &[cause]);
-        worker.blocks_endlessly = true;
-        assert_eq!(code(&worker), expected);
-    }
-}
-
-#[test]
-fn a_setting_in_place_is_printed_only_if_another_connection_lacks_it() {
-    let mut program = usage("cluster", &[Topology, DeadConnection]);
-    program.in_place = [Timeout, DeadConnection].into();
-    assert_eq!(code(&program), "OPTIONS = { poll=30 }");
-
-    program.causes.insert(Timeout);
-    assert!(code(&program).contains("read=READ"));
-}
-
-#[test]
-fn an_option_that_the_installed_version_lacks_is_left_out() {
-    let mut program = usage("dns", &[Resend]);
+fn an_option_that_the_installed_version_lacks_is_left_out_with_its_import() {
+    let mut program = usage("dns");
     program.version = LibraryVersion::parse("1.12.5");
-    assert_eq!(code(&program), "OPTIONS = { }");
+    assert_eq!(
+        code(&program),
+        "READ_TIMEOUT_SECONDS = 5 OPTIONS = { read=READ_TIMEOUT_SECONDS keepalive=1 }"
+    );
 }
 
 #[test]
 fn a_mistyped_comment_is_an_error() {
     for (right, wrong) in [
-        ("subscriber", "subscribers"),
+        ("topology", "topologies"),
         ("Recipe", "Receipt"),
         (", omit this.", ", drop it."),
     ] {
@@ -149,7 +120,7 @@ fn a_mistyped_comment_is_an_error() {
 
 #[test]
 fn a_checkout_with_windows_line_endings_gives_the_same_excerpt() {
-    let program = usage("cluster", &[Topology, Resend]);
+    let program = usage("cluster");
     let excerpt = |text: &str| ClientRecipe::parse(text).unwrap().code_for(&program);
     assert_eq!(excerpt(&SAMPLE.replace('\n', "\r\n")), excerpt(SAMPLE));
 }
@@ -170,25 +141,137 @@ fn each_file_has_an_entry() {
 #[test]
 fn no_excerpt_has_a_section_of_the_whole_file() {
     let recipe = format!("{SAMPLE}\n# --- whole-file\ncheck_version()\n");
-    let program = usage("dns", &[Resend]);
+    let program = usage("dns");
     let excerpt = |text: &str| ClientRecipe::parse(text).unwrap().code_for(&program);
     assert_eq!(excerpt(&recipe), excerpt(SAMPLE));
 }
 
-/// An option in a section for other causes would be named by a remedy, and missing below it.
 #[test]
-fn each_option_is_printed_for_each_of_its_causes() {
-    for file in KnownLibrary::all().filter_map(|library| library.recipe) {
-        let recipe = file.parse();
+fn each_option_is_printed_with_a_price_and_the_scorecards_bound_is_known() {
+    for library in KnownLibrary::all() {
         for mode in MODES {
+            let Some(fitted) = FittedRecipe::new(library, usage(mode)) else {
+                continue;
+            };
+            let excerpt = fitted.excerpt_for(&Vec::new());
+            let recipe = library.recipe.unwrap().parse();
+            assert!(recipe.header.recovery_seconds(mode) > 0, "{}", library.name);
+
             for option in recipe.options_in(mode) {
-                for cause in &option.scope.tags {
-                    let text = recipe.code_for(&usage(mode, &[*cause]));
-                    assert!(text.contains(option.code[0]), "{}: {option:?}", file.name);
-                }
+                assert!(excerpt.text.contains(option.code[0]), "{option:?}");
+                let mut printed = excerpt.options.iter();
+                let priced = printed.find(|priced| priced.purpose == option.purpose.to_string());
+                assert_ne!(priced.unwrap().price, "", "{}: {option:?}", library.name);
             }
         }
     }
+}
+
+/// Returns the notes for a program that has this symptom in one failover.
+fn notes(
+    library: &str,
+    usage: &RecipeUse,
+    failover: &'static str,
+    symptom: RecipeSymptom,
+) -> String {
+    let recipe = FittedRecipe::new(KnownLibrary::named(library).unwrap(), usage.clone()).unwrap();
+    let excerpt = recipe.excerpt_for(&vec![(failover, vec![symptom])]);
+    excerpt.notes.join(" ")
+}
+
+#[test]
+fn a_limit_of_subscribers_is_a_fault_of_the_library_only_for_a_program_that_subscribes() {
+    let mut program = usage("dns");
+    let text = notes("ioredis", &program, "frozen-primary", Stuck);
+    assert!(text.ends_with("the recipe fixes frozen-primary."), "{text}");
+
+    program.subscribes = true;
+    let text = notes("ioredis", &program, "frozen-primary", Stuck);
+    assert!(text.contains("a fault of ioredis itself"), "{text}");
+    assert!(
+        text.contains("No option makes a subscriber leave"),
+        "{text}"
+    );
+}
+
+#[test]
+fn the_tested_release_is_advised_only_if_it_passes_with_its_defaults() {
+    let mut program = usage("dns");
+    program.version = LibraryVersion::parse("7.0.0");
+    let text = notes("redis-py", &program, "silent-host", Stuck);
+    assert!(text.ends_with("has 7.0.0, so try that release."), "{text}");
+
+    let text = notes("lettuce", &program, "planned", Stuck);
+    assert!(text.contains("also in 7.9.0"), "{text}");
+    assert!(!text.contains("try that release"), "{text}");
+
+    program.version = LibraryVersion::parse("8.2.1");
+    let text = notes("redis-py", &program, "silent-host", Stuck);
+    assert!(text.ends_with("with or without the recipe."), "{text}");
+}
+
+#[test]
+fn the_scorecard_promises_nothing_for_another_symptom_failover_or_timeout() {
+    let mut program = usage("dns");
+    let is_promised = |usage: &RecipeUse, failover, symptom| {
+        notes("ioredis", usage, failover, symptom).contains("the recipe fixes")
+    };
+    assert!(is_promised(&program, "silent-host", Stuck));
+    assert!(!is_promised(&program, "planned", RepeatedWrite));
+    assert!(!is_promised(&program, "moved-name", Stuck));
+
+    program.longest_command = Duration::secs(60);
+    assert!(!is_promised(&program, "silent-host", Stuck));
+}
+
+#[test]
+fn each_failure_that_a_recipe_keeps_is_explained_by_a_limit() {
+    let mut explained = 0;
+    for row in crate::scorecard::ScorecardRow::all() {
+        let mut program = usage(row.mode);
+        program.subscribes = true;
+        program.longest_command = Duration::secs(2);
+        let mut files = KnownLibrary::all().filter_map(|library| library.recipe);
+        let header = files
+            .find(|file| file.name == row.file)
+            .unwrap()
+            .parse()
+            .header;
+
+        let results = [Stuck, RepeatedWrite].map(|symptom| row.result(symptom, &program));
+        if results.contains(&ScorecardResult::Remains) {
+            let limits = header
+                .limits
+                .iter()
+                .filter(|limit| limit.scope.has_mode(row.mode));
+            let mut named = limits.flat_map(|limit| &limit.fails);
+            assert!(
+                named.any(|name| name == row.failover),
+                "{} {}",
+                row.file,
+                row.failover
+            );
+            explained += 1;
+        }
+    }
+    assert!(explained > 0);
+}
+
+#[test]
+fn keepalive_in_the_traffic_marks_only_the_dialer_of_go_redis() {
+    let mut program = usage("sentinel");
+    program.in_place = [DeadConnection].into();
+    let recipe = FittedRecipe::new(KnownLibrary::named("go-redis").unwrap(), program).unwrap();
+
+    let options = recipe.excerpt_for(&Vec::new()).options;
+    let marked = options.iter().filter(|option| option.seems_set);
+    let code: Vec<_> = marked.map(|option| &option.code).collect();
+    assert_eq!(code, ["options.Dialer = keepAlive(options.TLSConfig)"]);
+    assert!(
+        options
+            .iter()
+            .any(|option| option.code.contains("DialerRetries"))
+    );
 }
 
 fn detect(declared: &[(&str, &str)], files: &[&str], queue: &str) -> DetectedLibraries {
@@ -207,7 +290,7 @@ fn detect(declared: &[(&str, &str)], files: &[&str], queue: &str) -> DetectedLib
 }
 
 fn names(libraries: &DetectedLibraries, mode: &str) -> Vec<&'static str> {
-    let recipes = libraries.recipes(&usage(mode, &[]));
+    let recipes = libraries.recipes(&usage(mode));
     recipes.iter().map(|recipe| recipe.library.name).collect()
 }
 
@@ -253,8 +336,8 @@ fn the_oldest_installed_copy_decides_and_its_upgrade_comes_first() {
 
     let opened = copy.join("built/index.js");
     let libraries = detect(&[("ioredis", "6.2.0")], &[opened.to_str().unwrap()], "");
-    let recipes = libraries.recipes(&usage("dns", &[Timeout, Readonly]));
-    let excerpt = recipes[0].excerpt().unwrap();
+    let recipes = libraries.recipes(&usage("dns"));
+    let excerpt = recipes[0].excerpt_for(&Vec::new());
 
     assert!(
         excerpt.notes[0].starts_with("Upgrade ioredis"),
@@ -273,35 +356,31 @@ fn a_subscriber_gets_no_timeout_that_would_end_a_quiet_subscription() {
         ("redis-py", "8.1.0", true, true),
         ("valkey-py", "6.2.0", true, false),
     ] {
-        let mut program = usage("dns", &[Timeout, DeadConnection]);
+        let mut program = usage("dns");
         program.subscribes = subscribes;
         let recipes = detect(&[(library, version)], &[], "").recipes(&program);
 
-        let text = recipes[0].excerpt().unwrap().text;
+        let text = recipes[0].excerpt_for(&Vec::new()).text;
         assert_eq!(
             text.contains("READ_TIMEOUT"),
             has_timeout,
             "{library} {version}"
         );
-        assert!(
-            has_timeout
-                || recipes[0]
-                    .limits_for(Timeout)
-                    .any(|limit| limit.contains("quiet"))
-        );
+        let notes = recipes[0].excerpt_for(&Vec::new()).notes;
+        assert_eq!(notes.concat().contains("quiet"), !has_timeout, "{notes:?}");
     }
 }
 
 #[test]
 fn a_subscriber_on_the_pool_of_django_redis_keeps_its_quiet_subscription() {
-    let mut program = usage("dns", &[Timeout, DeadConnection]);
+    let mut program = usage("dns");
     program.subscribes = true;
 
     for (version, has_timeout) in [("6.4.0", false), ("8.1.0", true)] {
         let files = ["/env/site-packages/django_redis/pool.py"];
         let recipes = detect(&[("redis-py", version)], &files, "").recipes(&program);
 
-        let text = recipes[0].excerpt().unwrap().text;
+        let text = recipes[0].excerpt_for(&Vec::new()).text;
         assert_eq!(text.contains("SOCKET_TIMEOUT"), has_timeout, "{text}");
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use rebound_engine::Duration;
 use serde::{Deserialize, Serialize};
-use strum::{Display, EnumIter, EnumString, IntoEnumIterator};
+use strum::{Display, EnumString};
 
 use crate::version::LibraryVersion;
 
@@ -15,7 +15,7 @@ pub const CONNECT_TIMEOUT: Duration = Duration::secs(5);
 /// The time by which a read timeout exceeds the longest call, so that a brief stall fails no call.
 const STALL_MARGIN_SECONDS: u64 = 5;
 
-/// A cause of harm that an option addresses.
+/// The purpose of an option, named after the cause of harm that it addresses.
 #[derive(
     Copy,
     Clone,
@@ -25,7 +25,7 @@ const STALL_MARGIN_SECONDS: u64 = 5;
     PartialOrd,
     Ord,
     Display,
-    EnumIter,
+    Hash,
     EnumString,
     Serialize,
     Deserialize,
@@ -59,13 +59,6 @@ pub enum RecipeTag {
     Job,
 }
 
-impl RecipeTag {
-    /// Returns every cause, which selects a whole recipe.
-    pub fn all() -> BTreeSet<RecipeTag> {
-        RecipeTag::iter().collect()
-    }
-}
-
 /// A program's use of one library.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RecipeUse {
@@ -77,18 +70,12 @@ pub struct RecipeUse {
     pub longest_command: Duration,
     /// True if it has a blocking call without a limit, which any read timeout would break.
     pub blocks_endlessly: bool,
-    /// The causes to address. A checkpoint without them asks for the whole recipe.
-    #[serde(default = "RecipeTag::all")]
-    pub causes: BTreeSet<RecipeTag>,
-    /// The causes whose setting it has been seen to have: its timeouts and its keepalive.
+    /// The purposes whose setting its traffic shows: its timeouts and its keepalive.
     #[serde(default)]
     pub in_place: BTreeSet<RecipeTag>,
     /// The purposes whose options all stand in its source code.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub written: BTreeSet<RecipeTag>,
-    /// Whether a fault has left it waiting at a silent server, if that is known.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub has_waited: Option<bool>,
     /// The version of the client library, also if a framework builds the client.
     #[serde(skip)]
     pub version: Option<LibraryVersion>,

@@ -51,8 +51,9 @@ fn test_case(case: &CiCase, recipes: &[RecipeExcerpt]) -> TestCase {
         output = case.detail_lines();
     }
 
-    // CI systems show each case alone, so each remedy needs its own copy of the recipes.
-    if case.details.iter().any(|(label, _)| *label == "remedy") {
+    // CI systems show each case alone, so each failure needs its own copy of the recipes.
+    let has_remedy = case.details.iter().any(|(label, _)| *label == "remedy");
+    if has_remedy || case.status == CiCaseStatus::Failed {
         for excerpt in recipes {
             output.push(recipe::heading(excerpt));
             output.extend(recipe::notes(excerpt));

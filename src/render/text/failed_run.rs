@@ -1,7 +1,6 @@
 //! One run of `rebound test` that was not ok: its cause, its remedy and the commands for it.
 
 use itertools::Itertools;
-use rebound_advice::programs::{NONE_NEEDED, is_prompt};
 use rebound_batch::baseline::FindingBaselineStatus;
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::program_test::{FailoverResult, TestDiagnosis, TestFinding};
@@ -9,20 +8,11 @@ use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_trial::judge::ReasonKind;
 use rebound_trial::late_errors::LateErrors;
-use rebound_trial::limits::LimitKind;
 
 use super::format::short_span;
-use super::row::{NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
+use super::row::{RowCause, RowExplanation, RowFact, RowReason, RowReasonKind};
 use super::summary::outages;
 use super::{executions, failed_run_summary as summary};
-
-const NO_REMEDY_FOR_OUTPUT: &str = "None is known, because the traffic does not show the cause. \
-    Look for state that the program or its library keeps across the failover, such as a connection \
-    or a list of nodes.";
-
-const NO_REMEDY_FOR_LATE_ERRORS: &str = "None is known. Look for the state that makes the program \
-    or its library keep sending the requests that get these errors, such as a list of nodes that it \
-    keeps across the failover.";
 
 /// The most groups of error replies without `--verbose`.
 const BRIEF_LATE_ERRORS: usize = 3;
@@ -136,33 +126,6 @@ impl<'a> FailedRun<'a> {
         outages::is_notable(outage).then_some(outage)
     }
 
-    /// Returns the words that stand in place of a remedy.
-    fn without_remedy(&self) -> &'static str {
-        let is_only_outage = self.findings.iter().all(|finding| {
-            matches!(
-                finding.kind(),
-                Some(ReasonKind::Outage | ReasonKind::Limit(LimitKind::Outage))
-            )
-        });
-
-        let has_only_output = self.findings.iter().all(|finding| {
-            matches!(
-                finding.kind(),
-                Some(ReasonKind::NewErrors | ReasonKind::Limit(LimitKind::Errors))
-            )
-        });
-
-        if is_only_outage && self.row.worst.is_some_and(is_prompt) {
-            NONE_NEEDED
-        } else if has_only_output && self.late_errors().iter().any(|errors| !errors.is_usual) {
-            NO_REMEDY_FOR_LATE_ERRORS
-        } else if has_only_output {
-            NO_REMEDY_FOR_OUTPUT
-        } else {
-            NO_REMEDY
-        }
-    }
-
     /// Returns one remedy: the steps that cure the first finding that has any. Another finding of
     /// the run often follows from that one, and otherwise the next test reports it.
     fn remedies(&self, detail: ExplanationDetail) -> Vec<String> {
@@ -190,11 +153,7 @@ impl<'a> FailedRun<'a> {
             self.reasons()
         };
 
-        let mut remedies = self.remedies(detail);
-        let lacks_remedy = remedies.is_empty();
-        if lacks_remedy {
-            remedies.push(self.without_remedy().to_owned());
-        }
+        let remedies = self.remedies(detail);
 
         let is_open = self.row.verdict != Verdict::Clean;
         // A baseline lets a failure pass, but only this option settles a doubt.
@@ -220,8 +179,8 @@ impl<'a> FailedRun<'a> {
             let output = self.program_facts(diagnosis, detail);
             evidence.extend(output.map(|text| RowFact::prose("output", &text)));
         }
-        // A report that has no remedy must first say what the traffic does show.
-        if lacks_remedy || detail == ExplanationDetail::Verbose {
+        // Without a remedy, these replies are the best clue to the cause.
+        if remedies.is_empty() || detail == ExplanationDetail::Verbose {
             evidence.extend(self.late_error_facts(detail));
         }
 

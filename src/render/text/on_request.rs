@@ -11,8 +11,7 @@ use rebound_trial::on_request::RequestResult;
 
 use super::format::wrap;
 use super::row::{
-    NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, SharedExplanation,
-    TrialRow,
+    RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, SharedExplanation, TrialRow,
 };
 use super::trial::{self, TrialTable};
 use super::{programs, recipe, suite};
@@ -106,11 +105,6 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         why: remark.why.clone(),
     });
 
-    let mut remedies = row.remedies.clone();
-    if remedies.is_empty() && matches!(row.result, TrialResult::Harm | TrialResult::Failed) {
-        remedies.push(NO_REMEDY.to_owned());
-    }
-
     RowExplanation {
         title: if row.checks.is_empty() {
             row.result.word().to_owned()
@@ -120,7 +114,7 @@ fn explain(report: &OnRequestReport, row: &RequestResult, verbose: bool) -> RowE
         reasons: reasons.collect(),
         cause: RowCause::new(row.result, [kind], row.outage.as_ref()),
         evidence: outage_facts(row, verbose),
-        remedies,
+        remedies: row.remedies.clone(),
         replay: vec![report.replay.clone()],
         ..RowExplanation::default()
     }

@@ -1,6 +1,6 @@
 //! The words around a client recipe, which all formats share.
 
-use rebound_recipes::RecipeExcerpt;
+use rebound_recipes::{PricedOption, RecipeExcerpt};
 use rebound_sim::scenario::escape;
 
 use super::format::wrap;
@@ -13,16 +13,27 @@ pub fn heading(recipe: &RecipeExcerpt) -> String {
     ))
 }
 
+/// Returns the paragraphs that precede the source code: the recipe's notes, and each price.
 pub fn notes(recipe: &RecipeExcerpt) -> impl Iterator<Item = String> {
-    recipe.notes.iter().map(|note| escape(note))
+    let notes = recipe.notes.iter().map(|note| escape(note));
+    notes.chain(recipe.options.iter().map(describe_price))
+}
+
+fn describe_price(option: &PricedOption) -> String {
+    let mark = if option.seems_set {
+        ", seems to be set"
+    } else {
+        ""
+    };
+    escape(&format!("[{}{mark}] {}", option.purpose, option.price))
 }
 
 pub fn lines(recipe: &RecipeExcerpt) -> Vec<String> {
-    recipe
-        .text
-        .lines()
-        .map(|line| escape(&line.replace('\t', "    ")))
-        .collect()
+    code_lines(&recipe.text).collect()
+}
+
+fn code_lines(code: &str) -> impl Iterator<Item = String> {
+    code.lines().map(|line| escape(&line.replace('\t', "    ")))
 }
 
 /// Returns the recipes for a terminal. Their lines are not wrapped, so that they can be pasted.
@@ -40,5 +51,17 @@ pub fn text<'a>(out: &Output, recipes: impl IntoIterator<Item = &'a RecipeExcerp
         }
     }
 
+    text
+}
+
+/// Returns each option below its price, without the code around it.
+pub fn brief_text(out: &Output, recipe: &RecipeExcerpt) -> String {
+    let mut text = format!("\n{}\n", out.paint(Style::Bold, &heading(recipe)));
+    text += &wrap(&escape(&recipe.notes.join(" ")), "");
+
+    for option in &recipe.options {
+        text += &wrap(&describe_price(option), "  ");
+        text.extend(code_lines(&option.code).map(|line| format!("      {line}\n")));
+    }
     text
 }

@@ -85,7 +85,9 @@ fn causes(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
         text += &SharedExplanation::brief_text_of(&table.rows, out);
     }
 
-    text += &recipe::text(out, report.recipes());
+    for excerpt in report.recipes() {
+        text += &recipe::brief_text(out, excerpt);
+    }
 
     let mut notes = suite::notes(report, ExplanationDetail::Brief);
     if report

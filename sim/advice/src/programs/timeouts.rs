@@ -1,10 +1,12 @@
-//! Decides from a program's stalls which of its timeouts are missing or too long.
+//! The timeouts and the keepalive that a program's traffic shows.
 
 use std::collections::BTreeSet;
 
+use rebound_diagnosis::words::short_span;
 use rebound_engine::{Duration, Time};
 use rebound_recipes::{CONNECT_TIMEOUT, RecipeTag, RecipeUse};
 use rebound_sim::scenario::programs::{ConnectionStall, ProgramDependencies, StallKind};
+use rebound_trial::observation::TrialRun;
 
 /// The time by which a stall may exceed the advised timeout. Libraries check theirs on a coarse
 /// timer, and a smaller gain is not worth a change.
@@ -13,101 +15,42 @@ const TOLERANCE: Duration = Duration::millis(1500);
 /// Keepalive that notices a lost host within this time is about as good as that of the recipes.
 const PROMPT_KEEPALIVE: Duration = Duration::secs(15);
 
-/// The timeouts to advise.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct MissingTimeouts {
-    pub connect: bool,
-    /// True if the program will need a connect timeout, and the run does not show whether it has one.
-    pub may_lack_connect: bool,
-    pub read: bool,
-    pub sentinel: bool,
-    /// True if the program went on sending on a stalled connection. Any timeout that it has fails
-    /// only the call.
-    pub keeps_connection: bool,
-    /// True if the read timeout is set, and the library is known not to apply it to every wait.
-    pub is_read_exhausted: bool,
-    /// True if the advised read timeout outlasts the patience of `stuck-client`.
-    pub outlasts_patience: bool,
-}
-
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum TimeoutEvidence {
-    /// The program never had such a stall.
-    Unknown,
-    InPlace,
-    Missing,
-}
-
 /// A timeout is in place if the program ended a stall itself, and no stall was longer. One connection
 /// proves nothing about another, because a program can have clients with different settings.
-fn evidence(
-    stalls: &[&ConnectionStall],
-    kinds: &[StallKind],
-    advised: Duration,
-) -> TimeoutEvidence {
-    let own: Vec<_> = stalls
-        .iter()
-        .filter(|stall| kinds.contains(&stall.kind))
-        .collect();
-    let has_given_up = own.iter().any(|stall| stall.is_abandoned);
-    let are_short = own
-        .iter()
-        .all(|stall| stall.length() <= advised + TOLERANCE);
-
-    if own.is_empty() {
-        TimeoutEvidence::Unknown
-    } else if has_given_up && are_short {
-        TimeoutEvidence::InPlace
-    } else {
-        TimeoutEvidence::Missing
-    }
+fn shows_timeout(stalls: &[ConnectionStall], kind: StallKind, advised: Duration) -> bool {
+    let mut own = stalls.iter().filter(|stall| stall.kind == kind);
+    let has_given_up = own.clone().any(|stall| stall.is_abandoned);
+    has_given_up && own.all(|stall| stall.length() <= advised + TOLERANCE)
 }
 
-impl MissingTimeouts {
-    /// Returns whether a connect timeout is advised only because no run shows one.
-    pub(super) fn doubts_connect(self) -> bool {
-        self.may_lack_connect && !self.is_read_exhausted
-    }
-
-    /// Returns `None` unless one of the stalls of an outage lacked a timeout.
-    pub(super) fn find(stalls: &[&ConnectionStall], usage: &RecipeUse) -> Option<MissingTimeouts> {
-        let read_timeout = usage.read_timeout();
-        let replies = [
-            StallKind::Reply,
-            StallKind::QueuedReplies,
-            StallKind::EndlessBlock,
-        ];
-
-        let connect = evidence(stalls, &[StallKind::Dial], CONNECT_TIMEOUT);
-        let read = evidence(stalls, &replies, read_timeout);
-        let sentinel = evidence(stalls, &[StallKind::Sentinel], read_timeout);
-        if ![connect, read, sentinel].contains(&TimeoutEvidence::Missing) {
-            return None;
-        }
-
-        // A client that stops waiting for a silent node dials it next, so it needs both timeouts.
-        let may_lack_connect = read == TimeoutEvidence::Missing
-            && connect == TimeoutEvidence::Unknown
-            && !usage.written.contains(&RecipeTag::Connect);
-        let queued = evidence(stalls, &[StallKind::QueuedReplies], read_timeout);
-
-        Some(MissingTimeouts {
-            connect: connect == TimeoutEvidence::Missing,
-            may_lack_connect,
-            read: read == TimeoutEvidence::Missing,
-            sentinel: sentinel == TimeoutEvidence::Missing,
-            keeps_connection: read == TimeoutEvidence::Missing
-                && queued == TimeoutEvidence::Missing,
-            ..MissingTimeouts::default()
+/// Describes the longest stall that overlaps an outage, if the advised timeout would have ended it.
+/// Work that stops after a shorter wait has another cause, such as an uncaught error.
+pub(super) fn describe_overdue_wait(run: &TrialRun, usage: &RecipeUse) -> Option<String> {
+    let overlaps_outage = |stall: &&ConnectionStall| {
+        run.outages.iter().any(|outage| {
+            stall.period.start < Time(outage.until_ns) && Time(outage.since_ns) < stall.period.end
         })
+    };
+    let longest = run
+        .executions()
+        .flat_map(|execution| &execution.dependencies.waits)
+        .filter_map(|waits| waits.longest_stall.as_ref())
+        .filter(overlaps_outage)
+        .max_by_key(|stall| stall.length())?;
+    if longest.length() <= usage.read_timeout() + TOLERANCE {
+        return None;
     }
-}
 
-/// Returns whether the advised timeout would have ended one of the stalls. Work that stops after a
-/// shorter wait has another cause, such as an uncaught error.
-pub(super) fn has_overdue_wait(stalls: &[&ConnectionStall], usage: &RecipeUse) -> bool {
-    let limit = usage.read_timeout() + TOLERANCE;
-    stalls.iter().any(|stall| stall.length() > limit)
+    let awaited = match longest.kind {
+        StallKind::Dial => "a node to accept a connection",
+        StallKind::Reply | StallKind::QueuedReplies | StallKind::EndlessBlock => "a reply",
+        StallKind::Sentinel => "a Sentinel",
+    };
+    Some(format!(
+        "From {}, it waited {} for {awaited}.",
+        short_span(longest.period.start.0),
+        short_span(longest.length().0)
+    ))
 }
 
 /// Returns the settings that a run shows the program to have.
@@ -130,13 +73,12 @@ pub(super) fn settings_in_place(
             ..stall.clone()
         })
         .collect();
-    let stalls: Vec<&ConnectionStall> = stalls.iter().collect();
 
     let mut settings = BTreeSet::new();
-    if evidence(&stalls, &[StallKind::Reply], usage.read_timeout()) == TimeoutEvidence::InPlace {
+    if shows_timeout(&stalls, StallKind::Reply, usage.read_timeout()) {
         settings.insert(RecipeTag::Timeout);
     }
-    if evidence(&stalls, &[StallKind::Dial], CONNECT_TIMEOUT) == TimeoutEvidence::InPlace {
+    if shows_timeout(&stalls, StallKind::Dial, CONNECT_TIMEOUT) {
         settings.insert(RecipeTag::Connect);
     }
     if used
@@ -152,7 +94,7 @@ pub(super) fn settings_in_place(
 mod tests {
     use rebound_sim::scenario::programs::ConnectionWaits;
 
-    use super::StallKind::{Dial, QueuedReplies, Reply, Sentinel};
+    use super::StallKind::Reply;
     use super::*;
 
     fn abandoned(kind: StallKind, seconds: u64) -> ConnectionStall {
@@ -161,57 +103,6 @@ mod tests {
             period: Time::ZERO..Time::ZERO + Duration::secs(seconds),
             is_abandoned: true,
         }
-    }
-
-    fn find(stalls: &[&ConnectionStall]) -> Option<MissingTimeouts> {
-        MissingTimeouts::find(stalls, &RecipeUse::default())
-    }
-
-    #[test]
-    fn a_timeout_that_fired_is_not_advised() {
-        assert_eq!(find(&[&abandoned(Reply, 1), &abandoned(Dial, 1)]), None);
-
-        let only_connect = MissingTimeouts {
-            connect: true,
-            ..MissingTimeouts::default()
-        };
-        assert_eq!(
-            find(&[&abandoned(Reply, 1), &abandoned(Dial, 10)]),
-            Some(only_connect)
-        );
-
-        let only_sentinel = MissingTimeouts {
-            sentinel: true,
-            ..MissingTimeouts::default()
-        };
-        assert_eq!(
-            find(&[&abandoned(Reply, 1), &abandoned(Sentinel, 20)]),
-            Some(only_sentinel)
-        );
-    }
-
-    #[test]
-    fn only_a_wait_beyond_the_advised_timeout_explains_stopped_work() {
-        let usage = RecipeUse::default();
-        let [brief, long] = [1, 20].map(|seconds| abandoned(Reply, seconds));
-
-        assert!(!has_overdue_wait(&[&brief], &usage));
-        assert!(has_overdue_wait(&[&brief, &long], &usage));
-    }
-
-    #[test]
-    fn one_clients_timeout_does_not_excuse_another() {
-        let missing = find(&[&abandoned(Reply, 1), &abandoned(QueuedReplies, 20)]).unwrap();
-        assert!(missing.read && missing.keeps_connection);
-    }
-
-    #[test]
-    fn a_stall_that_the_run_cut_short_proves_no_timeout() {
-        let stall = ConnectionStall {
-            is_abandoned: false,
-            ..abandoned(Reply, 2)
-        };
-        assert!(find(&[&stall]).unwrap().read);
     }
 
     #[test]
@@ -243,18 +134,6 @@ mod tests {
         assert_eq!(
             settings_in_place(&used, &usage, Time::NEVER),
             [RecipeTag::DeadConnection].into()
-        );
-    }
-
-    #[test]
-    fn a_timeout_just_above_a_blocking_call_is_in_place() {
-        let usage = RecipeUse {
-            longest_command: Duration::secs(30),
-            ..RecipeUse::default()
-        };
-        assert_eq!(
-            MissingTimeouts::find(&[&abandoned(Reply, 31)], &usage),
-            None
         );
     }
 }

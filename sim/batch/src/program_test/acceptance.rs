@@ -57,6 +57,7 @@ impl TestReport {
             for row in &mut program.failovers {
                 row.accept(values);
             }
+            program.update_recipes();
         }
         self.update_verdict();
     }

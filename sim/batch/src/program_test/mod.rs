@@ -239,6 +239,7 @@ impl TestOptions {
                     servers: case.behaviour.options(),
                 }),
                 recipes: Vec::new(),
+                profile: None,
                 files: files.unwrap_or_default(),
             },
             control,

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
 use rebound_recipes::RecipeExcerpt;
@@ -28,6 +29,7 @@ use super::{
     BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
 };
 use crate::Error;
+use crate::advice::client::{ClientProfile, program_remedies, recipe_symptom};
 use crate::run_spec::RunSpec;
 use rebound_advice::programs::{ClientAdviser, ClientProfile};
 
@@ -71,7 +73,7 @@ pub struct OnRequestReport {
     /// The harm in failovers that have passed, for the summary of a test runner.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<RequestWarning>,
-    /// The options of the program's libraries to which the remedies refer.
+    /// The recipes of the program's libraries, if a failover has failed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
     /// True if the command asked for no failover, and its exit code tells the whole result.
@@ -139,26 +141,23 @@ fn judge_failovers(
     let mut profile = ClientProfile::new(mode.name());
     profile.add_run(controlled.run);
 
-    let causes = RefCell::new(Vec::new());
-    let rows = controlled.results(policy, &|remark, outages| {
-        let adviser = ClientAdviser {
-            run: controlled.run,
-            outages,
-            profile: &profile,
-            placed_at: None,
-        };
-        let remedies = adviser.remedies(remark);
-        for remedy in &remedies {
-            causes.borrow_mut().extend(remedy.causes(&profile));
+    // A test can fail by its own assertion, for which the symptom is only a harm of that row.
+    let symptoms = RefCell::new(Vec::new());
+    let rows = controlled.results(policy, &|failover, reason| {
+        if let Some(symptom) = recipe_symptom(reason.kind()) {
+            symptoms.borrow_mut().push((failover, symptom));
         }
-        remedies
-            .iter()
-            .map(|remedy| remedy.describe(&profile))
-            .collect()
+        program_remedies(controlled.run, failover, reason, &profile)
     });
+    let symptoms = symptoms.into_inner();
 
-    profile.add_causes(causes.into_inner());
-    (rows, profile.excerpts())
+    let failed_rows = rows.iter().filter(|row| row.result == TrialResult::Failed);
+    let mut failed = Vec::new();
+    for name in failed_rows.map(|row| row.failover).unique() {
+        let own = symptoms.iter().filter(|(failover, _)| *failover == name);
+        failed.push((name, own.map(|(_, symptom)| *symptom).collect()));
+    }
+    (rows, profile.excerpts(&failed))
 }
 
 /// Returns a warning for each row that passes with harm. `strict` has the same rows under

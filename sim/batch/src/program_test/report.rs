@@ -24,6 +24,7 @@ use super::growth::GrowthEvidence;
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
 use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
+use crate::advice::client::{ClientProfile, recipe_symptom};
 use crate::row_changes::{FailureChange, has_status};
 use crate::run_spec::RunSpec;
 
@@ -95,9 +96,12 @@ pub struct TestedProgram {
     /// The effects that its traffic cannot show. Releases up to `cbbd54e` wrote only `pops`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) blind_spots: Option<Vec<BlindSpot>>,
-    /// The options of its libraries to which the remedies refer.
+    /// The recipes of its libraries, if a failover has failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub recipes: Vec<RecipeExcerpt>,
+    /// The source of `recipes`, unless the report was read from a file.
+    #[serde(skip)]
+    pub(super) profile: Option<ClientProfile>,
     /// The parts of the replay command of a row without findings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) replay_options: Option<TestReplayOptions>,
@@ -118,6 +122,25 @@ pub(super) struct TestReplayOptions {
 }
 
 impl TestedProgram {
+    /// Derives the recipes from the rows that fail the test.
+    pub(super) fn update_recipes(&mut self) {
+        let Some(profile) = &self.profile else {
+            return;
+        };
+
+        let mut failed = Vec::new();
+        for row in &self.failovers {
+            if !row.is_advisory && !row.failures.is_empty() {
+                let kinds = row.failures.iter().filter_map(TestFinding::kind);
+                failed.push((
+                    row.failover.name(),
+                    kinds.filter_map(recipe_symptom).collect(),
+                ));
+            }
+        }
+        self.recipes = profile.excerpts(&failed);
+    }
+
     /// Returns the effects that its traffic cannot show.
     pub fn blind_spots(&self) -> Vec<BlindSpot> {
         if let Some(spots) = &self.blind_spots {
@@ -290,7 +313,7 @@ pub struct TestFinding {
     /// The harm in a few words, unless the figures state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<String>,
-    /// The changes that follow from the diagnosis, as sentences.
+    /// The changes that follow from the facts of the run, as sentences. A mere harm has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remedies: Vec<String>,
     /// The facts of the run.

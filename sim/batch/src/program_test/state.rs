@@ -89,7 +89,8 @@ impl TestCheckpointState {
                 let warnings = &mut program.program.warnings;
                 warnings.extend(trial.mixed_transports.clone());
             }
-            program.recipes = profile.excerpts();
+            program.profile = Some(profile);
+            program.update_recipes();
         }
         report.update_verdict();
         report

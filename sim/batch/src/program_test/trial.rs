@@ -27,6 +27,7 @@ use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
 use super::saved_test::SavedTest;
 use super::{SavedTrace, TestDeployment, TestOptions};
+use crate::advice::client::{ClientProfile, program_remedies};
 use crate::error::RunError;
 use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed, trials};
@@ -66,7 +67,7 @@ pub struct CombinationResult {
     pub execution: Option<ProgramExecution>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<OpenedFiles>,
-    /// The program's libraries, workloads and causes of harm, if a finding has a remedy.
+    /// The program's libraries, workloads and settings, if it has failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<ClientProfile>,
     /// The warning that the program used both TLS and plain text, which it may do only after a fault.
@@ -561,38 +562,28 @@ impl Combination<'_> {
         let run = &measured.runs[reason.run()];
         let mut profile = self.control.profile.clone();
         profile.add_run(run);
-        let adviser = ClientAdviser {
-            run,
-            outages: &run.outages,
-            profile: &profile,
-            placed_at: Some(self.kind.example.risk),
-        };
-        let hang = adviser.describe_hang(reason);
-        let mut remedies = adviser.remedies(remark);
-        if remedies.is_empty() && reason.kind() == ReasonKind::Outage && is_prompt(measured.figures)
-        {
-            remedies.push(ProgramRemedy::NoneNeeded);
-        }
-
-        for remedy in &remedies {
-            profile.add_causes(remedy.causes(&profile));
-        }
-        if !remedies.is_empty() {
+        if remark.result == TrialResult::Failed {
             let combined = result.profile.get_or_insert_with(|| profile.clone());
             combined.include(&profile);
         }
 
+        // A harm lets its row pass, and so gets no advice.
+        let remedies = if remark.result > TrialResult::Accepted {
+            program_remedies(run, self.failover.name(), reason, &profile)
+        } else {
+            Vec::new()
+        };
+
         let trace = Some(SavedTrace::of(run, options));
         let mut finding = self.finding(remark, options, &run.plan.written, trace)?;
-        if let Some(hang) = hang {
+        if reason.kind() == ReasonKind::StoppedEarly
+            && let Some(hang) = profile.describe_hang(run)
+        {
             finding.why = format!("{} {hang}", finding.why);
         }
 
         list.push(TestFinding {
-            remedies: remedies
-                .iter()
-                .map(|remedy| remedy.describe(&profile))
-                .collect(),
+            remedies,
             subject,
             request_kind,
             diagnosis: Some(diagnose(run, reason, followed_for)),

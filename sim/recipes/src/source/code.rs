@@ -23,7 +23,6 @@ pub(crate) enum RecipeBlock<'a> {
 #[derive(Debug)]
 pub(crate) struct RecipeOption<'a> {
     pub scope: RecipeScope,
-    /// Its first tag, which says what it is. The other causes merely need it too.
     pub purpose: RecipeTag,
     pub comments: Vec<&'a str>,
     pub code: Vec<&'a str>,

@@ -3,6 +3,7 @@
 use rebound_engine::Duration;
 
 use super::{RecipeScope, RecipeSyntaxError, comment, parse_version, unexpected};
+use crate::usage::RecipeTag;
 use crate::version::LibraryVersion;
 
 #[derive(Debug, Default)]
@@ -11,7 +12,9 @@ pub(crate) struct RecipeHeader {
     pub title: String,
     pub requires: Option<LibraryVersion>,
     pub modes: RecipeScope,
-    pub prices: Vec<RecipeRemark>,
+    /// The bounds against which the scorecard judges, each with its modes.
+    recoveries: Vec<(RecipeScope, Duration)>,
+    prices: Vec<RecipeRemark>,
     pub limits: Vec<RecipeRemark>,
     /// Present if the read timeout ends a quiet subscription. Its `since` is the release with the fix.
     pub subscription: Option<RecipeRemark>,
@@ -24,8 +27,8 @@ pub(crate) struct RecipeHeader {
 pub(crate) struct RecipeRemark {
     pub scope: RecipeScope,
     pub text: String,
-    /// True if the scorecard shows it only with a frozen server.
-    pub is_about_freeze: bool,
+    /// The failovers that the recipe fails because of this limit.
+    pub fails: Vec<String>,
 }
 
 impl RecipeHeader {
@@ -51,46 +54,59 @@ impl RecipeHeader {
         Ok(header)
     }
 
+    pub fn price_of(&self, purpose: RecipeTag) -> Option<&str> {
+        let mut prices = self.prices.iter();
+        let price = prices.find(|price| price.scope.tags.contains(&purpose))?;
+        Some(&price.text)
+    }
+
+    /// Returns the time that the scorecard allows. A field that names the mode takes precedence.
+    pub fn recovery_seconds(&self, mode: &str) -> u64 {
+        let chosen = self
+            .recoveries
+            .iter()
+            .filter(|(scope, _)| scope.has_mode(mode))
+            .max_by_key(|(scope, _)| scope.modes.contains(&mode));
+        chosen.map_or(0, |(_, bound)| bound.as_nanos() / 1_000_000_000)
+    }
+
     fn read_field(&mut self, field: &str) -> Result<(), RecipeSyntaxError> {
         let (label, value) = field
             .split_once(": ")
             .ok_or_else(|| unexpected(field, "`NAME: VALUE`"))?;
         let (name, list) = label.split_once(" (").unwrap_or((label, "all"));
-        let scope = RecipeScope::parse(list.trim_end_matches(')'))?;
+        let list = list.trim_end_matches(')');
+        let scope = RecipeScope::parse(list)?;
 
         match name {
             "Recipe" => self.title = value.to_owned(),
             "Requires" => self.requires = Some(parse_version(value)?),
             "Modes" => self.modes = RecipeScope::parse(value)?,
             "Price" => self.prices.push(RecipeRemark {
-                scope,
+                scope: RecipeScope::parse_causes(list)?,
                 text: value.to_owned(),
-                is_about_freeze: false,
+                fails: Vec::new(),
             }),
             "Limit" => self.limits.push(read_limit(scope, value)),
             "Subscription" => self.subscription = Some(read_limit(scope, value)),
             "Blocks" => self.longest_block = parse_seconds(value)?,
             "Marker" => self.markers.push(value.to_owned()),
-            // Only the scorecard reads the bound.
-            "Recovery" => {}
+            "Recovery" => self.recoveries.push((scope, parse_seconds(value)?)),
             _ => return Err(unexpected(name, "a field of the header")),
         }
         Ok(())
     }
 }
 
-fn read_limit(mut scope: RecipeScope, value: &str) -> RecipeRemark {
-    // Without another cause, `dns` and `sentinel` name the cause as well as the mode.
-    if scope.tags.is_empty() {
-        let modes = scope.modes.iter();
-        scope.tags = modes.filter_map(|mode| mode.parse().ok()).collect();
-    }
-
+fn read_limit(scope: RecipeScope, value: &str) -> RecipeRemark {
     let (text, failovers) = value.split_once(" Fails: ").unwrap_or((value, ""));
     RecipeRemark {
         scope,
         text: text.to_owned(),
-        is_about_freeze: failovers == "frozen-primary",
+        fails: failovers
+            .split_terminator(", ")
+            .map(str::to_owned)
+            .collect(),
     }
 }
 

@@ -8,7 +8,7 @@
 //! | `Requires: 5.0` | The oldest client library with which the code outside the options works |
 //! | `Modes: dns, cluster` | The supported modes, unless it supports all |
 //! | `Recovery (cluster): 10 s` | The bound against which the scorecard judges |
-//! | `Price: …` | The cost of the whole recipe |
+//! | `Price (resend): …` | The cost of the options with this purpose. Each purpose needs one. |
 //! | `Limit (dns, readonly): …` | What no option fixes, for these modes and causes. After `Fails:`, it lists the failovers that the scorecard expects to fail. |
 //! | `Subscription (since 8.1): …` | The read timeout ends a quiet subscription, unless the library has this version. A program that subscribes gets this limit instead. |
 //! | `Blocks: 10 s` | A framework's longest blocking call |
@@ -16,14 +16,14 @@
 //!
 //! | Comment in the code | Meaning |
 //! |---|---|
-//! | `[resend, since 6.0] …` | An option, with its causes and the client library that it needs. The first cause is its purpose. Its code ends at a comment, a blank line or less indentation. |
+//! | `[resend, since 6.0] …` | An option, with its purpose and the client library that it needs. Its code ends at a comment, a blank line or less indentation. |
 //! | `If a call blocks without a limit: CODE` | As an option's last comment, its code for such a program |
 //! | `If a call blocks without a limit, omit this.` | Such a program does not get the option |
-//! | `--- cluster, resend` | A section for these modes, if an option with one of these causes is printed. `all` has no condition. |
+//! | `--- cluster, resend` | A section for these modes, if an option with one of these purposes is printed. `all` has no condition. |
 //! | `--- whole-file` | A section that no excerpt has. It checks the installed version, as a report does for an excerpt. |
 //!
-//! An excerpt gives the constant `READ_TIMEOUT_SECONDS` the program's value. Every subset of the
-//! options must be valid code.
+//! An excerpt gives the constant `READ_TIMEOUT_SECONDS` the program's value. The code must stay
+//! valid without the options that an old library or a call without a limit rules out.
 
 mod code;
 mod header;
@@ -34,7 +34,7 @@ use rebound_engine::Duration;
 use thiserror::Error;
 
 pub(crate) use code::{EndlessVariant, RecipeBlock, RecipeOption, RecipeSection};
-pub(crate) use header::RecipeHeader;
+pub(crate) use header::{RecipeHeader, RecipeRemark};
 
 use crate::usage::RecipeTag;
 use crate::version::LibraryVersion;
@@ -109,7 +109,7 @@ impl RecipeScope {
         Ok(scope)
     }
 
-    /// Reads the list of an option, in which `dns` and `sentinel` are causes instead of modes.
+    /// Reads the list of an option or a price, in which `dns` and `sentinel` are tags instead of modes.
     fn parse_causes(list: &str) -> Result<RecipeScope, RecipeSyntaxError> {
         let mut scope = RecipeScope::parse(list)?;
         for word in scope.modes.drain(..) {

@@ -41,6 +41,8 @@ pub struct FailoverProperties {
     pub drops_reply: bool,
     /// True if the primary only stalls, so that a client could wait for it.
     pub is_brief_stall: bool,
+    /// True if it is built to lose acknowledged writes, whatever the client does.
+    pub loses_writes_on_purpose: bool,
     /// True if a successor continues a slot migration. A successor that is unaware of it accepts
     /// writes to keys that have already moved, so `MIGRATE` then fails with `BUSYKEY`.
     pub inherits_migration: bool,

@@ -76,6 +76,7 @@ const USUAL: FailoverProperties = FailoverProperties {
     upgrades: false,
     drops_reply: false,
     is_brief_stall: false,
+    loses_writes_on_purpose: false,
     inherits_migration: false,
     imposed_outage: Duration::ZERO,
     needs_replica: false,
@@ -271,6 +272,7 @@ const LAGGING_REPLICA: FailoverProperties = FailoverProperties {
     in_test: FailoverOffer::Default,
     // No setting of the servers prevents this loss.
     in_drill: FailoverOffer::ByName,
+    loses_writes_on_purpose: true,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
     needs_replica: true,

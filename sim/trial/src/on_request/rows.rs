@@ -13,8 +13,8 @@ use crate::facts::TrialFacts;
 use crate::figures::FailoverFigures;
 use crate::judge::{SessionProblem, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
 
-/// A source of remedies for a remark, given the outages of its failover.
-type RemedySource<'a> = &'a dyn Fn(&TrialRemark, &[ExplainedOutage]) -> Vec<String>;
+/// A source of remedies for one reason why the named failover does not pass.
+type RemedySource<'a> = &'a dyn Fn(&'static str, &TrialReason) -> Vec<String>;
 
 /// A sentence about a failover or the whole run, with the result that it implies.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -160,12 +160,14 @@ impl FailoverPeriod<'_> {
             remarks.push(RequestRemark::note(example.why.clone()));
         }
 
-        let remedies = judgement
-            .remarks
-            .iter()
-            .flat_map(|remark| remedies(remark, &outages))
-            .unique()
-            .collect();
+        // A row that passes gets no advice.
+        let remedies = if judgement.result() > TrialResult::Accepted {
+            let reasons = judgement.remarks.iter().map(|remark| &remark.reason);
+            let all = reasons.flat_map(|reason| remedies(self.failover.name, reason));
+            all.unique().collect()
+        } else {
+            Vec::new()
+        };
 
         let longest = outages.iter().max_by_key(|outage| outage.length_ns());
         let outage = self.final_outage(&outages).or(longest).cloned();

@@ -109,7 +109,6 @@ pub struct RowExplanation {
     pub reasons: Vec<RowReason>,
     /// The phases of the outage, and the program's errors.
     pub evidence: Vec<RowFact>,
-    /// Empty only if the run shows nothing to cure. See [`NO_REMEDY`].
     pub remedies: Vec<String>,
     /// The options that accept its doubts.
     pub accept: Vec<String>,
