@@ -11,6 +11,12 @@ const SENTINEL_LOG: &str = "\
 1:X 03 Mar 2026 10:05:06.000 # -failover-abort-no-good-slave master prod 10.0.0.1 6379
 1:X 03 Mar 2026 10:05:09.000 # +tilt #tilt mode entered
 ";
+/// From Valkey 9.1.0, whose replica had `rename-command CONFIG`.
+const ABORTED_PROMOTION_LOG: &str = "\
+3853:X 04 Jan 2027 23:10:03.964 * +failover-state-wait-promotion slave 127.0.0.1:19311 127.0.0.1 19311 @ m 127.0.0.1 19310
+3853:X 04 Jan 2027 23:10:07.017 # -failover-abort-slave-timeout master m 127.0.0.1 19310
+3853:X 04 Jan 2027 23:10:07.093 * Next failover delay: I will not start a failover before Mon Jan  4 23:10:10 2027
+";
 const SERVER_LOG: &str =
     "7:S 03 Mar 2026 10:05:16.000 # Currently unable to failover: Failover attempt expired.\n";
 const JSON_LOG: &str = r#"{"name": "web", "msg": "Socket closed unexpectedly"}
@@ -45,6 +51,11 @@ fn a_log_leads_to_the_entries_of_its_messages() {
     for (file, log, expected) in [
         ("errors.txt", CLIENT_LOG, &["too-many-redirects"][..]),
         ("sentinel.log", SENTINEL_LOG, &["no-good-replica", "tilt"]),
+        (
+            "aborted.log",
+            ABORTED_PROMOTION_LOG,
+            &["a-promotion-is-aborted", "the-next-failover-is-delayed"],
+        ),
         ("server.log.1", SERVER_LOG, &["unable-to-fail-over"]),
         ("web.log", JSON_LOG, &["connection-closed-or-refused"]),
         (
@@ -105,6 +116,14 @@ const LINES: &[(&str, &[&str])] = &[
         &["noauth-between-servers"],
     ),
     (
+        "ReplyError: DENIED Redis is running in protected mode because protected mode is enabled",
+        &["protected-mode"],
+    ),
+    (
+        "ResponseError: DENIED Running in protected mode because protected mode is enabled",
+        &["protected-mode"],
+    ),
+    (
         "# Can't load module from /lib/bloom.so: server aborting",
         &["a-module-is-loaded-twice"],
     ),
@@ -140,6 +159,22 @@ fn the_answer_has_the_causes_in_order() {
         answer.contains("1. `MOVED` names a node that is down"),
         "{answer}"
     );
+}
+
+#[test]
+fn the_answers_about_sentinel_name_renamed_commands_and_protected_mode() {
+    let lab = Lab::empty();
+    for (log, cause) in [
+        (
+            ABORTED_PROMOTION_LOG,
+            "1. The replica has a `rename-command`",
+        ),
+        (SENTINEL_LOG, "2. The replica is in protected mode"),
+    ] {
+        lab.write("sentinel.log", log);
+        let answer = lab.run(&["drill", "sentinel.log"]).stderr;
+        assert!(answer.contains(cause), "{answer}");
+    }
 }
 
 #[test]
