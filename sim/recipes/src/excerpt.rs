@@ -176,7 +176,7 @@ impl FittedRecipe {
             }
 
             let price = if own.clone().all(|option| option.breaks_call(usage)) {
-                "Set this only on the client that waits without a limit."
+                "The client never gives up on a reply, so set this only where a call has no limit."
             } else {
                 self.recipe.header.price_of(purpose).unwrap_or_default()
             };
@@ -249,12 +249,15 @@ impl FittedRecipe {
         ))
     }
 
+    fn scorecard_row(&self, failover: &str) -> Option<ScorecardRow> {
+        ScorecardRow::all().find(|row| {
+            row.file == self.file && row.mode == self.usage.mode && row.failover == failover
+        })
+    }
+
     /// Returns what the scorecard shows about a symptom of the program in one failover.
     pub fn scorecard_result(&self, failover: &str, symptom: RecipeSymptom) -> ScorecardResult {
-        let found = ScorecardRow::all().find(|row| {
-            row.file == self.file && row.mode == self.usage.mode && row.failover == failover
-        });
-        let Some(row) = found else {
+        let Some(row) = self.scorecard_row(failover) else {
             return ScorecardResult::Unmeasured;
         };
 
@@ -272,15 +275,23 @@ impl FittedRecipe {
         let mut sentences = Vec::new();
 
         for (result, failovers) in by_result {
+            let mut rows = failovers.iter().filter_map(|name| self.scorecard_row(name));
+            let scope = if rows.any(|row| row.has_unrelated_failure(&self.usage)) {
+                " for calls like the program's"
+            } else {
+                ""
+            };
+
             let failovers = failovers.join(", ");
             sentences.push(match result {
                 ScorecardResult::Fixed => format!(
-                    "In the scorecard, which allows {} s to recover, the recipe fixes {failovers}.",
+                    "In the scorecard, which allows {} s to recover, the recipe fixes \
+                     {failovers}{scope}.",
                     self.recipe.header.recovery_seconds(&self.usage.mode)
                 ),
                 ScorecardResult::Absent => format!(
-                    "In the scorecard, {name} {tested} passes {failovers} with or without the \
-                     recipe."
+                    "In the scorecard, {name} {tested} passes {failovers}{scope}, even with its \
+                     defaults."
                 ),
                 ScorecardResult::Unmeasured => {
                     format!("The scorecard has no comparable run for {failovers}.")

@@ -87,6 +87,17 @@ impl ScorecardRow {
         })
     }
 
+    /// Returns whether a workload that the program lacks is stuck with the recipe.
+    pub fn has_unrelated_failure(&self, usage: &RecipeUse) -> bool {
+        self.recipe.iter().any(|outcome| {
+            let is_of_workload = matches!(
+                outcome,
+                ScoredOutcome::StuckWorker | ScoredOutcome::StuckSubscriber
+            );
+            is_of_workload && outcome.symptom_for(usage).is_none()
+        })
+    }
+
     pub fn result(&self, symptom: RecipeSymptom, usage: &RecipeUse) -> ScorecardResult {
         let has_symptom = |outcomes: &[ScoredOutcome]| {
             outcomes

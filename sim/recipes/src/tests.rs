@@ -183,7 +183,10 @@ fn notes(
 fn a_limit_of_subscribers_is_a_fault_of_the_library_only_for_a_program_that_subscribes() {
     let mut program = usage("dns");
     let text = notes("ioredis", &program, "frozen-primary", Stuck);
-    assert!(text.ends_with("the recipe fixes frozen-primary."), "{text}");
+    assert!(
+        text.ends_with("the recipe fixes frozen-primary for calls like the program's."),
+        "{text}"
+    );
 
     program.subscribes = true;
     let text = notes("ioredis", &program, "frozen-primary", Stuck);
@@ -207,7 +210,7 @@ fn the_tested_release_is_advised_only_if_it_passes_with_its_defaults() {
 
     program.version = LibraryVersion::parse("8.2.1");
     let text = notes("redis-py", &program, "silent-host", Stuck);
-    assert!(text.ends_with("with or without the recipe."), "{text}");
+    assert!(text.ends_with("even with its defaults."), "{text}");
 }
 
 #[test]

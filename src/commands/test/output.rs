@@ -84,8 +84,8 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
 
     let notes = chain!(
         suite::harm_changes(report),
-        suite::legend(report),
-        suite::notes(report, ExplanationDetail::Full)
+        suite::legend(report, ExplanationDetail::Full),
+        suite::notes(report)
     );
     ci_report.explanations += &trial::list("Notes", notes);
 }

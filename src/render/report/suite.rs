@@ -28,15 +28,14 @@ pub fn page(report: &TestReport) -> String {
             )
         )
     });
-    let notes: Vec<_> = suite::legend(report)
-        .chain([suite::notes(report, ExplanationDetail::Full).join(" ")])
+    let notes: Vec<_> = suite::legend(report, ExplanationDetail::Full)
+        .chain([suite::notes(report).join(" ")])
         .collect();
     let parts = [
         html::heading(TITLE, &markup!("{}", suite::title(report))),
         trial::verdict(Some(suite::tone(report)), &suite::headline(report)),
         trial::paragraphs(suite::worst_harm(report)),
         tables.collect(),
-        trial::paragraphs(suite::best_change(report)),
         trial::recipes(report.recipes()),
         trial::section("Notes", &notes),
     ];

@@ -71,17 +71,17 @@ impl<'a> FailedRun<'a> {
             });
             first.is_some_and(|first| first.file == finding.file)
         };
-        let has_news = self
-            .row
-            .changes
-            .iter()
-            .any(|change| change.status < FindingBaselineStatus::Ongoing);
         let has_loop = self
             .findings
             .iter()
             .any(|finding| finding.is_endless_loop());
-        let is_notable = has_news || has_loop || self.findings.iter().any(is_first_of_check);
+        let is_notable = self.has_news() || has_loop || self.findings.iter().any(is_first_of_check);
         !self.is_accepted() && is_notable
+    }
+
+    fn has_news(&self) -> bool {
+        let mut changes = self.row.changes.iter();
+        changes.any(|change| change.status < FindingBaselineStatus::Ongoing)
     }
 
     fn is_accepted(&self) -> bool {
@@ -201,7 +201,8 @@ impl<'a> FailedRun<'a> {
             output: execution
                 .map(|execution| executions::output_tail("this run", execution, true))
                 .unwrap_or_default(),
-            is_minor: !self.needs_attention(),
+            is_minor: !is_open || !self.needs_attention(),
+            is_new: self.has_news() || self.row.has_regressed(),
         }
     }
 

@@ -25,7 +25,10 @@ fn describe_price(option: &PricedOption) -> String {
     } else {
         ""
     };
-    escape(&format!("[{}{mark}] {}", option.purpose, option.price))
+    escape(&format!(
+        "[{}{mark}] Price: {}",
+        option.purpose, option.price
+    ))
 }
 
 pub fn lines(recipe: &RecipeExcerpt) -> Vec<String> {
@@ -56,7 +59,11 @@ pub fn text<'a>(out: &Output, recipes: impl IntoIterator<Item = &'a RecipeExcerp
 
 /// Returns each option below its price, without the code around it.
 pub fn brief_text(out: &Output, recipe: &RecipeExcerpt) -> String {
-    let mut text = format!("\n{}\n", out.paint(Style::Bold, &heading(recipe)));
+    let heading = escape(&format!("Options for {}", recipe.library));
+    let mut text = format!(
+        "\n{} (--verbose has the source to paste)\n",
+        out.paint(Style::Bold, &heading)
+    );
     text += &wrap(&escape(&recipe.notes.join(" ")), "");
 
     for option in &recipe.options {

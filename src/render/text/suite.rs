@@ -1,6 +1,5 @@
 //! The table and the sentences of `rebound test`, which all of its formats share.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::{Itertools, chain};
@@ -10,7 +9,8 @@ use rebound_sim::scenario::escape;
 use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
 use rebound_trial::facts::TrialMiss;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::judge::TrialResult;
+use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::limits::LimitKind;
 use rebound_trial::platform::PlatformReport;
 
 pub use super::failed_run::ExplanationDetail;
@@ -91,6 +91,7 @@ pub fn program_table(
             },
             explanations,
             short_result: Some(with_unanswered(outcome(result, false), figures)),
+            severity: RowSeverity::new(Some(result.result()), headline_figures(result)),
             is_accepted: result.result() == TrialResult::Accepted && !result.has_regressed(),
             new_output: result.new_output.clone(),
             notes: harm_changes_of(report, program, result)
@@ -134,7 +135,7 @@ fn explain_miss(
             .replay_without_finding(result, &report.seed)
             .into_iter()
             .collect(),
-        is_minor: result.runs == 0 && result.placements > 0,
+        is_minor: result.is_advisory || (result.runs == 0 && result.placements > 0),
         ..RowExplanation::default()
     })
 }
@@ -152,9 +153,28 @@ fn blind_spot_note(program: &TestedProgram) -> Option<String> {
     BlindSpot::describe_all(&program.blind_spots())
 }
 
+/// Returns the figures by which a row competes for attention. They lack a loss that its failover
+/// causes on purpose, which every program has, unless that loss is of old data or exceeds a limit.
+fn headline_figures(row: &FailoverResult) -> Option<FailoverFigures> {
+    let mut figures = row.worst?;
+    let exceeds_limit = row
+        .failures
+        .iter()
+        .any(|failure| failure.kind() == Some(ReasonKind::Limit(LimitKind::LostWrites)));
+
+    let is_on_purpose = row.failover.properties().loses_writes_on_purpose;
+    if is_on_purpose && !figures.loses_old_data && !exceeds_limit {
+        figures.lost_writes = None;
+    }
+    Some(figures)
+}
+
 pub fn worst_harm(report: &TestReport) -> Option<String> {
     let rows = report.results().filter_map(|(program, result)| {
-        Some((escape(&row_name(report, program, result)), result.worst?))
+        Some((
+            escape(&row_name(report, program, result)),
+            headline_figures(result)?,
+        ))
     });
     trial::worst_harm(&rows.collect_vec(), report.results().count())
 }
@@ -174,34 +194,6 @@ fn harm_changes_of<'a>(
     let name = escape(&row_name(report, program, result));
     let changes = result.harm_changes.iter();
     changes.map(move |change| baseline::describe_harm_change(&name, change))
-}
-
-/// Returns the remedy that the most failed rows have.
-pub fn best_change(report: &TestReport) -> Option<String> {
-    let mut rows = BTreeMap::<_, Vec<_>>::new();
-    for (program, result) in report.results() {
-        for remedy in result
-            .failures
-            .iter()
-            .flat_map(|failure| &failure.remedies)
-            .unique()
-        {
-            rows.entry(remedy)
-                .or_default()
-                .push(row_name(report, program, result));
-        }
-    }
-
-    // A row lists the remedy for its longest delay first, so the earliest of equals is the best.
-    let failures = report.results().flat_map(|(_, result)| &result.failures);
-    let remedy = failures
-        .flat_map(|failure| &failure.remedies)
-        .min_by_key(|remedy| Reverse(rows[remedy].len()))?;
-    let names = &rows[remedy];
-    Some(escape(&format!(
-        "First change to try, for {}: {remedy}",
-        names.join(", ")
-    )))
 }
 
 /// Counts the results that are not "ok".
@@ -417,7 +409,7 @@ fn failed_requests(
 
 /// Names the requests that have failed a row, and describes the rows whose names could stand for
 /// other faults, and what a pass does not show.
-pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
+pub fn legend(report: &TestReport, detail: ExplanationDetail) -> impl Iterator<Item = String> {
     let not_judged = report.programs.iter().filter_map(|program| {
         let note = blind_spot_note(program)?;
         Some(match report.programs.len() {
@@ -431,6 +423,7 @@ pub fn legend(report: &TestReport) -> impl Iterator<Item = String> {
         .take(1)
         .flat_map(|program| &program.failovers);
     let descriptions = rows
+        .filter(move |row| detail != ExplanationDetail::Brief || row.verdict != Verdict::Clean)
         .filter(|row| row.failover.properties().is_ambiguous && !row.description.is_empty())
         .map(|row| format!("{}: {}", row.failover.name(), row.description));
     report
@@ -458,28 +451,65 @@ fn unjudged_repeats(report: &TestReport) -> Vec<String> {
 }
 
 /// Returns the sentences that say what the test has covered, and what it has not.
-pub fn notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String> {
-    let mut notes = coverage_notes(report, detail);
-    notes.extend(unknown_figure_notes(report));
+pub fn notes(report: &TestReport) -> Vec<String> {
+    let mut notes = coverage_notes(report);
+    let mut figures = report.results().filter_map(|(_, result)| result.worst);
+    if figures.any(|worst| worst.failed_calls.is_none()) {
+        notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
+    }
     if !report.real_servers {
         notes.push("For real servers, install valkey-server or pass --server.".to_owned());
     }
+
+    let escaped = notes.iter().map(|note| escape(note));
+    escaped.chain(warnings(report)).collect()
+}
+
+/// Returns the notes without which the verdict would promise too much.
+pub fn warnings(report: &TestReport) -> Vec<String> {
+    let mut notes = gap_notes(report);
+    notes.extend(unknown_figure_notes(report));
     for tested in &report.programs {
         notes.extend(programs::warnings(std::slice::from_ref(&tested.program)));
     }
     notes.iter().map(|note| escape(note)).collect()
 }
 
-/// Says which faults were tried at which requests, and which were left out or not judged.
-fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String> {
+/// Returns the number of runs that were tried, and the number of possible runs.
+fn count_runs(report: &TestReport) -> (u64, u64) {
     let sum = |figure: fn(&FailoverResult) -> u64| {
         report
             .results()
             .map(|(_, result)| figure(result))
             .fold(0, u64::saturating_add)
     };
-    let runs = sum(|result| result.runs);
-    let combinations = sum(|result| result.placements);
+    (sum(|result| result.runs), sum(|result| result.placements))
+}
+
+/// Returns the coverage in one line.
+pub fn brief_coverage(report: &TestReport) -> String {
+    let (runs, possible) = count_runs(report);
+    let mut line = format!(
+        "Tried {} of {}",
+        grouped(runs),
+        count(possible, "possible run")
+    );
+
+    if report.depends_on_clock
+        && let Some(extra) = report.extra_runs()
+    {
+        line += &format!(" (--extra-runs {extra})");
+    }
+    if !report.left_out.is_empty() {
+        let left_out = count(report.left_out.len() as u64, "failover");
+        line += &format!(", and left out {left_out}");
+    }
+    line + ". --verbose says more."
+}
+
+/// Says which faults were tried at which requests, and how to try more.
+fn coverage_notes(report: &TestReport) -> Vec<String> {
+    let (runs, possible) = count_runs(report);
     let requests = report
         .programs
         .iter()
@@ -487,22 +517,15 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         .unique()
         .collect_vec();
     let more = if requests.len() > 8 { ", …" } else { "" };
-    let places = if detail == ExplanationDetail::Brief {
-        String::new()
-    } else {
-        format!(
-            ", with faults at {} of request: {}{more}",
-            count(requests.len() as u64, "kind"),
-            requests.iter().take(8).join(", ")
-        )
-    };
 
     let mut notes = vec![format!(
-        "Tried {} of {}{places}.",
+        "Tried {} of {}, with faults at {} of request: {}{more}.",
         grouped(runs),
-        count(combinations, "possible run"),
+        count(possible, "possible run"),
+        count(requests.len() as u64, "kind"),
+        requests.iter().take(8).join(", ")
     )];
-    if runs < combinations {
+    if runs < possible {
         notes.push("A longer --max-time covers more.".to_owned());
     }
     if report.depends_on_clock
@@ -513,6 +536,12 @@ fn coverage_notes(report: &TestReport, detail: ExplanationDetail) -> Vec<String>
         ));
     }
     notes.extend(trial::left_out_note(&report.left_out, TrialCommand::Test));
+    notes
+}
+
+/// Says which of the selected failovers and requests were not tested, or do not count.
+fn gap_notes(report: &TestReport) -> Vec<String> {
+    let mut notes = Vec::new();
     notes.extend(skipped_note(report));
     notes.extend(advisory_note(report));
     notes.extend(reuse_notes(report));
@@ -567,9 +596,9 @@ fn skipped_note(report: &TestReport) -> Option<String> {
     Some(sentences.join(" ")).filter(|note| !note.is_empty())
 }
 
-/// Says why errors, failed calls or duplicates could not be counted.
+/// Says why errors or duplicates could not be counted.
 fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
-    let figures = || report.results().filter_map(|(_, result)| result.worst);
+    let mut figures = report.results().filter_map(|(_, result)| result.worst);
     let mut notes = Vec::new();
     for program in report
         .programs
@@ -582,10 +611,7 @@ fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
             program.name
         ));
     }
-    if figures().any(|worst| worst.failed_calls.is_none()) {
-        notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
-    }
-    if figures().any(|worst| worst.duplicates.is_none()) {
+    if figures.any(|worst| worst.duplicates.is_none()) {
         notes.push(
             "Duplicates are unknown where the traffic does not show what a resend did.".to_owned(),
         );

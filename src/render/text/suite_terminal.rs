@@ -2,8 +2,8 @@
 
 use itertools::Itertools;
 use rebound_batch::program_test::TestReport;
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::escape;
-use rebound_trial::judge::TrialResult;
 
 use super::format::{in_verdict_colour, wrap};
 use super::row::SharedExplanation;
@@ -32,13 +32,20 @@ pub fn text(out: &Output, report: &TestReport, offer: Option<&str>) -> String {
         .map(|program| suite::program_table(report, program, detail))
         .collect_vec();
 
-    let mut text = suite::worst_harm(report).map_or(String::new(), |harm| wrap(&harm, ""));
+    // The row of a failure names only its check, whereas that of a pass states its harm.
+    let has_failed_row = report.results().any(|(_, row)| !row.failures.is_empty());
+    let needs_headline = out.verbose() || has_failed_row || report.verdict != Verdict::Clean;
+
+    let mut text = String::new();
+    if needs_headline && let Some(harm) = suite::worst_harm(report) {
+        text += &wrap(&harm, "");
+    }
     for change in suite::harm_changes(report) {
         text += &wrap(&change, "");
     }
     text.push('\n');
     text += &results(out, report, &tables);
-    for line in suite::legend(report) {
+    for line in suite::legend(report, detail) {
         text += &wrap(&line, "  ");
     }
 
@@ -78,7 +85,7 @@ fn results(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
     text
 }
 
-/// Returns a few lines for each distinct cause, the options that address them, and the notes.
+/// Returns the worst cause of each program, the recipes, the warnings and the coverage.
 fn causes(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
     let mut text = String::new();
     for table in tables {
@@ -89,26 +96,18 @@ fn causes(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
         text += &recipe::brief_text(out, excerpt);
     }
 
-    let mut notes = suite::notes(report, ExplanationDetail::Brief);
-    if report
-        .results()
-        .any(|(_, row)| row.result() != TrialResult::Ok)
-    {
-        let pointer = "--verbose and --html add the evidence, and the commands of each row.";
-        notes.push(pointer.to_owned());
+    text.push('\n');
+    let warnings = suite::warnings(report);
+    if !warnings.is_empty() {
+        text += &wrap(&warnings.join(" "), "");
     }
-    text + "\n" + &wrap(&notes.join(" "), "")
+    text + &wrap(&suite::brief_coverage(report), "")
 }
 
 /// Returns the account of each run, the programs' output and the recipes.
 fn evidence(out: &Output, report: &TestReport, tables: &[TrialTable]) -> String {
-    let mut text = String::new();
-    if let Some(change) = suite::best_change(report) {
-        text += &format!("\n{}", wrap(&change, ""));
-    }
-
-    let notes = suite::notes(report, ExplanationDetail::Verbose);
-    text += &format!("\n{}", wrap(&notes.join(" "), ""));
+    let notes = suite::notes(report);
+    let mut text = format!("\n{}", wrap(&notes.join(" "), ""));
     for table in tables {
         text += &SharedExplanation::text_of(&table.rows, out);
     }

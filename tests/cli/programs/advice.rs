@@ -1,4 +1,4 @@
-//! The remedies of `test` follow the program's traffic, and work when they are applied.
+//! A program that fails `test` gets the whole recipe of its library, with the scorecard's evidence.
 
 use super::{assert_in_order, output, report};
 use crate::program::Lab;
@@ -21,137 +21,151 @@ fn advice(settings: &str, exit_code: i32) -> String {
 }
 
 #[test]
-fn an_advised_timeout_exceeds_the_blocking_call_and_cures_the_program() {
+fn a_failure_gets_each_option_once_with_its_price_and_the_timeout_cures_it() {
     let text = advice("library=redis-py block=3", 1);
     assert_in_order(
         &text,
         &[
-            "takes over 8 s",
-            "does not show whether",
+            "remedy Apply the recipe for redis-py",
             "Options for redis-py",
-            "If a framework builds the client",
-            "READ_TIMEOUT_SECONDS = 8",
-            "socket_timeout",
+            "[timeout] Price: A call",
+            "\"socket_timeout\": 8,",
+            "[connect] Price:",
+            "[readonly] Price:",
+            "[resend] Price:",
+            "[dead-connection] Price:",
         ],
     );
-    assert!(
-        !text.contains("[resend") && !text.contains("[readonly"),
-        "{text}"
-    );
+    assert_eq!(text.matches("socket_timeout").count(), 1, "{text}");
 
     let cured = advice("library=redis-py block=3 read=8 connect=5", 0);
-    assert!(!cured.contains("socket_timeout"), "{cured}");
+    assert!(cured.contains("the client adds"), "{cured}");
+    assert!(!cured.contains("Options for"), "{cured}");
 }
 
 #[test]
 fn a_call_without_a_limit_gets_keepalive_instead_of_a_timeout() {
-    let text = advice("library=redis-py block=0", 1);
     assert_in_order(
-        &text,
+        &advice("library=redis-py block=0", 1),
         &[
             "without a limit",
+            "no comparable run for silent-host",
             "\"socket_timeout\": None",
             "TCP_KEEPIDLE",
         ],
     );
-    assert!(!text.contains("READ_TIMEOUT"), "{text}");
 }
 
 #[test]
-#[ignore = "large: runs three tests, of which two wait out a timeout of 405 s"]
+#[ignore = "large: waits out a timeout of 405 s"]
 fn a_long_blocking_call_is_told_to_block_for_less() {
-    let command =
-        format!("{TEST} -- python3 -S patient.py library=redis-py block=400 read=405 connect=5");
-    let text = output(&lab(), &command, 1);
-    assert_in_order(&text, &["405 s", "TCP_KEEPIDLE"]);
-    assert!(!text.contains("already has its timeouts"), "{text}");
-
-    // The shorter call then gets a timeout that cures the program.
-    let text = advice("library=redis-py block=2 read=405 connect=5", 1);
-    assert_in_order(&text, &["READ_TIMEOUT_SECONDS = 7"]);
-    advice("library=redis-py block=2 read=7 connect=5", 0);
+    let text = advice("library=redis-py block=400 read=405 connect=5", 1);
+    assert_in_order(&text, &["405 s. Shorten that call", "TCP_KEEPIDLE"]);
 }
 
 #[test]
-fn keepalive_that_is_in_place_is_not_advised() {
+fn the_settings_that_the_traffic_shows_are_marked() {
     let text = advice("library=redis-py keepalive=yes", 1);
-    assert_in_order(&text, &["already has TCP keepalive", "socket_timeout"]);
-    assert!(!text.contains("TCP_KEEPIDLE"), "{text}");
-}
+    assert_in_order(&text, &["[timeout]", "[dead-connection, seems to be set]"]);
 
-#[test]
-fn timeouts_that_did_not_suffice_are_not_advised_again() {
-    let program = "python3 -S patient.py library=redis-py read=5 connect=5";
+    let program = "python3 -S patient.py library=redis-py read=5";
     let text = output(&lab(), &format!("{TEST} --max-outage 3s -- {program}"), 1);
-    assert_in_order(&text, &["already has its timeouts", "what remains"]);
-    assert!(!text.contains("socket_timeout"), "{text}");
+    assert_in_order(&text, &["[timeout, seems to be set]", "[connect]"]);
 }
 
 #[test]
 fn an_upgrade_comes_before_an_option_that_the_version_lacks() {
     let text = advice("library=ioredis version=5.3.2", 1);
-    assert_in_order(&text, &["remedy Upgrade ioredis to", "5.3.2", "keepAlive"]);
-    assert!(!text.contains("READ_TIMEOUT_SECONDS ="), "{text}");
+    assert_in_order(
+        &text,
+        &[
+            "Upgrade ioredis to",
+            "5.3.2",
+            "the recipe fixes silent-host",
+            "keepAlive",
+        ],
+    );
+    assert!(!text.contains("socketTimeout"), "{text}");
 }
 
 #[test]
 fn a_framework_gets_its_own_settings_and_a_timeout_above_its_longest_block() {
     let text = advice("library=ioredis queue=bull:mail:marker block=1", 1);
-    assert_in_order(&text, &["Options for BullMQ", "READ_TIMEOUT_SECONDS = 15"]);
+    assert_in_order(&text, &["Options for BullMQ", "socketTimeout: 15 * 1000"]);
     assert!(!text.contains("Options for ioredis"), "{text}");
 }
 
 #[test]
-fn a_cause_without_an_option_gets_the_limit_of_the_library() {
+fn a_failure_that_the_recipe_keeps_is_a_fault_of_the_library() {
     let command = "test --version 9.1 --max-time 0 --failover frozen-primary \
-                   -- python3 -S patient.py library=Lettuce";
+                   -- python3 -S patient.py library=Lettuce version=7.0.0";
     let text = output(&lab(), command, 1);
-    assert_in_order(&text, &["No option makes Lettuce leave a frozen server"]);
-    assert!(!text.contains("whose reply takes"), "{text}");
+    assert_in_order(
+        &text,
+        &[
+            "a fault of Lettuce itself, also in 7.9.0",
+            "No option makes Lettuce leave a frozen server",
+        ],
+    );
+    assert!(!text.contains("Apply the recipe"), "{text}");
+    assert!(!text.contains("try that release"), "{text}");
 }
 
 #[test]
-fn a_lost_host_gets_no_advice_about_a_frozen_server() {
-    let text = advice("library=Lettuce", 1);
-    assert_in_order(&text, &["silent-host", "In Lettuce, set the options"]);
-    assert!(!text.contains("frozen server"), "{text}");
-    assert!(!text.contains("whose reply takes"), "{text}");
-}
-
-#[test]
-fn resends_are_turned_off_once_a_write_is_repeated() {
+fn a_repeated_write_gets_a_change_of_code_and_the_recipe() {
     let command = "test --version 9.1 --max-time 0 --failover closed-connection \
                    -- python3 -S patient.py library=redis-py resend=eof";
-    let text = output(&lab(), command, 1);
-    assert_in_order(&text, &["duplicate-write", "# [resend"]);
-    assert!(!text.contains("socket_timeout"), "{text}");
+    assert_in_order(
+        &output(&lab(), command, 1),
+        &[
+            "Make the write idempotent",
+            "the recipe fixes closed-connection",
+            "[resend]",
+        ],
+    );
 }
 
+/// A lock on go-redis once got "Limit the wait for a Sentinel", and not the option that cures it.
 #[test]
-fn a_timeout_that_is_in_place_is_not_advised() {
-    let text = advice("read=1", 1);
-    assert_in_order(&text, &["Give up a connection attempt"]);
-    assert!(!text.contains("whose reply takes"), "{text}");
-
-    let limited = format!("{TEST} --max-outage 1s -- python3 -S patient.py read=1 connect=1");
+fn an_option_is_printed_whatever_the_diagnosis_says() {
+    let lab = lab();
+    lab.write("router.py", include_str!("router.py"));
+    let command = "test --version 9.1 --max-time 0 --duration 5s --mode sentinel \
+                   --failover frozen-sentinel -- python3 -S router.py sentinel=none library=go-redis";
     assert_in_order(
-        &output(&lab(), &limited, 1),
-        &["remedy The program needs none"],
+        &output(&lab, command, 1),
+        &["Options for go-redis", "options.DialerRetries = 1"],
     );
 }
 
 #[test]
-fn a_client_that_keeps_its_connection_is_told_to_close_it() {
-    let text = advice("library=ioredis overlap=yes", 1);
-    assert_in_order(&text, &["keeps sending", "socketTimeout: "]);
+fn a_library_without_a_recipe_gets_no_guess() {
+    let text = advice("library=fred", 1);
+    assert_in_order(
+        &text,
+        &[
+            "waited for the unresponsive",
+            "remedy Rebound has no recipe",
+        ],
+    );
+    assert!(!text.contains("Options for"), "{text}");
 }
 
 #[test]
-fn another_library_gets_a_general_remedy() {
-    let text = advice("library=fred", 1);
+fn a_row_that_passes_or_is_accepted_gets_no_recipe() {
+    let lab = lab();
+    let options = "--failover lagging-replica --accept silent-host";
+    let result = report(
+        &lab,
+        &format!("{TEST} {options} -- python3 -S patient.py library=redis-py"),
+    );
+    let program = &result["programs"][0];
+    assert_eq!(result["verdict"], "clean");
+    assert!(program["recipes"].is_null(), "{program}");
 
-    assert_in_order(&text, &["takes over 5 s"]);
-    assert!(!text.contains("Options for"), "{text}");
+    let harm = &program["failovers"][1]["harms"][0];
+    assert_eq!(harm["check"], "lost-write");
+    assert!(harm["remedies"].is_null(), "{harm}");
 }
 
 #[test]
@@ -190,13 +204,12 @@ fn a_backoff_beyond_the_records_ttl_is_the_programs_delay() {
         &[
             "resolved to an old address",
             "had sent nothing since `old` refused",
-            "Shorten the longest delay",
         ],
     );
 }
 
 #[test]
-fn an_option_in_the_programs_own_code_is_not_printed_again() {
+fn an_option_in_the_programs_own_code_is_marked() {
     let lab = lab();
     let unused = r#"
 READ_TIMEOUT_SECONDS = 5
@@ -209,6 +222,5 @@ OPTIONS = {"socket_timeout": READ_TIMEOUT_SECONDS}
 
     let command = format!("{TEST} -- python3 -S patient.py library=redis-py");
     let text = output(&lab, &command, 1);
-    assert_in_order(&text, &["already has redis-py's options for [timeout]"]);
-    assert!(!text.contains("socket_timeout"), "{text}");
+    assert_in_order(&text, &["[timeout, seems to be set]", "[connect]"]);
 }

@@ -57,7 +57,8 @@ fn a_program_in_the_loop_of_a_hand_over_gets_the_release_with_the_fix_as_not_run
         "{command}"
     );
 
-    let line = format!("rebound test {options} --failover drill --max-time 0 -- bash app.sh");
+    let limits = "--max-time 0 --max-outage 100ms";
+    let line = format!("rebound test {options} --failover drill {limits} -- bash app.sh");
     let test = lab.shell(&line).stdout;
     assert!(
         test.contains("remedy  Upgrade to the latest 8.0 patch"),

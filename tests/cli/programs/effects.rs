@@ -163,14 +163,11 @@ fn a_subscriber_that_awaits_no_message_has_no_outage() {
 }
 
 #[test]
-fn a_silence_counts_against_the_limit_until_the_subscriber_follows_the_remedy() {
+fn a_silence_counts_against_the_limit_until_the_subscriber_pings() {
     let test = |habits| test_command("--failover silent-host --max-outage 8s", habits);
     let text = output(&lab(&[]), &test("subscriber"), 1);
     assert_in_order(&text, &["the limit is 8s"]);
-    assert_in_order(
-        &text,
-        &["stayed subscribed at the unresponsive `old`", "send PING"],
-    );
+    assert_in_order(&text, &["stayed subscribed at the unresponsive `old`"]);
 
     output(&lab(&[]), &test("subscriber pings"), 0);
 }

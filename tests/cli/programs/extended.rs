@@ -13,7 +13,7 @@ const PATIENT: &str = "-- python3 -S patient.py read=1 connect=1";
 fn only_the_long_faults_exhaust_a_programs_retries() {
     let test = "test --version 9.1 --max-time 0";
 
-    let released = output(&lab(), &format!("{test} {PATIENT} retries=15"), 0);
+    let released = output(&lab(), &format!("{test} --verbose {PATIENT} retries=15"), 0);
     assert_in_order(
         &released,
         &[&format!(

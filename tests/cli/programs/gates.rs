@@ -91,10 +91,7 @@ fn the_runs_of_a_time_limit_can_be_repeated_and_a_baseline_repeats_its_own() {
         &format!("{TEST} --failover restart --max-time 1h {APP}"),
         0,
     );
-    assert_in_order(
-        &text,
-        &["Tried 3 of 3", "--extra-runs 2 repeats these runs"],
-    );
+    assert_in_order(&text, &["Tried 3 of 3", "(--extra-runs 2)"]);
 
     let baseline = record(&lab, "--failover restart --extra-runs 1");
     assert_eq!(baseline["programs"][0]["failovers"][0]["runs"], 2);

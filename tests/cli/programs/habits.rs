@@ -45,7 +45,6 @@ fn a_redirect_that_is_never_followed_is_harm() {
         &["did not follow 1 redirect", "MOVED 3300"],
     );
     assert_in_order(&dropped.to_string(), &["dropped=1"]);
-    assert_in_order(&dropped.to_string(), &["Follow each redirect"]);
 
     assert_result(&row(options, "moved resends"), "ok");
 }
@@ -67,7 +66,6 @@ fn a_bounce_is_harm_and_a_redirect_to_a_dead_node_is_not() {
     let repeats = format!("repeats={}", bounced["worst"]["bounces"]);
     assert_in_order(&bounced.to_string(), &[&repeats]);
     assert_eq!(bounced["harms"][0]["check"], "bounce");
-    assert!(bounced["harms"][0]["remedies"][0].is_string(), "{bounced}");
 
     assert_result(&row(options, "asks_neighbour gives_up"), "ok");
 }
@@ -78,7 +76,6 @@ fn a_storm_below_the_limit_of_the_check_is_harm() {
     let storm = row("--failover crash", "redials 0.001");
     assert_result(&storm, "harm");
     assert_eq!(storm["harms"][0]["check"], "connection-storm");
-    assert_in_order(&storm["harms"][0]["remedies"].to_string(), &["back off"]);
 
     assert_result(&row("--failover crash", "redials 0.02"), "ok");
 }
@@ -157,15 +154,11 @@ fn a_test_that_ends_at_its_first_error_gets_that_errors_diagnosis() {
 
 #[test]
 fn a_deployment_without_sentinel_gets_no_word_about_one() {
-    let remedies = [
-        ("standalone", "CLIENT CAPA redirect"),
-        ("dns", "Close the connection after a READONLY error"),
-    ];
-    for (mode, remedy) in each_in_ci(2, remedies) {
+    for mode in each_in_ci(2, ["standalone", "dns"]) {
         let row = row(&format!("--mode {mode} --failover planned"), "probes");
         let failure = &row["failures"][0];
 
-        assert_in_order(&failure["remedies"].to_string(), &[remedy]);
+        assert_eq!(failure["check"], "stuck-client");
         assert!(!failure.to_string().contains("Sentinel"), "{failure}");
     }
 }

@@ -42,8 +42,9 @@ fn errors_after_the_recovery_are_listed_by_node_and_command() {
 /// `servers` must have a release before 6.2.8.
 pub fn check_leftover_pause(servers: &str) {
     let program = "-- python3 -S router.py read=none";
-    let command = format!("{TEST} {servers} --failover planned,moved-name {program}");
-    let text = output(&lab(), &command, 0);
+    let options = "--failover planned,moved-name --max-outage 5s";
+    let command = format!("{TEST} {servers} {options} {program}");
+    let text = output(&lab(), &command, 1);
 
     assert_in_order(
         &text,

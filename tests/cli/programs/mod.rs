@@ -35,6 +35,7 @@ pub mod resends;
 mod resharding;
 pub mod routing;
 mod rows;
+mod screen;
 pub mod secrets;
 mod suite;
 mod test_suites;

@@ -9,6 +9,7 @@ moved      `reuses` keeps a connection whose node redirects to its own address
 ask        `follows` follows an ASK, which is otherwise an error
 resend     `yes` repeats a write that timed out
 pause      the seconds between its rounds; the default is 0.2
+library    its LIB-NAME
 request    it asks for this failover after 1 s, and runs for 12 s
 """
 
@@ -36,6 +37,8 @@ class Link:
         with socket.create_connection((host, int(port)), 0.5) as connection:
             connection.settimeout(limit)
             self.stream = connection.makefile("rwb")
+        if "library" in OPTIONS:
+            self.call(f"CLIENT SETINFO LIB-NAME {OPTIONS['library']}")
 
     def read(self) -> Any:
         line = self.stream.readline().decode().strip()

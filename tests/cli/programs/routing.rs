@@ -45,11 +45,7 @@ pub fn check_moved_name(servers: &str) {
     let lab = lab();
     let options = format!("{servers} --mode cluster --failover moved-name");
 
-    let parts = [
-        "FAILED",
-        "reused its connection to `b`",
-        "look the name up again",
-    ];
+    let parts = ["FAILED", "reused its connection to `b`"];
     assert_test(&lab, &options, "moved=reuses", 1, &parts);
     assert_keeps(&lab, servers, "moved=reuses", "");
     assert_test(&lab, &options, "", 0, &["1 failover: ok", UNHARMED]);
@@ -77,18 +73,10 @@ pub fn check_replica_loss(servers: &str, mode: &str) {
     let lab = lab();
     let options = format!("{servers} --mode {mode} --failover replica-loss");
 
-    let parts = [
-        "FAILED",
-        "waited for the unresponsive",
-        "Close a connection whose reply",
-    ];
+    let parts = ["FAILED", "waited for the unresponsive"];
     assert_test(&lab, &options, "replica=leaves read=none", 1, &parts);
 
-    let parts = [
-        "FAILED",
-        "read from the replica",
-        "repeat it at the primary",
-    ];
+    let parts = ["FAILED", "read from the replica"];
     assert_test(&lab, &options, "replica=stays read=1", 1, &parts);
 
     let parts = ["1 failover: ok", "truth: 1 rounds"];
@@ -152,15 +140,11 @@ pub fn check_frozen_sentinel(servers: &str) {
     let options = format!("{servers} --mode sentinel --failover frozen-sentinel");
 
     // The first Sentinel is of no use to this program, so another one must freeze.
-    let parts = [
-        "FAILED",
-        "asked only sentinel/2",
-        "addresses of all Sentinels",
-    ];
+    let parts = ["FAILED", "asked only sentinel/2"];
     assert_test(&lab, &options, "knows=2", 1, &parts);
     assert_keeps(&lab, servers, "knows=2", "first=2");
 
-    let parts = ["FAILED", "sentinel/0", "Limit the wait for a Sentinel"];
+    let parts = ["FAILED", "sentinel/0"];
     assert_test(&lab, &options, "sentinel=none", 1, &parts);
     assert_test(&lab, &options, "", 0, &["1 failover: ok"]);
 }
@@ -174,15 +158,13 @@ fn a_frozen_sentinel_stops_a_client_that_asks_no_other() {
 pub fn check_slow_server(servers: &str, mode: &str) {
     let lab = lab();
     let options = format!("{servers} --mode {mode} --failover slow-server");
-    let remedy = "Wait 5 s for a reply";
 
-    let parts = ["FAILED: duplicate-write", remedy, "1 counted twice"];
+    let parts = ["FAILED: duplicate-write", "1 counted twice"];
     assert_test(&lab, &options, "read=1 resend=yes", 1, &parts);
 
     let parts = [
         "times out too early",
         "gave up at least 1 command, after 1s",
-        remedy,
         "truth: 2 rounds",
     ];
     assert_test(&lab, &options, "read=1", 0, &parts);
@@ -238,7 +220,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
         "shard-names.yaml",
         "request=moved-name moved=reuses",
         0,
-        &["look the name up again"],
+        &["the client came back to `b`"],
     );
     run(
         "--mode cluster",
@@ -251,7 +233,7 @@ fn a_test_can_request_them_where_the_deployment_allows_it() {
         "--mode cluster",
         "request=replica-loss replica=stays",
         0,
-        &["repeat it at the primary"],
+        &["read from the replica `b2`"],
     );
     run(
         "--mode cluster",
@@ -280,9 +262,9 @@ fn a_pair_that_needs_its_only_replica_is_told_so() {
 
     assert_test(
         &lab,
-        &format!("{options} crash"),
+        &format!("{options} crash --max-outage 5s"),
         "pause=0.9",
-        0,
+        1,
         &["no replica to spare"],
     );
 }

@@ -97,7 +97,7 @@ fn a_handshake_stalls_at_a_frozen_node() {
 }
 
 #[test]
-fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
+fn a_client_that_waits_in_a_handshake_is_stuck() {
     let lab = lab_with(json!([]));
     let test = |options: &str| {
         let test = "test --version 9.1 --max-time 0 --duration 5s --tls all";
@@ -110,11 +110,7 @@ fn a_client_that_waits_in_a_handshake_is_told_to_set_a_timeout() {
     lab.shell("sed s/before-execution/after-reply/ $(ls rebound-test/* | head -1) > after.json");
     assert_in_order(
         &test("after.json --failover drill"),
-        &[
-            "stuck-client",
-            "no answer from `old`",
-            "Give up a connection attempt",
-        ],
+        &["stuck-client", "no answer from `old`"],
     );
 }
 

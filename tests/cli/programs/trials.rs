@@ -117,7 +117,7 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
         0,
     );
     let command = format!(
-        "{TEST} d.json --failover partition,drill --max-lost-writes 0 -- python3 -S app.py"
+        "{TEST} d.json --failover partition,drill --max-lost-writes 0 -v -- python3 -S app.py"
     );
     assert_in_order(
         &output(&lab, &command, 1),
@@ -184,8 +184,10 @@ fn snapshot() {
     let command = format!(
         "rebound {TEST} --mode sentinel --failover planned,crash,lagging-replica -- python3 -S app.py asserts"
     );
-    // The figures depend slightly on the interpreter, and a file's name on the figures.
-    let text = lab().shell(&format!("{command} | sed -E 's/-[0-9a-f]{{8}}[.]json/.json/; s/[0-9]+[.][0-9]+s/N.Ns/g; s/[0-9]{{2,}}/N/g' | sed '/^lagging-replica: /q'"));
+    // The figures depend slightly on the interpreter.
+    let text = lab().shell(&format!(
+        "{command} | sed -E 's/[0-9]+[.][0-9]+s/N.Ns/g; s/[0-9]{{2,}}/N/g'"
+    ));
     assert_snapshot("test", &text.stdout);
 }
 

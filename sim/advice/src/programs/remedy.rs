@@ -75,10 +75,9 @@ pub fn program_remedies(
 
     let mut remedies = Vec::new();
     remedies.extend(change_code(run, reason).map(str::to_owned));
-    if remedies.is_empty()
-        && let Some(fact) = reason.fact()
-    {
-        remedies.extend(change_deployment(run, &fact.finding));
+    if remedies.is_empty() {
+        let mut findings = run.report.findings.iter();
+        remedies.extend(findings.find_map(|finding| change_servers(run, finding)));
     }
     if let Some(symptom) = recipe_symptom(reason.kind()) {
         remedies.extend(point_to_recipes(profile, failover, symptom));
@@ -150,9 +149,9 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
     }
 }
 
-/// Returns the change that acts on a finding in which the program has made no mistake.
-fn change_deployment(run: &TrialRun, finding: &Finding) -> Option<String> {
-    if finding.owner() == Owner::Client {
+/// Returns the change that removes a defect of the servers.
+fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
+    if finding.owner() != Owner::Servers {
         return None;
     }
 

@@ -7,7 +7,7 @@ use rebound_sim::scenario::escape;
 
 use super::{RowExplanation, RowFact, RowReason, TrialRow};
 use crate::output::{Output, Style};
-use crate::render::text::format::labelled;
+use crate::render::text::format::{labelled, wrap};
 
 /// The column at which the text after a label begins.
 const COLUMN: usize = 10;
@@ -57,26 +57,44 @@ impl<'a> SharedExplanation<'a> {
         text
     }
 
-    /// Explains each cause in a few lines, with one command that replays it. The command that keeps
-    /// a run differs only in its file, so the first cause has it for all.
+    /// Explains the worst cause in a few lines, with its commands, and names the others.
+    ///
+    /// A cause that is new since a baseline takes precedence, because it decides the exit code.
     pub fn brief_text_of(rows: &'a [TrialRow], out: &Output) -> String {
-        let groups = Self::group(rows, |explanation| !explanation.is_minor);
+        let mut groups = Self::group(rows, |explanation| !explanation.is_minor);
+        groups.sort_by_key(|group| !group.explanations().any(|one| one.is_new));
+        let Some((worst, others)) = groups.split_first() else {
+            return String::new();
+        };
 
-        let mut text = String::new();
-        for (index, group) in groups.iter().enumerate() {
-            let mut facts = group.account();
-            let first = group.first();
-            if let Some(replay) = first.replay.first() {
-                facts.push(RowFact::command("replay", replay));
-            }
-            if index == 0
-                && let Some(keep) = &first.keep
-            {
-                facts.push(RowFact::command("keep", keep));
-            }
-            text += &group.text_with(&facts, out);
+        let mut facts = worst.account();
+        let first = worst.first();
+        if let Some(replay) = first.replay.first() {
+            facts.push(RowFact::command("replay", replay));
+        }
+        if let Some(keep) = &first.keep {
+            facts.push(RowFact::command("keep", keep));
+        }
+        let mut text = worst.text_with(&facts, out);
+
+        if !others.is_empty() {
+            text += &format!("\n{}\n", out.paint(Style::Bold, "Other causes"));
+            text.extend(others.iter().map(|group| wrap(&group.mention(), "  ")));
         }
         text
+    }
+
+    /// Returns the heading, and the further checks that its rows have failed.
+    fn mention(&self) -> String {
+        let reasons = self.explanations().flat_map(|one| &one.reasons);
+        let kinds = reasons.filter_map(|reason| reason.kind.as_ref());
+        let further = kinds.map(|kind| &kind.check).unique().skip(1).join(", ");
+
+        if further.is_empty() {
+            self.heading()
+        } else {
+            format!("{}; also {}", self.heading(), escape(&further))
+        }
     }
 
     fn first(&self) -> &'a RowExplanation {

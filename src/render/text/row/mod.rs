@@ -119,6 +119,8 @@ pub struct RowExplanation {
     pub output: String,
     /// True if the terminal shows it only with `--verbose`.
     pub is_minor: bool,
+    /// True if a baseline lacks a failure of its row, or has less harm.
+    pub is_new: bool,
 }
 
 pub struct RowReason {

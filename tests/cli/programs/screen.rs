@@ -1,0 +1,75 @@
+//! The length of the report of `test` in a terminal, and the facts that it must keep.
+
+use itertools::iproduct;
+
+use super::advice::lab;
+use crate::sampling::each_in_ci;
+
+/// "About one screen". The longest recipes are those for Java.
+const MOST_LINES_OF_FAILURE: usize = 60;
+
+const TEST: &str = "rebound test --version 9.1 --duration 5s --max-time 0 --resume state.json";
+
+/// Returns the exit code, the brief report and the verbose report. Both show the same runs.
+fn reports(options: &str, habits: &str) -> (i32, String, String) {
+    let lab = lab();
+    let program = format!("-- python3 -S patient.py {habits}");
+    let brief = lab.shell(&format!("{TEST} {options} {program}"));
+    let verbose = lab.shell(&format!("{TEST} {options} --verbose {program}"));
+    (brief.code, brief.stdout, verbose.stdout)
+}
+
+#[test]
+#[ignore = "large: tests a program in the default failovers"]
+fn a_pass_has_its_table_and_one_line_on_its_coverage() {
+    let (code, brief, verbose) = reports("", "library=redis-py read=5 connect=5");
+    assert_eq!(code, 0, "{brief}");
+
+    let paragraphs: Vec<&str> = brief.split("\n\n").collect();
+    let lengths: Vec<usize> = paragraphs.iter().map(|text| text.lines().count()).collect();
+    assert_eq!(lengths, [1, 10, 1], "{brief}");
+    assert!(paragraphs[1].contains("loses "), "{brief}");
+    assert!(paragraphs[2].starts_with("Tried "), "{brief}");
+
+    assert!(verbose.contains("lagging-replica: lost-write"), "{verbose}");
+    assert!(!verbose.contains("Worst loss: lagging"), "{verbose}");
+    assert!(!verbose.contains("  remedy "), "{verbose}");
+}
+
+#[test]
+#[ignore = "large: tests several programs in the default failovers"]
+fn a_failure_fits_one_screen_and_names_each_failed_row() {
+    let libraries = ["Lettuce", "redis-py", "ioredis", "go-redis", "fred"];
+    let habits = ["resend=eof block=1", "retries=2", "keepalive=yes"];
+
+    for (library, habits) in each_in_ci(5, iproduct!(libraries, habits)) {
+        let (code, brief, verbose) = reports("", &format!("library={library} {habits}"));
+        assert_eq!(code, 1, "{brief}");
+        assert!(brief.lines().count() <= MOST_LINES_OF_FAILURE, "{brief}");
+
+        for label in ["\n  why ", "\n  replay ", "\n  keep "] {
+            assert_eq!(brief.matches(label).count(), 1, "{label}: {brief}");
+        }
+        assert!(verbose.contains("  phase ") && !brief.contains("  phase "));
+
+        // Each failed row is also in the heading of the explained cause, or of another one.
+        let (top, causes) = brief.split_once("\nlagging-replica ").unwrap();
+        for row in top.lines().filter(|line| line.contains("FAILED")) {
+            let name = row.split(' ').next().unwrap();
+            let is_named = [",", ":"].map(|end| causes.contains(&format!("{name}{end} ")));
+            assert!(is_named.contains(&true), "{name}: {brief}");
+        }
+    }
+}
+
+#[test]
+fn a_deliberate_loss_is_the_headline_only_if_it_exceeds_a_limit() {
+    let failovers = "--failover silent-host,lagging-replica";
+    let (_, brief, _) = reports(failovers, "");
+    assert!(brief.contains("FAILED: stuck-client"), "{brief}");
+    assert!(!brief.contains("Worst loss"), "{brief}");
+
+    let (_, brief, _) = reports("--failover lagging-replica --max-lost-writes 0", "");
+    assert!(brief.contains("Worst loss: lagging-replica"), "{brief}");
+    assert!(brief.contains("with WAIT"), "{brief}");
+}
