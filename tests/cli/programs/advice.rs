@@ -152,6 +152,19 @@ fn a_library_without_a_recipe_gets_no_guess() {
 }
 
 #[test]
+fn a_worker_that_has_exited_is_not_blamed_on_its_library() {
+    let lab = lab();
+    let script = "python3 -S patient.py library=redis-py block=1 retries=1 &\n\
+                  python3 -S patient.py library=redis-py read=5 connect=5\n";
+    lab.write("app.sh", script);
+
+    let command = "test --version 9.1 --max-time 0 --duration 5s --failover crash -- bash app.sh";
+    let text = output(&lab, command, 1);
+    assert_in_order(&text, &["remedy A process of the program exited"]);
+    assert!(!text.contains("Apply the recipe"), "{text}");
+}
+
+#[test]
 fn a_row_that_passes_or_is_accepted_gets_no_recipe() {
     let lab = lab();
     let options = "--failover lagging-replica --accept silent-host";

@@ -8,6 +8,7 @@ use rebound_recipes::{RecipeSymptom, ScorecardResult};
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{NodeId, behaviour_named};
+use rebound_trial::facts::FindingFact;
 use rebound_trial::judge::{ReasonKind, TrialReason};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
@@ -45,8 +46,11 @@ const ADD_REPLICA: &str = "The shard has no replica to spare, so min-replicas-to
 const UPGRADE_FOR_PAUSE: &str = "Upgrade the servers to the latest patch of Redis 6.2, or to a \
     later series. Before 6.2.8, a manual failover holds the paused writes for 10 s.";
 
-const REPLACE_SERVERS: &str = "The servers gave out a wrong slot map in this run, so the client \
-    may not be at fault. Repeat the test with another release of the server.";
+const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the servers' maps were \
+    inconsistent. Repeat the test with another release of the server.";
+
+const KEEP_CHILD_ALIVE: &str = "A process of the program exited with an error. Catch that error \
+    and retry, or run the process under a supervisor.";
 
 const WITHOUT_RECIPE: &str = "Rebound has no recipe for this client. \
     docs/how-to/configure-your-client.md lists the settings that any client needs.";
@@ -79,8 +83,24 @@ pub fn program_remedies(
         let mut findings = run.report.findings.iter();
         remedies.extend(findings.find_map(|finding| change_servers(run, finding)));
     }
-    if let Some(symptom) = recipe_symptom(reason.kind()) {
-        remedies.extend(point_to_recipes(profile, failover, symptom));
+
+    let Some(symptom) = recipe_symptom(reason.kind()) else {
+        return remedies;
+    };
+    let is_stuck = symptom == RecipeSymptom::Stuck;
+    if is_stuck && has_fetched_wrong_map(run, reason) {
+        remedies.push(REPLACE_SERVERS.to_owned());
+    }
+
+    let recipes = profile.recipes();
+    if is_stuck && recipes.is_empty() && remedies.is_empty() {
+        remedies.push(WITHOUT_RECIPE.to_owned());
+    }
+    for recipe in recipes {
+        let is_futile = recipe.scorecard_result(failover, symptom) == ScorecardResult::Remains;
+        if !is_futile && !recipe.seems_applied() {
+            remedies.push(format!("Apply the recipe for {}.", recipe.title()));
+        }
     }
     remedies
 }
@@ -102,15 +122,16 @@ fn remove_obstacle(run: &TrialRun, reason: &TrialReason) -> Option<String> {
         return Some(format!("Correct the program's TLS settings: {warning}."));
     }
 
-    let wrong_map = run.finding(CheckId::InconsistentSlots);
+    let has_stopped =
+        reason.kind() == ReasonKind::StoppedEarly || reason.cause() == Cause::NeverResumed.name();
     let remedy = if was_last_refused_with(&run.plan, "NOAUTH") {
         AUTHENTICATE
     } else if lacks_spare_replica(&run.plan) {
         ADD_REPLICA
     } else if run.has_leftover_pause {
         UPGRADE_FOR_PAUSE
-    } else if wrong_map.is_some_and(|finding| finding.owner() == Owner::Servers) {
-        REPLACE_SERVERS
+    } else if has_stopped && has_lost_child(run) {
+        KEEP_CHILD_ALIVE
     } else {
         return None;
     };
@@ -170,25 +191,34 @@ fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
     ))
 }
 
-/// Names each recipe that the program seems to lack, unless the scorecard shows it not to help.
-fn point_to_recipes(
-    profile: &ClientProfile,
-    failover: &str,
-    symptom: RecipeSymptom,
-) -> Vec<String> {
-    let recipes = profile.recipes();
-    if recipes.is_empty() && symptom == RecipeSymptom::Stuck {
-        return vec![WITHOUT_RECIPE.to_owned()];
+/// Returns whether the servers disagreed about the slot map, and the client of a finding asked for
+/// it in the longest phase of an outage. That defect explains nothing about a client that never did.
+fn has_fetched_wrong_map(run: &TrialRun, reason: &TrialReason) -> bool {
+    if let Some(defect) = run.finding(CheckId::InconsistentSlots)
+        && defect.owner() == Owner::Servers
+        && let Some(FindingFact { finding, .. }) = reason.fact()
+        && let Some(client) = finding.data.as_ref().and_then(|data| data.client)
+        && let Some(clients) = &run.plan.visit
+    {
+        let queries = clients.topology_queries(client);
+        run.outages
+            .iter()
+            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
+            .filter_map(|outage| outage.phases.iter().max_by_key(|phase| phase.length_ns))
+            .any(|phase| {
+                let period = phase.since_ns..phase.since_ns + phase.length_ns;
+                queries.iter().any(|time| period.contains(&time.0))
+            })
+    } else {
+        false
     }
+}
 
-    let mut remedies = Vec::new();
-    for recipe in recipes {
-        let is_futile = recipe.scorecard_result(failover, symptom) == ScorecardResult::Remains;
-        if !is_futile && !recipe.seems_applied() {
-            remedies.push(format!("Apply the recipe for {}.", recipe.title()));
-        }
-    }
-    remedies
+/// Returns whether a child process has exited with an error since the fault began.
+fn has_lost_child(run: &TrialRun) -> bool {
+    run.executions()
+        .flat_map(|execution| &execution.failed_children)
+        .any(|child| child.exit_code.is_some() && child.first_at_ns >= run.began_at().0)
 }
 
 fn is_exit(reason: &TrialReason) -> bool {
