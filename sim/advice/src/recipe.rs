@@ -101,13 +101,9 @@ pub(crate) fn usage_of(group: &ClientGroup) -> RecipeUse {
     let workload = &group.workload;
     let mut usage = RecipeUse {
         mode: mode.to_owned(),
-        // The simulation applies the whole recipe.
-        causes: RecipeTag::all(),
+        subscribes: workload.mix.subscribe > 0 || workload.mix.ssubscribe > 0,
         ..RecipeUse::default()
     };
-    if workload.mix.subscribe == 0 && workload.mix.ssubscribe == 0 {
-        usage.causes.remove(&RecipeTag::Subscriber);
-    }
     if workload.mix.blpop > 0 {
         usage.longest_command = workload.blpop_timeout;
         usage.blocks_endlessly = workload.blpop_timeout == Duration::ZERO;

@@ -3,7 +3,7 @@
 //! Each follows from a fact of the run, such as an error reply or a repeated write. None names an
 //! option of a library, because the traffic does not show which options a program lacks.
 
-use rebound_diagnosis::report::ClientRemedy;
+use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
 use rebound_recipes::{RecipeSymptom, ScorecardResult};
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::{NodePlan, Plan};
@@ -15,7 +15,9 @@ use rebound_trial::observation::TrialRun;
 use rebound_trial::site::replicas_of;
 
 use super::{ClientProfile, general_sentence};
-use crate::advice::finding;
+use crate::change::ChangeSet;
+use crate::remedy::Situation;
+use crate::symptom::HarmSymptoms;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
@@ -155,19 +157,30 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
     } else if reason.kind() == ReasonKind::Limit(LimitKind::LostWrites) && has_replica {
         Some(CONFIRM_WITH_WAIT)
     } else {
-        // The other diagnosed remedies guess at the behaviour of a library.
-        let diagnosed = ClientRemedy::of_finding(&reason.fact()?.finding, &run.plan, &[]);
-        let of_code = diagnosed.into_iter().find(|remedy| {
-            matches!(
-                remedy,
-                ClientRemedy::MakeIdempotent
-                    | ClientRemedy::RepeatFirstReply
-                    | ClientRemedy::ReliableQueue
-                    | ClientRemedy::ReloadScripts
-            )
-        });
-        of_code.map(general_sentence)
+        proven_remedy(&reason.fact()?.finding, &run.plan, &[])
     }
+}
+
+/// Returns the change to a program that the traffic of a finding proves to be missing. The other
+/// diagnosed remedies guess at the inside of a library, which may already do what they ask.
+pub(crate) fn proven_remedy(
+    finding: &Finding,
+    plan: &Plan,
+    outages: &[ExplainedOutage],
+) -> Option<&'static str> {
+    let mut diagnosed = ClientRemedy::of_finding(finding, plan, outages).into_iter();
+    let proven = diagnosed.find(|remedy| {
+        matches!(
+            remedy,
+            ClientRemedy::MakeIdempotent
+                | ClientRemedy::RepeatFirstReply
+                | ClientRemedy::ReliableQueue
+                | ClientRemedy::ReloadScripts
+                | ClientRemedy::FollowRedirects
+                | ClientRemedy::ReconnectOnSelfRedirect
+        )
+    });
+    proven.map(general_sentence)
 }
 
 /// Returns the change that removes a defect of the servers.
@@ -176,9 +189,15 @@ fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
         return None;
     }
 
-    let behaviour = behaviour_named(&run.report.behaviour).ok()?;
-    let candidates = finding::candidates(finding, &run.plan, behaviour);
-    let change = &candidates.first()?.change;
+    let mut symptoms = HarmSymptoms::default();
+    symptoms.add_finding(finding);
+    let situation = Situation {
+        plan: &run.plan,
+        behaviour: behaviour_named(&run.report.behaviour).ok()?,
+        symptoms: &symptoms,
+    };
+    let direct = situation.diagnosed().into_iter().next()?;
+    let change = ChangeSet::of_one(direct, &run.plan).describe(&run.plan);
 
     let how = match &change.behaviour {
         Some(release) => format!("with `--version {release}`, or with that release as `--server`"),

@@ -29,9 +29,8 @@ use super::{
     BlindSpot, DiscoveryMode, OnRequestSettings, RunInputs, SavedTrace, TestOptions, blind_spots,
 };
 use crate::Error;
-use crate::advice::client::{ClientProfile, program_remedies, recipe_symptom};
 use crate::run_spec::RunSpec;
-use rebound_advice::programs::{ClientAdviser, ClientProfile};
+use rebound_advice::programs::{ClientProfile, program_remedies, recipe_symptom};
 
 /// With one second to settle, this is the longest run that a scenario can have.
 const LONGEST_LOAD: Duration = Duration::secs(3599);

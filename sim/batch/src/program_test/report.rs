@@ -24,9 +24,9 @@ use super::growth::GrowthEvidence;
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
 use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
-use crate::advice::client::{ClientProfile, recipe_symptom};
 use crate::row_changes::{FailureChange, has_status};
 use crate::run_spec::RunSpec;
+use rebound_advice::programs::{ClientProfile, recipe_symptom};
 
 /// The result of `rebound test --format json`.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]

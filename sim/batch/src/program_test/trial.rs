@@ -27,11 +27,10 @@ use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
 use super::saved_test::SavedTest;
 use super::{SavedTrace, TestDeployment, TestOptions};
-use crate::advice::client::{ClientProfile, program_remedies};
 use crate::error::RunError;
 use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed, trials};
-use rebound_advice::programs::{ClientAdviser, ClientProfile, ProgramRemedy, is_prompt};
+use rebound_advice::programs::{ClientProfile, program_remedies};
 
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
