@@ -6,7 +6,7 @@ use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::program_test::{FailoverResult, TestDiagnosis, TestFinding};
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::programs::requests::RequestStage;
-use rebound_trial::judge::ReasonKind;
+use rebound_trial::judge::{ReasonKind, TrialResult};
 use rebound_trial::late_errors::LateErrors;
 
 use super::format::short_span;
@@ -129,6 +129,11 @@ impl<'a> FailedRun<'a> {
     /// Returns one remedy: the steps that cure the first finding that has any. Another finding of
     /// the run often follows from that one, and otherwise the next test reports it.
     fn remedies(&self, detail: ExplanationDetail) -> Vec<String> {
+        // A row that passes gets no advice.
+        if self.row.result() <= TrialResult::Accepted {
+            return Vec::new();
+        }
+
         let mut remedies = self
             .findings
             .iter()

@@ -4,11 +4,13 @@
 //! option of a library, because the traffic does not show which options a program lacks.
 
 use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
+use rebound_engine::Duration;
 use rebound_recipes::{RecipeSymptom, ScorecardResult};
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{NodeId, behaviour_named};
 use rebound_trial::facts::FindingFact;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialReason};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
@@ -21,6 +23,12 @@ use crate::symptom::HarmSymptoms;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
+
+/// A client that follows the servers within this time has nothing to improve.
+const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+
+const NONE_NEEDED: &str =
+    "The program needs none: it was served within 1 s of the servers' recovery.";
 
 const BACK_OFF: &str = "Wait before each further attempt. If the loop is inside a library, look \
     for its retry options.";
@@ -142,8 +150,6 @@ fn remove_obstacle(run: &TrialRun, reason: &TrialReason) -> Option<String> {
 
 /// Returns the change to the program's own code.
 fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
-    // Without a replica, `WAIT` never succeeds, and the program would retry its write indefinitely.
-    let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
     let has_exited_in_outage = is_exit(reason) && run.exits_during_outage();
 
     if reason.is_busy_loop() {
@@ -154,8 +160,8 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
         Some(CATCH_ERROR)
     } else if reason.cause() == Cause::IdenticalRequests.name() {
         Some(MAKE_REQUESTS_UNIQUE)
-    } else if reason.kind() == ReasonKind::Limit(LimitKind::LostWrites) && has_replica {
-        Some(CONFIRM_WITH_WAIT)
+    } else if let Some(remedy) = prevent_loss(run, reason) {
+        Some(remedy)
     } else {
         proven_remedy(&reason.fact()?.finding, &run.plan, &[])
     }
@@ -181,6 +187,35 @@ pub(crate) fn proven_remedy(
         )
     });
     proven.map(general_sentence)
+}
+
+/// Returns the remedy for a harm that lets its row pass. No report prints it, but released JSON has it.
+pub fn remedy_of_harm(
+    run: &TrialRun,
+    reason: &TrialReason,
+    figures: FailoverFigures,
+) -> Option<&'static str> {
+    let is_negligible = |nanos| nanos < NEGLIGIBLE_DELAY.as_nanos();
+    let is_prompt = figures.recovered && figures.client_outage_ns.is_some_and(is_negligible);
+
+    if reason.kind() == ReasonKind::Outage && is_prompt {
+        Some(NONE_NEEDED)
+    } else {
+        prevent_loss(run, reason)
+    }
+}
+
+/// Returns the remedy for lost writes that the program did not cause.
+fn prevent_loss(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
+    let is_blameless_loss = reason.fact().is_some_and(|fact| {
+        fact.finding.check == CheckId::LostWrite
+            && matches!(fact.finding.owner(), Owner::Scenario | Owner::Servers)
+    });
+    let is_loss = is_blameless_loss || reason.kind() == ReasonKind::Limit(LimitKind::LostWrites);
+
+    // Without a replica, `WAIT` never succeeds, and the program would retry its write indefinitely.
+    let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
+    (is_loss && has_replica).then_some(CONFIRM_WITH_WAIT)
 }
 
 /// Returns the change that removes a defect of the servers.

@@ -313,7 +313,7 @@ pub struct TestFinding {
     /// The harm in a few words, unless the figures state it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<String>,
-    /// The changes that follow from the facts of the run, as sentences. A mere harm has none.
+    /// The changes that follow from the facts of the run, as sentences.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub remedies: Vec<String>,
     /// The facts of the run.

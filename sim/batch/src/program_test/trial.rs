@@ -30,7 +30,7 @@ use super::{SavedTrace, TestDeployment, TestOptions};
 use crate::error::RunError;
 use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed, trials};
-use rebound_advice::programs::{ClientProfile, program_remedies};
+use rebound_advice::programs::{ClientProfile, program_remedies, remedy_of_harm};
 
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
@@ -566,11 +566,11 @@ impl Combination<'_> {
             combined.include(&profile);
         }
 
-        // A harm lets its row pass, and so gets no advice.
         let remedies = if remark.result > TrialResult::Accepted {
             program_remedies(run, self.failover.name(), reason, &profile)
         } else {
-            Vec::new()
+            let remedy = remedy_of_harm(run, reason, measured.figures);
+            remedy.into_iter().map(str::to_owned).collect()
         };
 
         let trace = Some(SavedTrace::of(run, options));
