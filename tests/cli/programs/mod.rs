@@ -29,6 +29,7 @@ pub mod on_request;
 pub mod one_judge;
 mod owners;
 mod paths;
+mod process_times;
 pub mod replacements;
 mod replays;
 pub mod resends;

@@ -8,6 +8,7 @@ use std::os::unix::ffi::OsStrExt;
 use rebound_preload::abi::MAX_FDS;
 use rustix::io::Errno;
 
+use super::time::SECOND;
 use super::{CallHandler, CallResult, Caller, SUCCESS, returning, system_calls};
 use crate::error::unsupported;
 use crate::memory::{Address, words_to_bytes};
@@ -23,7 +24,10 @@ pub(super) fn handlers<C: Caller>() -> Vec<CallHandler<C>> {
         getrusage(_who: i32, to) => caller.succeed_with(to, &[0; size_of::<libc::rusage>()]),
         times(to) => caller.succeed_with(to, &[0; size_of::<libc::tms>()]),
         uname(to) => caller.succeed_with(to, &utsname_struct(caller.host_name())),
-        sysinfo(to) => caller.succeed_with(to, &sysinfo_struct(caller.machine_memory_bytes())),
+        sysinfo(to) => {
+            let uptime = caller.clock() / SECOND;
+            caller.succeed_with(to, &sysinfo_struct(uptime, caller.machine_memory_bytes()))
+        },
         getrlimit(resource, old) => exchange_limit(caller, 0, resource, 0, old),
         setrlimit(resource, new) => exchange_limit(caller, 0, resource, new, 0),
         prlimit64(pid, resource, new, old) => exchange_limit(caller, pid, resource, new, old),
@@ -97,7 +101,7 @@ fn utsname_struct(host_name: &str) -> Vec<u8> {
     .collect()
 }
 
-/// Returns a `struct sysinfo` with this much memory, all free.
-fn sysinfo_struct(bytes: u64) -> Vec<u8> {
-    words_to_bytes(&[0, 0, 0, 0, bytes, bytes, 0, 0, 0, 0, 1, 0, 0, 1])
+/// Returns a `struct sysinfo` with `uptime` in seconds, and this much memory, all free.
+fn sysinfo_struct(uptime: u64, bytes: u64) -> Vec<u8> {
+    words_to_bytes(&[uptime, 0, 0, 0, bytes, bytes, 0, 0, 0, 0, 1, 0, 0, 1])
 }

@@ -86,6 +86,8 @@ pub(super) struct TracedProcess {
     pub(super) unreported_status: Option<i32>,
     /// The virtual nanoseconds that have passed while its threads ran.
     pub(super) processor_time: u64,
+    /// The monotonic clock when it was created. The first process has none before its first turn.
+    pub(super) started_at: Option<u64>,
     /// The bound of its threads' wake-up delays, in nanoseconds.
     pub(super) slowness: u64,
 }
@@ -115,11 +117,18 @@ impl TracedProcess {
             is_stopped: false,
             unreported_status: None,
             processor_time: 0,
+            started_at: None,
             slowness,
         })
     }
 
-    fn fork(&self, own_pid: u32, child: Tracee, slowness: u64) -> io::Result<TracedProcess> {
+    fn fork(
+        &self,
+        own_pid: u32,
+        child: Tracee,
+        slowness: u64,
+        now: u64,
+    ) -> io::Result<TracedProcess> {
         Ok(TracedProcess {
             leader: child,
             memory: ProcessMemory::open(child.real_id())?,
@@ -131,6 +140,7 @@ impl TracedProcess {
             parent_death_signal: None,
             unreported_status: None,
             processor_time: 0,
+            started_at: Some(now),
             slowness,
             ..*self
         })
@@ -283,7 +293,7 @@ impl TracedKernel {
         let slowness = self.schedule.draw_slowness();
         let child = self
             .process()
-            .fork(parent, tracee, slowness)
+            .fork(parent, tracee, slowness, self.clock())
             .map_err(KernelError::Lost)?;
         for target in child.descriptors.values() {
             self.retain(target);

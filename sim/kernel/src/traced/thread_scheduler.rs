@@ -105,6 +105,9 @@ impl TracedKernel {
             .clock
             .advance(start.saturating_sub(self.clock()));
         let end = start + TIME_SLICE;
+        if let Some(first) = self.processes.get_mut(&self.first_pid) {
+            first.started_at.get_or_insert(start);
+        }
         if let Some(tracker) = &mut self.delays {
             tracker.turn = now;
         }

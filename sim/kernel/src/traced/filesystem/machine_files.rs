@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 
 use super::{HOME_DIRECTORY, OverlayFileSystem, TEMPORARY_DIRECTORY};
 use crate::arch;
+use crate::calls::time::{SECOND, UPTIME};
 use crate::traced::{TracedKernel, TracedKernelOptions};
 
 /// The starts of the paths that are hidden. Those in `/tmp` belong to the real machine's JVMs, and
@@ -38,7 +39,7 @@ const HOSTS_FILE: &str = "/etc/hosts";
 const HOST_NAME_FILE: &str = "/etc/hostname";
 
 /// These agree with the results of `sysinfo` and `sched_getaffinity`.
-const FIXED_FILES: [(&str, &str); 11] = [
+const FIXED_FILES: [(&str, &str); 10] = [
     ("/etc/resolv.conf", "nameserver 127.0.0.53\n"),
     (
         "/etc/nsswitch.conf",
@@ -49,10 +50,6 @@ const FIXED_FILES: [(&str, &str); 11] = [
     (
         "/proc/meminfo",
         "MemTotal: 16777216 kB\nMemFree: 16777216 kB\nMemAvailable: 16777216 kB\n",
-    ),
-    (
-        "/proc/stat",
-        "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 1\n",
     ),
     ("/proc/sys/kernel/osrelease", "6.1.0\n"),
     ("/proc/sys/kernel/pid_max", "4194304\n"),
@@ -129,7 +126,14 @@ impl OverlayFileSystem {
             "127.0.0.1 localhost\n{} {canonical}{host_name}",
             options.address
         );
-        let host_files = [(HOSTS_FILE, &*hosts), (HOST_NAME_FILE, &*host_name)];
+        let boot_time = options.wall_clock.as_nanos().saturating_sub(UPTIME) / SECOND;
+        let statistics =
+            format!("cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime {boot_time}\n");
+        let host_files = [
+            (HOSTS_FILE, &*hosts),
+            (HOST_NAME_FILE, &*host_name),
+            ("/proc/stat", &*statistics),
+        ];
         for (path, text) in FIXED_FILES.into_iter().chain(host_files) {
             self.write_machine_file(path.as_ref(), text.as_bytes())?;
         }

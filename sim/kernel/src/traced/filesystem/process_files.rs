@@ -7,9 +7,14 @@ use std::{fs, io};
 use rebound_preload::layout::CEILING;
 
 use super::LastSymlink;
+use crate::calls::Caller;
+use crate::calls::time::{SECOND, UPTIME};
 use crate::procfs;
 use crate::traced::TracedKernel;
 use crate::traced::processes::TracedProcess;
+
+/// The unit of the times in `/proc`, which is `USER_HZ`.
+const TICK: u64 = SECOND / 100;
 
 /// Valkey writes this file for `oom-score-adj`, and its tests read the value back.
 const OOM_SCORE_FILE: &str = "oom_score_adj";
@@ -63,6 +68,7 @@ impl TracedKernel {
         let parts: Vec<&str> = rest.split('/').collect();
         let pid = match (parts[0], parts[0].parse()) {
             ("", _) => return self.list_numbers(path, self.processes.keys().copied(), true),
+            ("uptime", _) if parts.len() == 1 => return self.refresh_uptime(path),
             ("self", _) => self.current_pid,
             (_, Ok(pid)) => pid,
             _ => return Ok(()),
@@ -90,6 +96,15 @@ impl TracedKernel {
             }
             _ => Ok(()),
         }
+    }
+
+    /// `ps` subtracts the start of a process from this time to get its age.
+    fn refresh_uptime(&self, path: &Path) -> io::Result<()> {
+        let now = self.clock();
+        let seconds = format!("{}.{:02}", now / SECOND, now % SECOND / TICK);
+        let text = format!("{seconds} {seconds}\n");
+        self.filesystem.write_machine_file(path, text.as_bytes())?;
+        Ok(())
     }
 
     /// Writes the file `name` of the thread `tid` to `path`, if that file is emulated.
@@ -201,7 +216,8 @@ impl TracedKernel {
             "mounts" => "/dev/root / ext4 rw 0 0\n".to_owned(),
             "stat" => format!(
                 "{pid} ({name}) {state} {parent} {group} {session} 0 -1 0 0 0 0 0 0 0 0 0 20 0 \
-                 {threads} 0 0 {} {PAGES}{}\n",
+                 {threads} 0 {} {} {PAGES}{}\n",
+                process.started_at.unwrap_or(UPTIME) / TICK,
                 PAGES << 12,
                 " 0".repeat(28)
             ),
