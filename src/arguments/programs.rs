@@ -238,7 +238,7 @@ impl ProgramArguments {
         let implied_tls = (!self.tls_ca_files.is_empty()).then_some(CertificateScope::All);
         set.set_tls(self.tls.or(implied_tls), &self.tls_ca_files);
         if let Some(directory) = &self.kept_files {
-            recreate_directory(directory)?;
+            create_private_directory(directory)?;
             set.keep_files_in(directory.clone());
         }
         Ok(set)
@@ -266,18 +266,19 @@ pub fn is_input_file(word: &str) -> bool {
             && ProgramCommand::resolve(vec![word.into()], Vec::new()).is_err())
 }
 
-/// Makes an empty private directory for `--keep-files`. It must exist before the first run, so that a
-/// program which lists its working directory sees the same in each.
-fn recreate_directory(directory: &Path) -> Result<(), Failure> {
+/// Creates the directory for `--keep-files`, unless an earlier run has. It must exist before the first
+/// run, so that a program which lists its working directory sees the same in each.
+fn create_private_directory(directory: &Path) -> Result<(), Failure> {
     let failed = |error| {
         Failure::usage(format!(
             "--keep-files: cannot create {}: {error}",
             directory.display()
         ))
     };
-    if directory.exists() {
-        fs::remove_dir_all(directory).map_err(failed)?;
+    if directory.is_dir() {
+        return Ok(());
     }
+
     directory
         .parent()
         .map_or(Ok(()), fs::create_dir_all)

@@ -7,8 +7,8 @@ use std::process::{Command, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 
-use super::{lab_with, output};
-use crate::program::wait_until;
+use super::{assert_in_order, lab_with, output};
+use crate::program::{Lab, wait_until};
 
 #[test]
 fn the_private_directory_is_closed_to_others_and_removed_after_a_signal() {
@@ -90,4 +90,66 @@ fn the_files_of_each_start_are_kept_on_request() {
         let text = output(&lab, &format!("run s.json --keep-files {arguments}"), 2);
         assert!(text.contains(error), "{text}");
     }
+}
+
+/// Returns a lab in which a run has kept its files in `out`.
+fn lab_with_kept_files() -> Lab {
+    let lab = Lab::empty();
+    output(&lab, "run --keep-files out -- echo earlier", 0);
+    lab
+}
+
+/// Returns the name and the contents of each file in the folder of a kept run.
+fn kept_files(lab: &Lab) -> String {
+    lab.shell("cd out/* && grep -R ''").stdout
+}
+
+const EARLIER_FILES: &str = "programs/program-1/output.log:earlier\n";
+
+#[test]
+fn an_interrupted_run_leaves_the_kept_files_of_the_earlier_one() {
+    let lab = lab_with_kept_files();
+    std::fs::create_dir(lab.path("tmp")).unwrap();
+
+    let endless = "touch started; while :; do /bin/true; done";
+    let mut child = Command::new(crate::program::binary())
+        .current_dir(lab.path("."))
+        .args(["run", "--keep-files", "out", "--", "sh", "-c", endless])
+        .env("TMPDIR", lab.path("tmp"))
+        .stderr(Stdio::null())
+        .spawn()
+        .unwrap();
+    wait_until("the program has started", || {
+        !lab.shell("find tmp -name started").stdout.is_empty()
+    });
+    kill_process(Pid::from_child(&child), Signal::INT).unwrap();
+
+    assert_eq!(child.wait().unwrap().code(), Some(130));
+    assert_eq!(kept_files(&lab), EARLIER_FILES);
+}
+
+#[test]
+fn files_that_the_disk_refuses_are_an_error_and_replace_nothing() {
+    let lab = lab_with_kept_files();
+
+    // The limit on a file's size stands for a full disk. Only the output exceeds it.
+    let ended = lab.shell(
+        "trap '' XFSZ; ulimit -f 4096; \
+         rebound run --keep-files out -- sh -c 'yes $(printf %0999d 0) | head -n 5000'",
+    );
+    assert_eq!(ended.code, 2, "{}", ended.stderr);
+    let path = "/programs/program-1/output.log";
+    assert_in_order(&ended.stderr, &["--keep-files: cannot write out/", path]);
+    assert_eq!(kept_files(&lab), EARLIER_FILES);
+}
+
+#[test]
+fn a_complete_run_replaces_the_kept_files_and_the_remains_of_a_killed_run() {
+    let lab = lab_with_kept_files();
+    lab.shell(
+        "cd out/* && cp -r programs programs.unfinished && echo half > programs.unfinished/x",
+    );
+
+    output(&lab, "run --keep-files out -- echo later", 0);
+    assert_eq!(kept_files(&lab), "programs/program-1/output.log:later\n");
 }

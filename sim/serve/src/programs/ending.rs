@@ -8,6 +8,7 @@ use rebound_host::programs::ProgramMachine;
 use rebound_sim::scenario::portable_file_name;
 use rebound_sim::scenario::programs::{ConnectionWaits, ProgramDependencies, ProgramExecution};
 
+use super::kept_files::{KeepFilesError, KeptFiles};
 use super::rejections::ProgramRejections;
 use super::routes::ProgramRoute;
 use super::{ListedProgram, ProgramSet};
@@ -19,7 +20,7 @@ use crate::observer::TrafficObserver;
 #[derive(Debug, Default)]
 pub(super) struct EndedExecutions {
     summaries: Mutex<Vec<ProgramExecution>>,
-    kept_files: Option<PathBuf>,
+    kept_files: Option<Arc<KeptFiles>>,
     dials_fixed_port: AtomicBool,
 }
 
@@ -41,14 +42,11 @@ impl EndedExecutions {
             .unwrap_or_else(PoisonError::into_inner);
         summaries.push(machine.summarize());
         machine.report_written_files();
-        let Some(parent) = &self.kept_files else {
+        let Some(kept_files) = &self.kept_files else {
             return Vec::new();
         };
-        let directory = parent.join(format!("{}-{}", portable_file_name(name), summaries.len()));
-        let failures = machine.export_files(&directory).into_iter();
-        failures
-            .map(|(path, error)| format!("{} was not kept: {error}", path.display()))
-            .collect()
+        let folder = format!("{}-{}", portable_file_name(name), summaries.len());
+        kept_files.add(&folder, machine)
     }
 }
 
@@ -114,32 +112,26 @@ impl ProgramSet {
         self.kept_files = Mutex::new(Some(directory));
     }
 
-    /// Lets the next run keep its files in place of this one.
-    pub(super) fn discard_run(&self, programs: &[ListedProgram]) {
-        if let Some(directory) = programs
-            .first()
-            .and_then(|first| first.ended.kept_files.clone())
-        {
-            *self
-                .kept_files
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner) = Some(directory);
+    /// Returns the folder for the files of the run that begins now, if it is to keep them.
+    pub(super) fn take_kept_files(&self) -> Result<Option<Arc<KeptFiles>>, KeepFilesError> {
+        let mut directory = self
+            .kept_files
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        match directory.take() {
+            Some(directory) => Ok(Some(Arc::new(KeptFiles::reserve(directory)?))),
+            None => Ok(None),
         }
     }
 
     /// Returns the programs for a new run, in which no execution has ended yet.
-    pub(super) fn begin_run(&self) -> Vec<ListedProgram> {
-        let kept_files = self
-            .kept_files
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
+    pub(super) fn begin_run(&self, kept_files: Option<&Arc<KeptFiles>>) -> Vec<ListedProgram> {
         let renew = |program: &ListedProgram| ListedProgram {
             command: program.command.clone(),
             report: Arc::clone(&program.report),
             caller: Mutex::default(),
             ended: EndedExecutions {
-                kept_files: kept_files.clone(),
+                kept_files: kept_files.cloned(),
                 ..EndedExecutions::default()
             },
         };

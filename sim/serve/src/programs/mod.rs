@@ -11,6 +11,7 @@ mod connections;
 mod ending;
 mod frontend;
 mod instance;
+mod kept_files;
 mod rejections;
 mod routes;
 mod send_window;
@@ -29,6 +30,7 @@ use rebound_sim::valkey::{Architecture, Behaviour};
 
 use self::ending::EndedExecutions;
 use self::frontend::ProgramClientIo;
+use self::kept_files::KeptFiles;
 use crate::bridge::RealClientBridge;
 use crate::config::SessionConfig;
 use crate::control::FailoverController;
@@ -120,7 +122,17 @@ impl ProgramLauncher for ProgramSet {
         behaviour: &'static Behaviour,
         choices: RunChoices<'_>,
     ) -> Result<Plan, String> {
-        self.execute(plan, behaviour, choices, true)
+        let kept_files = self.take_kept_files().map_err(|error| error.to_string())?;
+        let recorded = self.execute(plan, behaviour, choices, true, kept_files.as_ref());
+
+        // The files of a program that has exceeded a limit are evidence too. A program that could
+        // not start has left none, so the earlier ones stay.
+        if let Some(kept_files) = kept_files
+            && (recorded.is_ok() || !kept_files.is_empty())
+        {
+            kept_files.finish().map_err(|error| error.to_string())?;
+        }
+        recorded
     }
 }
 
@@ -132,9 +144,14 @@ impl ProgramSet {
         behaviour: &'static Behaviour,
         choices: RunChoices<'_>,
         may_start_over: bool,
+        kept_files: Option<&Arc<KeptFiles>>,
     ) -> Result<Plan, String> {
+        if let Some(kept_files) = kept_files {
+            kept_files.clear().map_err(|error| error.to_string())?;
+        }
+
         let config = SessionConfig::for_programs(plan, behaviour, choices.seed)?;
-        let programs = self.begin_run();
+        let programs = self.begin_run(kept_files);
         let frontend = ProgramClientIo::new(&config, &programs);
         let mut bridge = RealClientBridge::new(&config, frontend);
         bridge.may_start_over = may_start_over;
@@ -150,21 +167,25 @@ impl ProgramSet {
         // TLS must start over. Any other keeps its environment, and with it its trace.
         if bridge.lacks_trust {
             bridge.frontend.discard();
-            self.discard_run(&programs);
             let mut trusting = Plan::clone(plan);
             trusting.set_tls(Some(CertificateScope::All));
-            return self.execute(&Arc::new(trusting), behaviour, choices, may_start_over);
+            return self.execute(
+                &Arc::new(trusting),
+                behaviour,
+                choices,
+                may_start_over,
+                kept_files,
+            );
         }
 
         // The run has revealed the node or slot of a request that the scenario acts on. Start over,
         // at most once, with the scenario aimed at it.
         if let Some(names) = bridge.request_names.take() {
             drop(bridge);
-            self.discard_run(&programs);
             let aimed = plan
                 .with_request_names(names)
                 .map_err(|error| error.to_string())?;
-            return self.execute(&Arc::new(aimed), behaviour, choices, false);
+            return self.execute(&Arc::new(aimed), behaviour, choices, false, kept_files);
         }
 
         bridge.model.add_essential_housekeeping(&bridge.observer);
