@@ -10,7 +10,7 @@ use rebound_kernel::traced::TracedKernel;
 use rebound_sim::scenario::programs::journal::MachineJournal;
 use rebound_sim::text::mask_secret_bytes;
 
-use super::journal::server_logs;
+use super::server_logs::ServerLogs;
 
 /// A file is masked in memory, and a sparse one can have any size.
 const MAX_MEBIBYTES: u64 = 64;
@@ -60,11 +60,15 @@ pub(super) fn export_files(
 
 /// Writes the log of each server below `directory`, whether or not the program has kept it. Returns
 /// each log that could not be written, with the reason.
-pub(super) fn export_logs(journal: &MachineJournal, directory: &Path) -> Vec<(PathBuf, io::Error)> {
+pub(super) fn export_logs(
+    logs: &ServerLogs,
+    journal: &MachineJournal,
+    directory: &Path,
+) -> Vec<(PathBuf, io::Error)> {
     let mut failures = Vec::new();
-    for (name, text) in server_logs(journal) {
+    for (name, text) in logs.by_file_name(journal) {
         let path = directory.join("servers").join(name);
-        if let Err(error) = write_masked(&path, text.as_bytes()) {
+        if let Err(error) = write_masked(&path, &text) {
             failures.push((path, error));
         }
     }

@@ -1,6 +1,5 @@
 //! Turns the observations of a self-contained machine into its journal.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use rebound_engine::{CompactSort, Time};
@@ -118,23 +117,4 @@ impl JournalWriter {
         journal.departures = departures;
         journal
     }
-}
-
-/// Returns the log of each server, with the lines of its children, by a name for its file. Servers
-/// that follow each other on one port share a log.
-pub(super) fn server_logs(journal: &MachineJournal) -> BTreeMap<String, String> {
-    let mut logs: BTreeMap<String, String> = BTreeMap::new();
-    for entry in &journal.entries {
-        let JournalEvent::Logged(text) = &entry.event else {
-            continue;
-        };
-
-        let is_child = |process: &&JournalProcess| process.port.is_none();
-        let process = journal.processes.get(&entry.process).filter(is_child);
-        let server = process.and_then(|child| child.child_of);
-        let label = journal.label(server.unwrap_or(entry.process));
-        let name = format!("{}.log", label.replace([':', '/'], "-"));
-        logs.entry(name).or_default().push_str(text);
-    }
-    logs
 }

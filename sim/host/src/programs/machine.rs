@@ -9,9 +9,9 @@ use std::{fs, io};
 
 use rebound_engine::Time;
 use rebound_kernel::traced::{
-    DelayRules, FilePolicy, HOME_DIRECTORY, MachineLoad, RealDirectories, ServerProfile,
-    ServerSubstitute, StandardStream, TEMPORARY_DIRECTORY, TracedKernel, TracedKernelOptions,
-    TracedOutput, WORKING_DIRECTORY,
+    DelayRules, FilePolicy, HOME_DIRECTORY, MachineLoad, MachineObservation, RealDirectories,
+    ServerProfile, ServerSubstitute, StandardStream, TEMPORARY_DIRECTORY, TracedKernel,
+    TracedKernelOptions, TracedOutput, WORKING_DIRECTORY,
 };
 use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
@@ -20,6 +20,7 @@ use rebound_sim::scenario::programs::journal::{DelaySelection, MachineJournal};
 
 use super::history::ProgramHistory;
 use super::journal::JournalWriter;
+use super::server_logs::ServerLogs;
 use super::{
     ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramListener,
     ProgramMachineOptions, ProgramOutput, ProgramSocket,
@@ -171,6 +172,7 @@ pub struct ProgramMachine {
     /// The journal while the machine runs, and once it has been summarized.
     journal_writer: Option<JournalWriter>,
     journal: Option<Arc<MachineJournal>>,
+    server_logs: ServerLogs,
     listener: Option<Arc<dyn ProgramListener>>,
     /// The sockets that the caller knows from [`ProgramOutput::Connect`] or from `accept`.
     connections: BTreeSet<FileId>,
@@ -257,6 +259,7 @@ impl ProgramMachine {
             history: ProgramHistory::default(),
             journal_writer: options.keeps_journal.then(JournalWriter::default),
             journal: None,
+            server_logs: ServerLogs::default(),
             listener: command.listener.clone(),
             connections: BTreeSet::new(),
             resetting: None,
@@ -321,6 +324,9 @@ impl ProgramMachine {
                 TracedOutput::Substitute(..) => {}
                 TracedOutput::Observed(pid, observation) => {
                     if let Some(writer) = &mut self.journal_writer {
+                        if let MachineObservation::Logged(bytes) = &observation {
+                            self.server_logs.append(pid, bytes);
+                        }
                         writer.on_observation(now, pid, observation);
                     }
                 }
@@ -625,7 +631,11 @@ impl ProgramMachine {
         let mut failures =
             super::export::export_files(&self.kernel, self.history.output(), directory);
         if let Some(journal) = &self.journal {
-            failures.extend(super::export::export_logs(journal, directory));
+            failures.extend(super::export::export_logs(
+                &self.server_logs,
+                journal,
+                directory,
+            ));
         }
         failures
     }

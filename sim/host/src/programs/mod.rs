@@ -18,6 +18,8 @@ mod machine;
 mod messages;
 #[cfg(virtual_time)]
 mod output_lines;
+#[cfg(virtual_time)]
+mod server_logs;
 #[cfg(all(test, virtual_time))]
 mod tests;
 

@@ -10,6 +10,7 @@
 
 mod names;
 mod observation;
+mod server_logs;
 
 use std::collections::BTreeMap;
 
@@ -17,6 +18,7 @@ use rebound_engine::{Duration, Time};
 
 use self::names::{Place, PlaceNamer, PlaceNames};
 pub use self::observation::MachineObservation;
+use self::server_logs::ServerLogTracker;
 use super::TracedKernel;
 use super::threads::TracedThreadState;
 use crate::calls::Caller;
@@ -92,8 +94,7 @@ pub(super) struct DelayTracker {
     /// The process that holds each socket, and that which listens on each port.
     holders: BTreeMap<FileId, u32>,
     listeners: BTreeMap<u16, u32>,
-    /// By server: the start of a line of its output. A signal handler writes a line in pieces.
-    partial_lines: BTreeMap<u32, Vec<u8>>,
+    logs: ServerLogTracker,
 }
 
 impl DelayTracker {
@@ -191,7 +192,7 @@ impl TracedKernel {
             observations: 0,
             holders: BTreeMap::new(),
             listeners: BTreeMap::new(),
-            partial_lines: BTreeMap::new(),
+            logs: ServerLogTracker::default(),
         });
     }
 

@@ -5,7 +5,6 @@ use std::os::unix::ffi::OsStrExt;
 
 use super::Arrival;
 use super::names::{Place, PlaceNames};
-use crate::arch::{self, Sysno};
 use crate::calls::Caller;
 use crate::files::{FileId, KernelOutput};
 use crate::traced::descriptors::DescriptorTarget;
@@ -14,9 +13,6 @@ use crate::traced::{TracedKernel, TracedOutput};
 
 /// The most bytes of a message that are reported.
 const MAX_MESSAGE_BYTES: usize = 1_024;
-
-/// A longer write of a server is data, and no part of its log.
-const MAX_LOG_BYTES: u64 = 16 << 10;
 
 /// Something that a process has done within its machine. They are numbered from zero.
 pub enum MachineObservation {
@@ -33,7 +29,7 @@ pub enum MachineObservation {
 }
 
 impl TracedKernel {
-    fn observe(&mut self, observation: MachineObservation) {
+    pub(super) fn observe(&mut self, observation: MachineObservation) {
         if let Some(tracker) = &mut self.delays {
             tracker.observations += 1;
             self.output
@@ -61,6 +57,13 @@ impl TracedKernel {
         if let Some(tracker) = &mut self.delays {
             tracker.namer.on_exit(pid, parent);
             tracker.holders.retain(|_, holder| *holder != pid);
+
+            let last_line = tracker.logs.take_rest(pid);
+            if !last_line.is_empty() {
+                tracker.observations += 1;
+                let observation = MachineObservation::Logged(last_line);
+                self.output.push(TracedOutput::Observed(pid, observation));
+            }
         }
     }
 
@@ -152,71 +155,5 @@ impl TracedKernel {
                 tracker.listeners.get(&port).copied()
             }
         }
-    }
-
-    /// Reports the current call if a server writes to its log with it. The program chooses the
-    /// log's file, which may be `/dev/null`, and may delete it.
-    pub(in crate::traced) fn track_log_line(&mut self) {
-        let tracker = self.delays.as_ref();
-        if !tracker.is_some_and(|tracker| tracker.namer.is_server(self.current_pid)) {
-            return;
-        }
-
-        let registers = self.thread().registers;
-        let [fd, buffer, count, ..] = registers.arguments();
-        if arch::call_of(registers.call_number()) != Some(Sysno::write) || count > MAX_LOG_BYTES {
-            return;
-        }
-
-        // The machine's own output is reported already.
-        let is_standard_stream = matches!(fd, 1 | 2);
-        let may_be_log = match self.descriptor(fd as i32) {
-            Ok(DescriptorTarget::Real(_)) => true,
-            Ok(DescriptorTarget::Emulated(id)) => {
-                is_standard_stream && !self.standard_output.has_writer(*id)
-            }
-            Err(_) => false,
-        };
-        if may_be_log && let Ok(bytes) = self.memory().read(buffer, count as usize) {
-            if is_standard_stream {
-                self.continue_log_line(&bytes);
-            } else if is_signed_by(self.current_pid, &bytes) {
-                self.observe(MachineObservation::Logged(bytes));
-            }
-        }
-    }
-
-    fn continue_log_line(&mut self, bytes: &[u8]) {
-        let Some(tracker) = &mut self.delays else {
-            return;
-        };
-
-        let line = tracker.partial_lines.entry(self.current_pid).or_default();
-        line.extend(bytes);
-        if line.ends_with(b"\n") || line.len() as u64 > MAX_LOG_BYTES {
-            let line = std::mem::take(line);
-            self.observe(MachineObservation::Logged(line));
-        }
-    }
-}
-
-/// Returns whether `bytes` are a line of a log: text whose first number is the ID of its writer.
-fn is_signed_by(pid: u32, bytes: &[u8]) -> bool {
-    let mut numbers = bytes.split(|byte| !byte.is_ascii_digit());
-    let first = numbers.find(|number| !number.is_empty());
-    first == Some(pid.to_string().as_bytes()) && bytes.ends_with(b"\n") && bytes.contains(&b' ')
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_log_line_has_its_writers_id_in_any_format() {
-        assert!(is_signed_by(42, b"42:M 01 Jan 2026 * Ready\n"));
-        assert!(is_signed_by(42, b"pid=42 role=primary message=Ready\n"));
-
-        assert!(!is_signed_by(42, b"*3\r\n$3\r\nSET\r\n$2\r\n42 \r\n"));
-        assert!(!is_signed_by(42, b"42\n"));
     }
 }

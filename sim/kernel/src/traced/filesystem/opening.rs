@@ -68,6 +68,10 @@ impl OpenRealFile {
         }
     }
 
+    pub(in crate::traced) fn path(&self) -> &Path {
+        &self.path
+    }
+
     pub(in crate::traced) fn null_device() -> OpenRealFile {
         let path = Path::new("/dev/null");
         OpenRealFile::new(path.into(), number_from_path(path), false, libc::O_RDWR)
