@@ -8,7 +8,7 @@ use std::sync::Once;
 use clap::{ArgMatches, Args, Command, FromArgMatches};
 use itertools::Itertools;
 use rebound_host::programs::ProgramCommand;
-use rebound_sim::text::{MIN_SECRET_BYTES, register_secret};
+use rebound_sim::text::{MIN_SECRET_BYTES, possible_url_passwords, register_secret};
 
 use super::url_passwords;
 use crate::exit::Failure;
@@ -120,9 +120,15 @@ impl ProgramVariables {
     pub(super) fn add_url_passwords(&mut self, command: &str) {
         static WARNING: Once = Once::new();
 
-        // A URL that is itself a secret needs no second variable for its password.
-        for password in url_passwords::find(&self.conceal(command)) {
-            let is_secret = self.conceal(&password) != password;
+        for password in url_passwords::find(command) {
+            // A URL that is itself a secret needs no second variable for its password. A password
+            // that only contains another secret does.
+            let is_part_of_secret = self
+                .secret
+                .values()
+                .any(|value| value.to_string_lossy().contains(&password));
+            let is_secret = is_part_of_secret
+                && !url_passwords::find(&self.conceal(command)).contains(&password);
             // With `--plain-env`, the user has said that the value may be shown.
             let is_plain = self.plain.values().any(|value| value.contains(&password));
             if is_secret || is_plain {
@@ -223,6 +229,14 @@ fn parse_variable(option: &str, argument: &OsStr) -> Result<(String, OsString), 
         Some((name, value)) => (name, Some(value.into())),
         None => (text, std::env::var_os(text)),
     };
+
+    // Reports show a variable's name, and the text before the `=` of a query has the URL's password.
+    if name.contains("://") || !possible_url_passwords(name).is_empty() {
+        return Err(Failure::usage(format!(
+            "{option}: found a URL in place of a variable's name: expected NAME=URL"
+        )));
+    }
+
     match value {
         _ if name.is_empty() => Err(Failure::usage(format!(
             "{option} has no name: expected NAME or NAME=VALUE"

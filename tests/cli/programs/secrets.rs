@@ -146,6 +146,55 @@ fn the_password_of_a_url_is_masked_and_its_printed_command_replays() {
 }
 
 #[test]
+fn no_form_of_a_url_shows_its_password_in_the_report_or_on_the_page() {
+    let lab = lab_with(json!([]));
+    let urls = [
+        "redis-sentinel://Zq7first@db:26379/0#prod",
+        "redis://db?auth=Zq7second",
+        "redis://app:42/Zq7third@db",
+        "redis://:Zq7firstAndTail@db",
+    ];
+    let arguments = format!("run --html page.html -- false '{}'", urls.join("' '"));
+
+    let text = output(&lab, &arguments, 1) + &with_embedded_data(&lab.read("page.html"));
+    assert!(text.contains("REBOUND_URL_PASSWORD_4"), "{text}");
+    assert!(!text.contains("Zq7") && !text.contains("AndTail"), "{text}");
+}
+
+#[test]
+fn a_url_is_refused_as_the_name_of_a_variable() {
+    let lab = lab_with(json!([]));
+    for option in ["--env", "--plain-env"] {
+        for url in ["redis://app:Zq7madeup@db?db=0", "app:Zq7madeup@db"] {
+            let text = output(&lab, &format!("run {option} '{url}' -- false"), 2);
+            assert!(text.contains("expected NAME=URL"), "{text}");
+            assert!(!text.contains("Zq7"), "{text}");
+        }
+    }
+
+    // .NET and Spring have such names.
+    let names = "--plain-env Redis:Host=db --plain-env spring.redis.host=db";
+    output(&lab, &format!("run {names} -- true"), 0);
+}
+
+#[test]
+fn a_password_that_a_program_sets_on_a_simulated_server_is_not_shown() {
+    let lab = lab_with(json!([]));
+    lab.write(
+        "set.sh",
+        r#"exec 3<> "/dev/tcp/$REBOUND_HOST/$REBOUND_PORT"
+printf 'CONFIG SET masterauth Zq7madeup\r\n' >&3
+read -r _ <&3"#,
+    );
+
+    let story = lab
+        .shell("rebound replay s.json --all -- bash set.sh")
+        .stdout;
+    assert!(story.contains("CONFIG SET masterauth …"), "{story}");
+    assert!(!story.contains("Zq7"), "{story}");
+}
+
+#[test]
 fn a_test_saves_no_password_of_a_url() {
     let lab = lossy_failover();
     let ended = lab.shell(&format!(

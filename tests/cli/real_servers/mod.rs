@@ -26,6 +26,7 @@ mod limits;
 mod logs;
 mod manual;
 mod misbehaving;
+mod own_servers;
 mod owners;
 mod pod_networks;
 mod production;

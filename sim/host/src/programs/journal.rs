@@ -10,17 +10,20 @@ use rebound_sim::scenario::programs::journal::{
 use rebound_sim::text::{mask_secret_bytes, mask_secrets};
 
 use super::machine::SERVER_NAMES;
-use super::messages::summarize;
+use super::messages::MessageSummarizer;
 
 /// The most entries, which take about 100 MB.
 const MAX_ENTRIES: usize = 500_000;
 
 #[derive(Default)]
-pub(super) struct JournalWriter(MachineJournal);
+pub(super) struct JournalWriter {
+    journal: MachineJournal,
+    messages: MessageSummarizer,
+}
 
 impl JournalWriter {
     pub(super) fn on_change(&mut self, pid: u32, change: &ProcessChange) {
-        let processes = &mut self.0.processes;
+        let processes = &mut self.journal.processes;
         match change {
             ProcessChange::Forked { parent } => {
                 let own = processes.get(parent).cloned().unwrap_or_default();
@@ -54,7 +57,7 @@ impl JournalWriter {
     }
 
     pub(super) fn on_observation(&mut self, at: Time, pid: u32, observation: MachineObservation) {
-        let journal = &mut self.0;
+        let journal = &mut self.journal;
         // A test may listen on a port only to see whether it is free.
         if let MachineObservation::Listens(port) = observation
             && let Some(process) = journal.processes.get_mut(&pid)
@@ -77,7 +80,7 @@ impl JournalWriter {
             } => JournalEvent::Sent {
                 thread,
                 receiver,
-                message: summarize(&start, length),
+                message: self.messages.summarize(pid, receiver, &start, length),
             },
             MachineObservation::Logged(bytes) => {
                 let masked = mask_secret_bytes(&bytes);
@@ -93,7 +96,7 @@ impl JournalWriter {
 
     /// Returns the journal, with the machine's `delays`.
     pub(super) fn finish(self, departures: u64, delays: Vec<ThreadDelay>) -> MachineJournal {
-        let mut journal = self.0;
+        let mut journal = self.journal;
         let kept = journal.entries.len();
         let index = |observation: u64| (observation as usize).min(kept);
 

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use itertools::Itertools;
 use percent_encoding::percent_decode_str;
 use rebound_sim::scenario::escape;
+use rebound_sim::text::{SECRET_NAME_ENDINGS, possible_url_passwords};
 use regex_lite::Regex;
 
 use crate::source::is_listed;
@@ -15,8 +16,8 @@ const COMMON_WORDS: [&str; 5] = ["valkey", "redis", "pass", "password", "server"
 const MIN_PREFIX: usize = 10;
 
 /// The first pattern matches the word before a password. The others capture one within a word.
-static PATTERNS: LazyLock<[Regex; 8]> = LazyLock::new(|| {
-    let name = "(?:pass(?:word|wd)?|pwd|auth|secret|token)";
+static PATTERNS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
+    let name = format!("(?:{})", SECRET_NAME_ENDINGS.join("|"));
     let option = format!(r"(?:[-–—]+(?:a|[\w-]*{name})|auth)");
     // A word of a command, whose quotes may be unbalanced.
     let value = r#"((?:'[^']*'?|"[^"]*"?|\\.|\S)+)"#;
@@ -25,11 +26,6 @@ static PATTERNS: LazyLock<[Regex; 8]> = LazyLock::new(|| {
         &format!(r#"(?:(?:^|[\s'"=])(?:{option}[\s=]+|-a|sshpass -p\s*)|{name}=){value}"#),
         &format!(r"^\S*?{name}=(.+)"),
         r"--pass(?:word)?[:=]?(\S*)",
-        // A URL, and then one without its scheme, without its user, and without its host.
-        r"(?::/+|//)(?:[^:@]*:)?(.+)@",
-        r"^[\w+.=-]*:([^/].*)@",
-        r"^([^:\s]+)@[\w.-]+:\d",
-        r"://[\w-]*:(\d{6,}|\d*[^\d/?#,@\s][^@\s]*)$",
     ]
     .map(|pattern| Regex::new(&format!("(?is){pattern}")).expect("a valid pattern"))
 });
@@ -58,6 +54,9 @@ impl PasswordMask {
                 .flat_map(|pattern| pattern.captures_iter(word))
             {
                 mask.add(&found[1]);
+            }
+            for password in possible_url_passwords(word) {
+                mask.add(password);
             }
             if let Ok(inner @ [_, _, ..]) = shell_words::split(word).as_deref() {
                 mask.0.extend(PasswordMask::of_words(inner).0);

@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 
 use itertools::Itertools;
 use rebound_host::script_folder::ScriptPod;
+use rebound_sim::text::{is_password_setting, names_secret, url_passwords};
 use regex_lite::Regex;
 
 use crate::directive::sha256;
@@ -34,12 +35,8 @@ fn is_distinct(password: &str) -> bool {
 /// Returns whether a variable's name says that its value is a secret.
 fn names_password(name: &str) -> bool {
     let name = name.to_ascii_uppercase();
-    [
-        "PASSWORD", "PASSWD", "PASS", "_PWD", "AUTH", "TOKEN", "SECRET", "_KEY",
-    ]
-    .iter()
-    .any(|suffix| name.ends_with(suffix))
-        && !name.contains("EMPTY")
+    let is_directory = matches!(&*name, "PWD" | "OLDPWD");
+    (names_secret(&name) || name.ends_with("_KEY")) && !is_directory && !name.contains("EMPTY")
 }
 
 /// Returns the characters that separate the parts of `text`, if it is an expression of `sed` or `awk`.
@@ -87,16 +84,10 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
             .map_or(String::new(), |word: &String| word.to_ascii_lowercase())
     };
     let has = |suffix| before.iter().any(|word| word.ends_with(suffix));
-    let follows_keyword = [
-        "requirepass",
-        "masterauth",
-        "primaryauth",
-        "sentinel-pass",
-        "tls-key-file-pass",
-        "tls-client-key-file-pass",
-    ]
-    .contains(&previous(0).trim_start_matches(['-', '^']))
-        // `sentinel auth-pass` has the name of the primary before the password.
+    // `sentinel auth-pass` has the name of the primary before the password.
+    let setting = previous(0);
+    let setting = setting.trim_start_matches(['-', '^']);
+    let follows_keyword = (is_password_setting(setting) && setting != "auth-pass")
         || previous(1) == "auth-pass"
         || (has("-cli") && ["-a", "--pass", "auth"].contains(&&*previous(0)));
 
@@ -108,9 +99,8 @@ fn password_in<'w>(before: &[String], word: &'w str) -> Option<&'w str> {
             return None;
         }
         rest
-    } else if let Some((_, address)) = word.split_once("://") {
-        let (login, _) = address.rsplit_once('@')?;
-        login.split_once(':')?.1
+    } else if word.contains("://") {
+        *url_passwords(word).first()?
     } else {
         let (name, value) = word.split_once('=')?;
         if !names_password(name) {

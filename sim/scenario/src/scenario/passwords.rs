@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_server::text::is_password_setting;
 use serde_json::Value;
 
 use super::config_line::{quote_config_word, split_config_line};
@@ -99,8 +100,8 @@ fn replace_passwords(value: &mut Value, replace: &mut PasswordReplacer<'_>) -> b
 fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordReplacer<'_>) -> bool {
     // The words before the first password name a user or a service.
     let leading_words = match name {
-        "requirepass" | "masterauth" | "primaryauth" | "sentinel sentinel-pass" => 0,
         "user" | "sentinel auth-pass" => 1,
+        _ if is_password_setting(name.trim_start_matches("sentinel ")) => 0,
         _ => return false,
     };
 

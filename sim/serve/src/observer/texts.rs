@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use rebound_engine::PackedRows;
+use rebound_sim::text::words_before_credentials;
 use rebound_sim::valkey::ExternalRequestId;
 
 use super::AttemptId;
@@ -42,12 +43,8 @@ impl RequestTexts {
             .push([connection.into(), attempt.into(), lines.len() as u64]);
         self.reply_offsets.push(u32::MAX);
 
-        // The words after `AUTH` are credentials.
-        let auth = args
-            .iter()
-            .take(SHOWN_WORDS)
-            .position(|arg| arg.is_keyword("auth"));
-        let shown = auth.map_or(SHOWN_WORDS, |index| index + 1);
+        let first_words = args.iter().take(SHOWN_WORDS).map(|arg| &**arg);
+        let shown = words_before_credentials(first_words).unwrap_or(SHOWN_WORDS);
         for (index, arg) in args.iter().take(shown).enumerate() {
             let gap = if index > 0 { " " } else { "" };
             write!(lines, "{gap}{arg}").expect("a string accepts any text");

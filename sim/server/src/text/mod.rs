@@ -17,7 +17,11 @@ pub use name::QuotedName;
 #[doc(hidden)]
 pub use number::grouped;
 #[doc(hidden)]
-pub use secrets::{MIN_SECRET_BYTES, excerpt, mask_secret_bytes, mask_secrets, register_secret};
+pub use secrets::{
+    MIN_SECRET_BYTES, SECRET_NAME_ENDINGS, excerpt, is_password_setting, mask_secret_bytes,
+    mask_secrets, names_secret, possible_url_passwords, register_secret, url_passwords,
+    words_before_credentials,
+};
 pub use shell::{shell_path, shell_word};
 pub use suggest::{hint, nearest, no_such, quoted};
 

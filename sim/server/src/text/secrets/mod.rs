@@ -4,18 +4,27 @@
 //! inherits it. Masking a finished output would miss compressed and wrapped text, and a value such as
 //! `primary` would damage its structure. The secrets belong to the process, as its outputs do.
 //!
+//! `names` and `urls` recognise the passwords that the user has not declared. All commands share
+//! these two rules.
+//!
 //! Masked text is only for display. No check may decide anything by it.
 
 mod matcher;
+mod names;
 mod spellings;
 #[cfg(test)]
 mod tests;
 mod unescape;
+mod urls;
 
 use std::borrow::Cow;
 use std::sync::{PoisonError, RwLock};
 
 use self::matcher::SecretMatcher;
+pub use self::names::{
+    SECRET_NAME_ENDINGS, is_password_setting, names_secret, words_before_credentials,
+};
+pub use self::urls::{possible_url_passwords, url_passwords};
 
 /// Shorter values, such as `1` and `debug`, would match unrelated text.
 #[doc(hidden)]

@@ -7,6 +7,7 @@ use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 
 use super::MIN_SECRET_BYTES;
 use super::unescape::unescaped_layers;
+use super::urls::possible_url_passwords;
 
 /// A shorter value in another case is likely to be a word, such as `READONLY`.
 const MIN_CASELESS_BYTES: usize = 12;
@@ -14,10 +15,13 @@ const MIN_CASELESS_BYTES: usize = 12;
 /// Returns the byte strings that reveal `value`.
 pub(super) fn spellings_of(value: &[u8]) -> BTreeSet<Vec<u8>> {
     let lines = value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
+    // A client sends the password of a URL on its own.
+    let passwords = possible_url_passwords(str::from_utf8(value).unwrap_or_default());
+
     let mut parts = BTreeSet::new();
     for part in lines
         .chain([value.trim_ascii()])
-        .chain(password_of_url(value))
+        .chain(passwords.into_iter().map(str::as_bytes))
     {
         parts.insert(part.to_vec());
         // Unescaping a text also changes whatever resembles an escape in the secret itself.
@@ -37,16 +41,6 @@ pub(super) fn spellings_of(value: &[u8]) -> BTreeSet<Vec<u8>> {
         }
     }
     spellings
-}
-
-/// Returns the password of `scheme://user:password@host`, which a client sends on its own.
-fn password_of_url(value: &[u8]) -> Option<&[u8]> {
-    let (_, rest) = str::from_utf8(value).ok()?.split_once("://")?;
-    let (account, _) = rest.rsplit_once('@')?;
-    let password = account
-        .split_once(':')
-        .map_or(account, |(_, password)| password);
-    Some(password.as_bytes())
 }
 
 /// Returns the Base64 digits that depend on `secret` alone, at each alignment within longer data.
