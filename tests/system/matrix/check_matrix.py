@@ -8,6 +8,10 @@ state of the nodes (states.py). One run holds the nodes in one state, while a pr
 commands of all its cells. Each server, and the model of its release, gets the same run, and every
 reply must be equal. Each pair of servers is also compared as primary and replica (pairs.py).
 
+To cover another request, add a line to cells.py. A new state in states.py needs a witness: a reply
+that shows that the real servers reached it. `.ci/servers target/servers --matrix` prints the
+servers, and `--only 'valkey-9.1.0, cluster, steady'` repeats one comparison.
+
 Exits with 1 if a reply differs, if a run does not reach its state, or if the witnesses of a state
 cannot tell it from a steady deployment. Otherwise it exits with 77 if the servers lack some state.
 """
