@@ -18,12 +18,17 @@ import tempfile
 from collections import Counter
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Any, Protocol
 
 RACES = Path(__file__).resolve().parent / "races"
 MOST_RUNS = 60
 SWEPT_SEEDS = "0..300"
 LEAST_NAMED = 0.8
+
+
+class FlakyTest(Protocol):
+    @property
+    def command(self) -> list[str]: ...
 
 
 @dataclass(frozen=True)
@@ -60,12 +65,12 @@ ALL_RACES = [
 ]
 
 
-def run(rebound: Path, race: Race, *arguments: str) -> subprocess.CompletedProcess[str]:
+def run(rebound: Path, race: FlakyTest, *arguments: str) -> subprocess.CompletedProcess[str]:
     command = [str(rebound), *arguments, "--", *race.command]
     return subprocess.run(command, cwd=RACES, capture_output=True, text=True, check=False)
 
 
-def failed_seeds(rebound: Path, race: Race, wanted: int) -> list[str]:
+def failed_seeds(rebound: Path, race: FlakyTest, wanted: int) -> list[str]:
     first, last = map(int, SWEPT_SEEDS.split(".."))
     seeds: list[str] = []
     for seed in map(str, range(first, last)):
