@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use rebound_batch::cause::{Continuations, DelayConclusion, RootCauseAnalysis};
+use rebound_batch::cause::{Continuations, RootCauseAnalysis};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 
@@ -13,7 +13,7 @@ use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::render::text::format::{instant, wrap};
-use crate::render::text::root_cause::{CauseEffect, statements, without_delays};
+use crate::render::text::root_cause::{CauseEffect, CauseStatement, statements};
 
 /// Arguments of `rebound cause`.
 #[derive(Args)]
@@ -64,14 +64,20 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Result<Exit, Failure> {
-    let analysis = progress::delays(case, arguments.check, arguments.max_time, out)?;
+    let schedule = arguments.run.schedule().map(Path::to_string_lossy);
+    let analysis = progress::delays(
+        case,
+        schedule.as_deref(),
+        arguments.check,
+        arguments.max_time,
+        out,
+    )?;
     out.report(&analysis, |_| text(&analysis))?;
 
-    match analysis.delays.map(|delays| delays.conclusion) {
-        Some(DelayConclusion::Isolated | DelayConclusion::NoneNeeded) => Ok(Exit::Clean),
-        Some(DelayConclusion::NotIsolated | DelayConclusion::OutOfTime) | None => {
-            Ok(Exit::Inconclusive)
-        }
+    if analysis.delays.is_some_and(|delays| delays.is_answer()) {
+        Ok(Exit::Clean)
+    } else {
+        Ok(Exit::Inconclusive)
     }
 }
 
@@ -81,7 +87,7 @@ fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Resul
 /// If the run has no finding, or the model panics.
 pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseAnalysis, Failure> {
     if case.plan.is_self_contained() {
-        return progress::delays(case, None, None, out);
+        return progress::delays(case, None, None, None, out);
     }
 
     let threads = rebound_batch::available_threads();
@@ -104,13 +110,9 @@ fn analyse(
 }
 
 fn text(analysis: &RootCauseAnalysis) -> String {
-    if let Some(delays) = &analysis.delays {
-        let sentences = delays.sentences();
-        let mut text: String = sentences.iter().map(|text| wrap(text, "")).collect();
-        if let Some(command) = &delays.command {
-            text += &effect_text(&without_delays(command));
-        }
-        return text;
+    if analysis.delays.is_some() {
+        let paragraphs: Vec<String> = statements(analysis).iter().map(paragraph).collect();
+        return paragraphs.join("\n");
     }
 
     let report = &analysis.report;
@@ -125,16 +127,21 @@ fn text(analysis: &RootCauseAnalysis) -> String {
 
     let mut text = wrap(&title, "");
     for statement in statements(analysis) {
-        text += &format!("\n{}", wrap(&statement.opening, ""));
-        for event in &statement.events {
-            // Cutting two spaces from the first line gives a hanging indent.
-            text += &wrap(&event.words, "    ")[2..];
-            if let Some(command) = &event.command {
-                text += &format!("    {command}\n");
-            }
-        }
-        text.extend(statement.effects.iter().map(effect_text));
+        text += &format!("\n{}", paragraph(&statement));
     }
+    text
+}
+
+fn paragraph(statement: &CauseStatement) -> String {
+    let mut text = wrap(&statement.opening, "");
+    for event in &statement.events {
+        // Cutting two spaces from the first line gives a hanging indent.
+        text += &wrap(&event.words, "    ")[2..];
+        if let Some(command) = &event.command {
+            text += &format!("    {command}\n");
+        }
+    }
+    text.extend(statement.effects.iter().map(effect_text));
     text
 }
 

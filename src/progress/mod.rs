@@ -182,6 +182,7 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar
 /// Searches the delays of a program without a scenario. The first Ctrl-C ends the search.
 pub fn delays(
     case: &RunSpec,
+    schedule_file: Option<&str>,
     check: Option<CheckId>,
     max_time: Option<std::time::Duration>,
     out: &Output,
@@ -194,7 +195,7 @@ pub fn delays(
             0 => u64::MAX,
             runs => runs.max(progress.runs + 1),
         };
-        let status = format!("turning delays off, {}", count(progress.runs, "run"));
+        let status = format!("comparing runs, {}", count(progress.runs, "run"));
         lines.update(bar.elapsed(), &status);
         bar.set_message(status);
         (0, 100 * progress.runs / expected)
@@ -202,7 +203,13 @@ pub fn delays(
 
     let bar = out.progress(100, "{bar:24} {percent}%  {msg}  {elapsed}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
-    Ok(analyse_delays(case, check, max_time, &mut observer)?)
+    Ok(analyse_delays(
+        case,
+        schedule_file,
+        check,
+        max_time,
+        &mut observer,
+    )?)
 }
 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.

@@ -37,10 +37,22 @@ pub fn story(journal: &MachineJournal, filter: &StoryFilter) -> Vec<StoryLine> {
         line(delay.at, StoryKind::Fault, &who, &words)
     };
 
+    let held = journal.held.and_then(|held| {
+        let request = journal.requests.get(held.number as usize - 1)?;
+        Some((request.entry, held.length))
+    });
+
     let mut lines = Vec::new();
     for (index, entry) in journal.entries.iter().enumerate() {
         while let Some(delay) = delays.next_if(|delay| delay.entries.start <= index) {
             lines.push(delay_line(delay));
+        }
+        if let Some((held_entry, length)) = held
+            && held_entry == index
+        {
+            let who = journal.label(entry.process);
+            let words = format!("has held its next request back for {length}");
+            lines.push(line(entry.at, StoryKind::Fault, &who, &words));
         }
         lines.extend(entry_lines(journal, entry));
     }
@@ -118,7 +130,7 @@ fn quote(message: &JournalMessage) -> String {
 }
 
 /// Returns a noun phrase, such as "`valkey-server` on port 7002".
-fn name(journal: &MachineJournal, pid: Option<u32>) -> String {
+pub fn name(journal: &MachineJournal, pid: Option<u32>) -> String {
     let Some(process) = pid.and_then(|pid| journal.processes.get(&pid)) else {
         return "another process".to_owned();
     };
@@ -161,79 +173,15 @@ pub fn describe_delay(journal: &MachineJournal, delay: &InjectedDelay) -> String
     ))
 }
 
-/// Says what other processes did during a delay, and what the delayed one had yet to do.
-pub fn describe_race(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
-    let meanwhile = describe_meanwhile(journal, delay);
-    let pending = describe_pending(journal, delay);
-
-    let sentence = match (meanwhile, pending) {
-        (Some(other), Some(own)) => format!("Meanwhile {other}, before it had {own}."),
-        (Some(other), None) => format!("Meanwhile {other}."),
-        (None, Some(own)) => format!("It had not yet {own}."),
-        (None, None) => return None,
-    };
-    Some(escape(&sentence))
-}
-
-/// Returns the most telling message of another thread. That is a request of the test, above all one to
-/// the delayed process, or else a message of a server.
-fn describe_meanwhile(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
-    let is_server = |pid| journal.processes.get(&pid).is_some_and(|own| own.is_server);
-    let mut messages = Vec::new();
-
-    // The message that waits for the process has a clause of its own.
-    for index in delay
-        .entries
-        .clone()
-        .filter(|index| Some(*index) != delay.unread)
-    {
-        let entry = &journal.entries[index];
-        let JournalEvent::Sent {
-            thread,
-            receiver,
-            message: JournalMessage::Text(text),
-        } = &entry.event
-        else {
-            continue;
-        };
-
-        // A long delay can last until the test cleans up, which is seldom the race.
-        if text.to_ascii_uppercase().starts_with("SHUTDOWN") {
-            break;
-        }
-        if *thread == delay.thread {
-            continue;
-        }
-
-        let subject = if entry.process == delay.process {
-            "another of its threads".to_owned()
-        } else {
-            name(journal, Some(entry.process))
-        };
-        let is_to_delayed = *receiver == Some(delay.process);
-        let object = if is_to_delayed {
-            "it".to_owned()
-        } else {
-            name(journal, *receiver)
-        };
-        let rank = (is_server(entry.process), !is_to_delayed);
-        messages.push((rank, [subject, object], text));
-    }
-
-    // The first requests may only prepare a connection, so the last one is quoted too.
-    let (_, ends, first) = messages.iter().min_by_key(|(rank, ..)| *rank)?;
-    let (.., last) = messages.iter().rfind(|(_, other, _)| other == ends)?;
-    let [subject, object] = ends;
-    Some(if first == last {
-        format!("{subject} sent {first} to {object}")
-    } else {
-        format!("{subject} sent {first} and later {last} to {object}")
-    })
+/// Returns a sentence about the message that a delayed process had yet to read or to send.
+pub fn describe_pending(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
+    let clause = pending_clause(journal, delay)?;
+    Some(escape(&format!("It had not yet {clause}.")))
 }
 
 /// Returns a participle clause for the message that the delayed process was to read, or else for the
 /// next one that it sent.
-fn describe_pending(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
+fn pending_clause(journal: &MachineJournal, delay: &InjectedDelay) -> Option<String> {
     if let Some(unread) = delay.unread.map(|index| &journal.entries[index])
         && let JournalEvent::Sent { message, .. } = &unread.event
     {

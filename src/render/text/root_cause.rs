@@ -1,6 +1,6 @@
 //! The statements of a root cause analysis, independent of the output format.
 
-use rebound_batch::cause::{NeededEvent, PacketLossAblation, RootCauseAnalysis};
+use rebound_batch::cause::{DelayAblation, NeededEvent, PacketLossAblation, RootCauseAnalysis};
 use rebound_sim::results::Recurrence;
 
 use super::format::{count, instant};
@@ -42,11 +42,7 @@ impl CauseStatement {
 /// Returns the statements about the steps, the lost packets and the other choices, in that order.
 pub fn statements(analysis: &RootCauseAnalysis) -> Vec<CauseStatement> {
     if let Some(delays) = &analysis.delays {
-        let mut statement = CauseStatement::new(delays.sentences().join(" "), Vec::new());
-        if let Some(command) = &delays.command {
-            statement.effects.push(without_delays(command));
-        }
-        return vec![statement];
+        return race_and_delays(delays);
     }
 
     let mut statements = needed("step", &analysis.needed_steps, step_event);
@@ -72,12 +68,32 @@ pub fn statements(analysis: &RootCauseAnalysis) -> Vec<CauseStatement> {
     statements
 }
 
-/// Introduces the command that runs a program without any delay.
-pub fn without_delays(command: &str) -> CauseEffect {
-    CauseEffect {
-        words: "To run it without any delay:".to_owned(),
-        command: command.to_owned(),
+/// Returns the statements about a program without a scenario: its race, and then its delays.
+fn race_and_delays(delays: &DelayAblation) -> Vec<CauseStatement> {
+    let with_command = |opening: String, words: &str, command: Option<&String>| {
+        let mut statement = CauseStatement::new(opening, Vec::new());
+        statement.effects.extend(command.map(|command| CauseEffect {
+            words: words.to_owned(),
+            command: command.clone(),
+        }));
+        statement
+    };
+
+    let mut statements = Vec::new();
+    if let Some(race) = &delays.race {
+        let command = delays.hold().map(|hold| &hold.command);
+        statements.push(with_command(
+            race.words.clone(),
+            "To repeat that run:",
+            command,
+        ));
     }
+    statements.push(with_command(
+        delays.delay_sentences().join(" "),
+        "To run it without any delay:",
+        delays.command.as_ref(),
+    ));
+    statements
 }
 
 /// The words of a step include its time or its trigger.

@@ -22,6 +22,7 @@ use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Ti
 use rebound_sim::results::{
     CheckId, Finding, FindingIdentity, FindingSignature, Recurrence, RunReport,
 };
+use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::{Record, Sink};
 use rebound_view::{StoryLine, describe_choice};
 
@@ -36,7 +37,10 @@ pub use report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, R
 use crate::counterfactual::Counterfactual;
 use crate::delay_search::find_delays;
 #[doc(hidden)]
-pub use crate::delay_search::{DelayAblation, DelayConclusion, DelaySearchProgress, NeededDelay};
+pub use crate::delay_search::{
+    AwaitedServerEvent, ConfirmedHold, DelayAblation, DelayConclusion, DelaySearchProgress,
+    NeededDelay, RequestRace,
+};
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
@@ -89,7 +93,7 @@ pub fn analyse(
     threads: usize,
 ) -> Result<RootCauseAnalysis, Error> {
     if case.plan.is_self_contained() {
-        return analyse_delays(case, check, None, &mut ());
+        return analyse_delays(case, schedule_file, check, None, &mut ());
     }
 
     let case = &case.unrecorded();
@@ -146,19 +150,25 @@ pub fn analyse(
     })
 }
 
-/// Finds the delays that a program needs to fail, if it starts its own servers. It has no steps
-/// or packets.
+/// Finds the request and the delays that make a program fail, if it starts its own servers. It has
+/// no steps or packets. `schedule_file` is as for [`analyse`].
 ///
 /// # Errors
 /// If the run has no such finding, or does not reproduce.
 #[doc(hidden)]
 pub fn analyse_delays(
     case: &RunSpec,
+    schedule_file: Option<&str>,
     check: Option<CheckId>,
     max_time: Option<Duration>,
     listener: &mut dyn ProgressListener<DelaySearchProgress>,
 ) -> Result<RootCauseAnalysis, Error> {
-    let found = find_delays(case, check, max_time, listener)?;
+    let mut found = find_delays(case, check, max_time, listener)?;
+    if let Some(path) = schedule_file {
+        found
+            .ablation
+            .add_option(&format!("--schedule {}", shell_path(path)));
+    }
     let run = found.original;
 
     let report = RootCauseReport {

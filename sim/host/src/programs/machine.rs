@@ -16,7 +16,8 @@ use rebound_kernel::traced::{
 use rebound_kernel::{FileId, KernelError, KernelOutput};
 use rebound_net::{CloseReason, ConnectFailure, TcpTimeLimits};
 use rebound_sim::scenario::programs::ProgramExecution;
-use rebound_sim::scenario::programs::journal::{DelaySelection, MachineJournal};
+use rebound_sim::scenario::programs::held_request::HeldRequest;
+use rebound_sim::scenario::programs::journal::MachineJournal;
 
 use super::history::ProgramHistory;
 use super::journal::JournalWriter;
@@ -154,11 +155,13 @@ fn chosen_directory(command: &ProgramCommand) -> Option<PathBuf> {
     directory.is_dir().then_some(directory)
 }
 
-fn delay_rules(selection: Option<&DelaySelection>) -> DelayRules {
+fn delay_rules(options: &ProgramMachineOptions) -> DelayRules {
+    let selection = options.delays.as_ref();
     let named = selection.iter().flat_map(|selection| &selection.named);
     DelayRules {
         departures: selection.map_or(u64::MAX, |selection| selection.departures),
         named: named.map(|delay| (delay.place, delay.length)).collect(),
+        held_request: options.held_request.map(|held| (held.number, held.length)),
     }
 }
 
@@ -178,6 +181,7 @@ pub struct ProgramMachine {
     connections: BTreeSet<FileId>,
     /// The socket whose close, which is the next output, sends a reset.
     resetting: Option<FileId>,
+    held_request: Option<HeldRequest>,
 }
 
 impl ProgramMachine {
@@ -239,8 +243,8 @@ impl ProgramMachine {
         if let Some(substitute) = substitute {
             kernel.substitute_servers(substitute);
         }
-        if options.keeps_journal || options.delays.is_some() {
-            kernel.track_delays(delay_rules(options.delays.as_ref()));
+        if options.keeps_journal || options.delays.is_some() || options.held_request.is_some() {
+            kernel.track_delays(delay_rules(&options));
         }
         if let Some(directory) = chosen_directory(command) {
             kernel.start_in(&directory);
@@ -263,6 +267,7 @@ impl ProgramMachine {
             listener: command.listener.clone(),
             connections: BTreeSet::new(),
             resetting: None,
+            held_request: options.held_request,
         })
     }
 
@@ -340,6 +345,7 @@ impl ProgramMachine {
                     outputs.push(ProgramOutput::ServerExec { arguments }.into())
                 }
                 TracedOutput::Exited(status) => {
+                    self.check_hold()?;
                     let exit = if libc::WIFEXITED(status) {
                         ProgramExit::Code(libc::WEXITSTATUS(status))
                     } else {
@@ -353,6 +359,19 @@ impl ProgramMachine {
             }
         }
         Ok(outputs)
+    }
+
+    /// Fails if the program has ended before the request that was to be held back.
+    fn check_hold(&self) -> Result<(), ProgramError> {
+        match (self.held_request, self.kernel.requests_without_hold()) {
+            (Some(held), Some(requests)) => Err(ProgramError(format!(
+                "has no request {} for --set {}: it sent {requests} to its servers. Use the \
+                 command that `rebound cause` prints for this seed and these files",
+                held.number,
+                HeldRequest::KEY
+            ))),
+            (None, _) | (_, None) => Ok(()),
+        }
     }
 
     /// Runs the next turn of a self-contained machine, and returns the kernel's own output.
@@ -609,7 +628,10 @@ impl ProgramMachine {
 
         if let Some(writer) = self.journal_writer.take() {
             let (departures, delays) = self.kernel.take_delays();
-            self.journal = Some(Arc::new(writer.finish(departures, delays)));
+            let mut journal = writer.finish(departures, delays);
+            super::requests::add_traffic(&mut journal, self.kernel.take_traffic());
+            journal.held = self.held_request;
+            self.journal = Some(Arc::new(journal));
         }
         execution.dependencies.journal = self.journal.clone();
         execution

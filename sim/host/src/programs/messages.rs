@@ -114,6 +114,24 @@ fn text_of(bytes: &[u8]) -> Option<String> {
     (!text.contains(is_binary)).then(|| text.to_owned())
 }
 
+/// Returns all words of a reply, up to any password. Unlike a summary, it shortens none of them.
+pub(super) fn full_text(mut reply: &[u8]) -> String {
+    let split = |text: &str| text.split_whitespace().map(str::to_owned).collect();
+    let mut words: Vec<String> = Vec::new();
+
+    while let Some(token) = RawRespToken::split_off(&mut reply) {
+        let own: Option<Vec<String>> = match text_of(token.text) {
+            Some(text) if token.is_blob && !text.is_empty() => Some(split(&text)),
+            Some(_) | None => words_of(token, true),
+        };
+        words.extend(own.unwrap_or_default());
+    }
+
+    // The end of a long reply is missing.
+    words.extend(text_of(reply).as_deref().map(split).unwrap_or_default());
+    join(&words)
+}
+
 /// Returns the words of a token, unless it shows that the message is binary.
 fn words_of(token: RawRespToken<'_>, is_first: bool) -> Option<Vec<String>> {
     if token.is_blob {

@@ -19,6 +19,8 @@ mod messages;
 #[cfg(virtual_time)]
 mod output_lines;
 #[cfg(virtual_time)]
+mod requests;
+#[cfg(virtual_time)]
 mod server_logs;
 #[cfg(all(test, virtual_time))]
 mod tests;
@@ -29,6 +31,7 @@ use std::path::PathBuf;
 
 use rebound_engine::Duration;
 use rebound_net::{TcpKeepalive, TcpTimeLimits};
+use rebound_sim::scenario::programs::held_request::HeldRequest;
 use rebound_sim::scenario::programs::journal::DelaySelection;
 
 pub use command::ProgramCommand;
@@ -76,6 +79,9 @@ pub struct ProgramMachineOptions {
     /// The delays that replace those of the seed.
     #[doc(hidden)]
     pub delays: Option<DelaySelection>,
+    /// A request that the program sends late to one of its own servers.
+    #[doc(hidden)]
+    pub held_request: Option<HeldRequest>,
     /// Replaces the caller's directories and account.
     #[cfg(virtual_time)]
     pub container: Option<rebound_kernel::container::ContainerView>,
@@ -98,6 +104,7 @@ impl ProgramMachineOptions {
             is_slow: false,
             keeps_journal: false,
             delays: None,
+            held_request: None,
             #[cfg(virtual_time)]
             container: None,
         }

@@ -42,7 +42,9 @@ pub use self::watchdog::cancel_all;
 
 use self::credentials::Credentials;
 use self::delays::DelayTracker;
-pub use self::delays::{DelayRules, MachineObservation, ThreadDelay};
+pub use self::delays::{
+    DelayRules, MachineObservation, ObservedRead, ObservedRequest, ServerTraffic, ThreadDelay,
+};
 use self::exec::SharedProgramMemory;
 use self::filesystem::OverlayFileSystem;
 use self::filesystem::followed::FollowedFile;

@@ -372,6 +372,10 @@ impl TracedKernel {
 
     /// Tries the call of the current thread. Returns whether the thread keeps the processor.
     fn attempt_call(&mut self, end: u64) -> Result<bool, KernelError> {
+        if self.hold_request() {
+            return Ok(false);
+        }
+
         let thread = self.thread();
         thread.state = TracedThreadState::Runnable;
         thread.is_woken = false;

@@ -18,6 +18,8 @@ use super::normalize::{
 };
 use super::passwords::mask_passwords;
 use super::plan::{Plan, SENTINEL};
+use super::programs::NO_SCENARIO;
+use super::programs::held_request::HeldRequest;
 use super::removal::Removal;
 use super::resolve::default_preset;
 use super::syntax::plain_scalar;
@@ -68,6 +70,8 @@ enum OverrideField {
     /// A field of `network`.
     Network,
     SlowMachine,
+    /// A request that a test sends late.
+    HeldRequest,
     /// A part to leave out.
     Without,
     /// A key of `server_config`.
@@ -120,6 +124,18 @@ impl From<Removal> for ScenarioOverride {
             target: None,
             key: Removal::KEY.to_owned(),
             value: removal.to_string(),
+            secrets: Vec::new(),
+        }
+    }
+}
+
+#[doc(hidden)]
+impl From<HeldRequest> for ScenarioOverride {
+    fn from(held: HeldRequest) -> ScenarioOverride {
+        ScenarioOverride {
+            target: None,
+            key: HeldRequest::KEY.to_owned(),
+            value: held.to_string(),
             secrets: Vec::new(),
         }
     }
@@ -224,6 +240,9 @@ impl ScenarioOverride {
         if key == Removal::KEY {
             return OverrideField::Without;
         }
+        if key == HeldRequest::KEY {
+            return OverrideField::HeldRequest;
+        }
         if self.targets_sentinels() {
             return sentinel_field(key).unwrap_or(OverrideField::RealServer);
         }
@@ -274,6 +293,7 @@ impl ScenarioOverride {
         let mut known: Vec<&str> = known.iter().flatten().map(String::as_str).collect();
         known.extend(SENTINEL_SETTINGS.map(|(name, ..)| name));
         known.extend(["version", "library", "slow-machine", Removal::KEY]);
+        known.push(HeldRequest::KEY);
 
         let near = nearest(&self.key, &known);
         let near = near.map_or(String::new(), |name| {
@@ -329,10 +349,16 @@ impl ScenarioOverride {
                 };
                 set(document, &["slow_machine"], is_slow.into());
             }
-            OverrideField::Without if self.target.is_some() => {
+            OverrideField::Without | OverrideField::HeldRequest if self.target.is_some() => {
                 return Err("this applies to the whole run: expected it without a name".to_owned());
             }
             OverrideField::Without => self.value.parse::<Removal>()?.apply(document)?,
+            OverrideField::HeldRequest if document["name"] != NO_SCENARIO => {
+                return Err("this applies only to a program without a scenario".to_owned());
+            }
+            OverrideField::HeldRequest => {
+                self.value.parse::<HeldRequest>()?;
+            }
             OverrideField::Client(path) => self.set_on_groups(document, &path, &value)?,
             OverrideField::Sentinel(key) => {
                 // The old value has the field's canonical name. `normalize` renames the new one.
@@ -550,6 +576,14 @@ fn remove(place: &mut Value, path: &[&str]) {
 }
 
 impl Plan {
+    /// Returns the request that the last such override holds back.
+    #[doc(hidden)]
+    pub fn held_request(&self) -> Option<HeldRequest> {
+        let mut overrides = self.overrides.iter();
+        let last = overrides.rfind(|change| change.key == HeldRequest::KEY)?;
+        last.value.parse().ok()
+    }
+
     /// Returns the plan of this scenario with `overrides` applied in order, after those that it
     /// already has. Its hash and its replay commands include them.
     ///

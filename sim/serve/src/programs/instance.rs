@@ -88,6 +88,7 @@ impl<'a> ProgramInstance<'a> {
             options.is_slow = extensions.has_slow_machine;
             options.keeps_journal = extensions.keeps_journal || program.ended.keeps_files();
             options.delays = delays;
+            options.held_request = config.plan.held_request();
         } else {
             options.variables =
                 ServerAddresses::of(&program_config, starts_at, 1.0).variables(&config.plan);

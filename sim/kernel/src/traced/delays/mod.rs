@@ -10,6 +10,7 @@
 
 mod names;
 mod observation;
+mod requests;
 mod server_logs;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,8 @@ use rebound_engine::{Duration, Time};
 
 use self::names::{Place, PlaceNamer, PlaceNames};
 pub use self::observation::MachineObservation;
+use self::requests::TrafficTracker;
+pub use self::requests::{ObservedRead, ObservedRequest, ServerTraffic};
 use self::server_logs::ServerLogTracker;
 use super::TracedKernel;
 use super::threads::TracedThreadState;
@@ -36,6 +39,8 @@ pub struct DelayRules {
     pub departures: u64,
     /// The length of each further delay, by the name of its place.
     pub named: BTreeMap<u64, Duration>,
+    /// The number of a request that the test sends late, counted from one, and by how much.
+    pub held_request: Option<(u64, Duration)>,
 }
 
 /// A time in which a thread was ready, and did not run.
@@ -89,6 +94,7 @@ pub(super) struct DelayTracker {
     unread: BTreeMap<u32, Arrival>,
     unaccepted: BTreeMap<u32, Arrival>,
     finished: Vec<ThreadDelay>,
+    traffic: TrafficTracker,
     pub(super) turn: Time,
     observations: u64,
     /// The process that holds each socket, and that which listens on each port.
@@ -188,6 +194,7 @@ impl TracedKernel {
             unread: BTreeMap::new(),
             unaccepted: BTreeMap::new(),
             finished: Vec::new(),
+            traffic: TrafficTracker::default(),
             turn: Time::ZERO,
             observations: 0,
             holders: BTreeMap::new(),
@@ -333,6 +340,9 @@ impl TracedKernel {
         let now = self.clock();
         if let Some(tracker) = &mut self.delays {
             tracker.end_wait(self.current_tid, now);
+
+            let is_server = tracker.namer.is_server(self.current_pid);
+            tracker.traffic.on_run(is_server, now, tracker.observations);
         }
     }
 }

@@ -5,14 +5,15 @@ use std::os::unix::ffi::OsStrExt;
 
 use super::Arrival;
 use super::names::{Place, PlaceNames};
+use super::requests::LocalWrite;
 use crate::calls::Caller;
 use crate::files::{FileId, KernelOutput};
 use crate::traced::descriptors::DescriptorTarget;
 use crate::traced::substitution::ImageRole;
 use crate::traced::{TracedKernel, TracedOutput};
 
-/// The most bytes of a message that are reported.
-const MAX_MESSAGE_BYTES: usize = 1_024;
+/// The most bytes of a message that are reported. A reply to `INFO` fits.
+const MAX_MESSAGE_BYTES: usize = 16 << 10;
 
 /// Something that a process has done within its machine. They are numbered from zero.
 pub enum MachineObservation {
@@ -88,12 +89,21 @@ impl TracedKernel {
             if let Some(receiver) = receiver {
                 self.track_arrival(receiver, bytes);
             }
+            self.track_write(&LocalWrite {
+                socket: *socket,
+                peer,
+                sender: self.current_pid,
+                receiver,
+                bytes,
+            });
             self.observe(MachineObservation::Sent {
                 thread: self.current_tid,
                 receiver,
                 start: bytes[..bytes.len().min(MAX_MESSAGE_BYTES)].to_vec(),
                 length: bytes.len(),
             });
+        } else if let KernelOutput::Read { socket, count } = *output {
+            self.track_read(socket, count);
         }
     }
 
@@ -140,7 +150,7 @@ impl TracedKernel {
     }
 
     /// Returns the oldest process that has `socket` open, or else the one that has yet to accept it.
-    fn holder_of(&mut self, socket: FileId) -> Option<u32> {
+    pub(super) fn holder_of(&mut self, socket: FileId) -> Option<u32> {
         let tracker = self.delays.as_mut()?;
         if let Some(holder) = tracker.holders.get(&socket) {
             return Some(*holder);

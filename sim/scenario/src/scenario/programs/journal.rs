@@ -6,6 +6,8 @@ use std::ops::Range;
 
 use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule, Time};
 
+use super::held_request::HeldRequest;
+
 /// The delays that a run has in place of all of its seed's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DelaySelection {
@@ -28,6 +30,31 @@ impl DelaySelection {
     pub const COUNT: &str = "delays";
     pub const PLACE: &str = "delay-place";
     pub const LENGTH: &str = "delay";
+
+    /// Returns the delays that [`store_in`](Self::store_in) has named in `schedule`.
+    pub fn named_in(schedule: &Schedule, program: &str) -> Vec<NamedDelay> {
+        let value = |what: &str, number: u32| {
+            let name = RandomChoiceName {
+                subject: program.to_owned(),
+                what: what.to_owned(),
+                part: None,
+                number,
+            };
+            match schedule.choices.get(&name)? {
+                ChoiceValue::Number(number) => Some(*number),
+                ChoiceValue::Time(length) => Some(length.as_nanos()),
+            }
+        };
+        let named = |number: u32| {
+            Some(NamedDelay {
+                place: value(Self::PLACE, number)?,
+                length: Duration(value(Self::LENGTH, number)?),
+            })
+        };
+
+        let count = value(Self::COUNT, 1).unwrap_or(0) as usize;
+        (1..).take(count).map_while(named).collect()
+    }
 
     /// Returns `schedule` with this selection for `program`, in place of any other.
     pub fn store_in(&self, schedule: &Schedule, program: &str) -> Schedule {
@@ -76,6 +103,36 @@ pub struct MachineJournal {
     pub delays: Vec<InjectedDelay>,
     /// The number of times that the seed has departed from a calm schedule.
     pub departures: u64,
+    /// The requests of the test to its servers, in order. Empty if they did not all fit.
+    pub requests: Vec<JournalRequest>,
+    /// The moments at which servers have read messages, in order.
+    pub reads: Vec<JournalRead>,
+    /// The indices of the entries that a server's timer has set off, without any part of the test.
+    /// They are reliable only in a run without delays.
+    pub after_timers: Vec<Range<usize>>,
+    pub held: Option<HeldRequest>,
+}
+
+/// A write of the test to a server, with any further ones on its connection before the reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JournalRequest {
+    /// The index of the entry of its first write.
+    pub entry: usize,
+    pub server: u32,
+    /// The index of the first entry of its reply.
+    pub reply_entry: Option<usize>,
+    /// The words that the server wrote to the connection before the next request.
+    pub reply: String,
+}
+
+/// The moment at which a server has read the last byte of a message.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct JournalRead {
+    /// The index of the message's entry.
+    pub message: usize,
+    pub at: Time,
+    /// The number of earlier entries.
+    pub position: usize,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -11,6 +11,8 @@ pub mod busy_loop;
 #[doc(hidden)]
 pub mod control;
 mod execution;
+#[doc(hidden)]
+pub mod held_request;
 mod interface;
 #[doc(hidden)]
 pub mod journal;
