@@ -36,7 +36,7 @@ class Race:
     interpreter: str
     file: str
     name: str
-    # For each process that can be at fault: what it has yet to do, or what happens meanwhile.
+    # For each process that can be at fault: what it has yet to do, or the request that races.
     causes: dict[str, str]
 
     @property
@@ -61,7 +61,7 @@ ALL_RACES = [
     Race("python3", "races.py", "chain", {".*:7003": "GET k", ".*:7002": "sent .*SET k"}),
     Race("tclsh", "races.tcl", "promotion", {".*:7002": "REPLICAOF", ".*:7001": "sent .*SET k"}),
     Race("tclsh", "races.tcl", "failover", {".*:700[12]": "SET k"}),
-    Race("tclsh", "races.tcl", "blocked", {"valkey-cli|tclsh.*": "RPUSH jobs"}),
+    Race("tclsh", "races.tcl", "blocked", {"valkey-cli|tclsh.*": "BLPOP jobs"}),
 ]
 
 

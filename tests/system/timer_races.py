@@ -4,7 +4,8 @@ the event that the request did not wait for.
 
 Usage: timer_races.py REBOUND SERVER [--seeds N] [--only PATTERN]
 
-Each test of `races/timers.*` sleeps where it should wait. Its first N failed seeds are explained.
+Each test sleeps where it should wait, or waits for the wrong thing. Its first N failed seeds are
+explained.
 An answer is wrong if it names another request or event, or blames a delay. It is also wrong if its
 command does not pass, or if it takes more than 30 runs.
 """
@@ -25,12 +26,12 @@ from delay_causes import RACES, failed_seeds, run
 
 MOST_RUNS = 30
 LEAST_NAMED = 0.8
-INTERPRETERS = {"sh": "bash", "py": "python3", "tcl": "tclsh"}
+INTERPRETERS = {".sh": "bash", ".py": "python3", ".tcl": "tclsh"}
 
 
 @dataclass(frozen=True)
 class TimerRace:
-    extension: str
+    file: str
     name: str
     request: str
     port: int
@@ -39,7 +40,7 @@ class TimerRace:
 
     @property
     def command(self) -> list[str]:
-        return [INTERPRETERS[self.extension], f"timers.{self.extension}", self.name]
+        return [INTERPRETERS[Path(self.file).suffix], self.file, self.name]
 
     def is_request(self, race: dict[str, Any]) -> bool:
         is_at_server = race["server"].endswith(f":{self.port}")
@@ -47,17 +48,19 @@ class TimerRace:
 
 
 ALL_RACES = [
-    TimerRace("sh", "quorum", "SENTINEL CKQUORUM", 7002, r"\+sentinel "),
-    TimerRace("sh", "first_sync", "GET stock", 7002, "Finished with success|Done loading"),
-    TimerRace("sh", "silent_replica", "INFO replication", 7001, "Disconnecting timedout replica"),
+    TimerRace("timers.sh", "quorum", "SENTINEL CKQUORUM", 7002, r"\+sentinel "),
+    TimerRace("timers.sh", "first_sync", "GET stock", 7002, "Finished with success|Done loading"),
+    TimerRace("timers.sh", "silent_replica", "INFO", 7001, "Disconnecting timedout replica"),
     # The node logs nothing when a PONG on the cluster bus ends its handshake.
-    TimerRace("sh", "unknown_primary", "CLUSTER REPLICATE", 7002, "handshake|read .* port 7001"),
-    TimerRace("py", "promotion", "SENTINEL GET-PRIMARY-ADDR-BY-NAME", 7003, r"\+promoted-slave"),
-    TimerRace("py", "detection", "SENTINEL PRIMARY", 7002, r"\+sdown"),
-    TimerRace("py", "election", "ROLE", 7004, "election won|Setting myself to primary"),
-    TimerRace("py", "failing_node", "CLUSTER NODES", 7001, "failing"),
-    TimerRace("tcl", "second_shard", "SET foo", 7002, "Cluster state changed: ok"),
-    TimerRace("tcl", "reconnect", "INFO replication", 7002, "(?i)partial resynchronization[. ]"),
+    TimerRace("timers.sh", "unknown_primary", "CLUSTER REPLICATE", 7002, "read .* port 7001"),
+    TimerRace("timers.py", "promotion", "SENTINEL GET-PRIMARY-ADDR", 7003, r"\+promoted-slave"),
+    TimerRace("timers.py", "detection", "SENTINEL PRIMARY", 7002, r"\+sdown"),
+    TimerRace("timers.py", "election", "ROLE", 7004, "election won|Setting myself to primary"),
+    TimerRace("timers.py", "failing_node", "CLUSTER NODES", 7001, "failing"),
+    TimerRace("timers.tcl", "second_shard", "SET foo", 7002, "Cluster state changed: ok"),
+    TimerRace("timers.tcl", "reconnect", "INFO", 7002, "(?i)partial resynchronization[. ]"),
+    TimerRace("readiness.sh", "third_node", "SET foo", 22062, "Cluster state changed: ok"),
+    TimerRace("readiness.sh", "no_good_replica", "SENTINEL FAILOVER", 22052, "INFO.* port 22051"),
 ]
 
 

@@ -115,7 +115,9 @@ fn format_times(answer: ChoiceValue) -> String {
     }
 }
 
-fn ordinal(number: u32) -> String {
+/// Returns a word such as "2nd".
+#[doc(hidden)]
+pub fn ordinal(number: u32) -> String {
     let ending = match (number % 100, number % 10) {
         (11..=13, _) => "th",
         (_, 1) => "st",

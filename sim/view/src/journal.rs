@@ -37,10 +37,7 @@ pub fn story(journal: &MachineJournal, filter: &StoryFilter) -> Vec<StoryLine> {
         line(delay.at, StoryKind::Fault, &who, &words)
     };
 
-    let held = journal.held.and_then(|held| {
-        let request = journal.requests.get(held.number as usize - 1)?;
-        Some((request.entry, held.length))
-    });
+    let held = (journal.held).map(|(request, length)| (journal.requests[request].entry, length));
 
     let mut lines = Vec::new();
     for (index, entry) in journal.entries.iter().enumerate() {

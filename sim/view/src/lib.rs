@@ -26,6 +26,8 @@ mod story;
 mod timeline;
 
 pub use choice::describe_choice;
+#[doc(hidden)]
+pub use choice::ordinal;
 pub use flagged::first_flagged;
 pub use focus::ClusterFocus;
 pub use format::{count, grouped, join_or_count, short_span};

@@ -1,8 +1,8 @@
 //! Finds the counterpart of a request in other runs of the same test.
 //!
 //! The number of polls differs in every run, so requests cannot be matched by their position. They
-//! are grouped into *steps*: the requests of one kind, since the test last sent a kind that was new.
-//! A polling loop is then one step for each of its commands, and only its last reply counts.
+//! are grouped into *steps*: the requests of one kind that follow the same other kind, since the test
+//! last sent a kind that was new. Only the last reply of a step counts, as it does in a polling loop.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -25,10 +25,31 @@ struct TestStep {
     kind: RequestKind,
     /// The latest kind that was new.
     phase: Option<RequestKind>,
+    /// The latest other kind. It separates two loops that poll with the same command.
+    previous: Option<RequestKind>,
 }
 
 /// The indices of the requests of each step.
 type StepTable = BTreeMap<TestStep, Vec<usize>>;
+
+/// Returns the requests of `step` in another run. If that has fewer polls or its clients have
+/// interleaved differently, the last step with the same kind and phase takes its place.
+fn requests_of<'t>(table: &'t StepTable, step: &TestStep) -> Option<&'t [usize]> {
+    if let Some(requests) = table.get(step) {
+        return Some(requests);
+    }
+
+    let first = TestStep {
+        previous: None,
+        ..step.clone()
+    };
+    let is_similar = |other: &TestStep| other.kind == step.kind && other.phase == step.phase;
+    let similar = table
+        .range(first..)
+        .take_while(|(other, _)| is_similar(other));
+    let (_, requests) = similar.max_by_key(|(_, requests)| requests.last())?;
+    Some(requests)
+}
 
 /// One request of one run.
 #[derive(Copy, Clone)]
@@ -104,20 +125,26 @@ fn kinds_of(journal: &MachineJournal) -> Vec<RequestKind> {
     (0..journal.requests.len()).map(kind).collect()
 }
 
-/// Returns the step of each request. Only the `usual` kinds begin a phase, because others, such as
+/// Returns the step of each request. Only the `usual` kinds delimit steps, because others, such as
 /// a command with a random key, would leave a step without counterparts.
 fn steps_of(journal: &MachineJournal, usual: &BTreeSet<RequestKind>) -> Vec<TestStep> {
     let mut seen = BTreeSet::new();
     let mut phase = None;
+    let mut previous = None;
+    let mut latest = None;
     let mut steps = Vec::new();
 
     for kind in kinds_of(journal) {
-        if usual.contains(&kind) && seen.insert(kind.clone()) {
-            phase = Some(kind.clone());
+        if usual.contains(&kind) && latest.as_ref() != Some(&kind) {
+            previous = latest.replace(kind.clone());
+            if seen.insert(kind.clone()) {
+                phase = Some(kind.clone());
+            }
         }
         steps.push(TestStep {
             kind,
             phase: phase.clone(),
+            previous: previous.clone(),
         });
     }
     steps
@@ -180,15 +207,38 @@ impl<'a> AlignedRuns<'a> {
         same.map(|other| self.failing(other))
     }
 
+    /// Returns the requests of the same step in each passing run that has it.
+    fn passing_steps(&self, index: usize) -> Vec<(&'a MachineJournal, &[usize])> {
+        let step = &self.failing_steps[index];
+        (self.passing.iter())
+            .filter_map(|(journal, table)| Some((*journal, requests_of(table, step)?)))
+            .collect()
+    }
+
+    /// Returns the replies of this step in the passing runs that have asked more often. If the failing
+    /// reply is like one of them, it may show only that the test has stopped for another reason.
+    pub(super) fn interim_replies(&self, index: usize) -> Vec<&'a str> {
+        let rounds = self.failing_table[&self.failing_steps[index]].len();
+        let mut replies = Vec::new();
+        for (journal, requests) in self.passing_steps(index) {
+            if requests.len() > rounds {
+                replies.extend(
+                    requests
+                        .iter()
+                        .map(|&index| RunRequest { journal, index }.reply()),
+                );
+            }
+        }
+        replies
+    }
+
     /// Returns the counterparts of the last request of a step, in the passing runs that have one.
     pub(super) fn counterparts(&self, index: usize) -> Vec<RunRequest<'a>> {
         let step = &self.failing_steps[index];
-        let in_passing: Vec<(&MachineJournal, &Vec<usize>)> = (self.passing.iter())
-            .filter_map(|(journal, table)| Some((*journal, table.get(step)?)))
-            .collect();
+        let in_passing = self.passing_steps(index);
 
         let pick = |position: Option<usize>| -> Vec<RunRequest<'a>> {
-            let request = |&(journal, requests): &(&'a MachineJournal, &Vec<usize>)| RunRequest {
+            let request = |&(journal, requests): &(&'a MachineJournal, &[usize])| RunRequest {
                 journal,
                 index: requests[position.unwrap_or(requests.len() - 1)],
             };
@@ -217,9 +267,8 @@ impl<'a> AlignedRuns<'a> {
         index: usize,
         journal: &'j MachineJournal,
     ) -> Option<RunRequest<'j>> {
-        let steps = steps_of(journal, &self.usual);
-        let is_same = |step: &TestStep| *step == self.failing_steps[index];
-        let index = steps.iter().rposition(is_same)?;
+        let table = tabulate(steps_of(journal, &self.usual));
+        let index = *requests_of(&table, &self.failing_steps[index])?.last()?;
         Some(RunRequest { journal, index })
     }
 }

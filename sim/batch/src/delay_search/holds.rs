@@ -92,12 +92,13 @@ struct HoldSearch<'s, 'a, 'd> {
     /// The events before the request in the longest run whose reply is wrong.
     insufficient: ServerEventCounts,
     too_short: Duration,
-    shortest_passing: Option<Duration>,
+    /// The hold above which the bisection continues. It is no shorter than `too_short`.
+    floor: Duration,
 }
 
 /// Returns the differences to test, the latest first. If holding a later request back is enough,
 /// an earlier reply has not mattered, although holding that one back shifts the later one too.
-fn suspects(differences: &[ReplyDifference]) -> Vec<&ReplyDifference> {
+pub(super) fn suspects(differences: &[ReplyDifference]) -> Vec<&ReplyDifference> {
     let (recovered, lasting): (Vec<_>, Vec<_>) =
         differences.iter().partition(|own| own.is_recovered);
     let is_detail = |own: &&ReplyDifference| own.significance == ReplySignificance::Detail;
@@ -183,7 +184,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
             usual: ServerEventCounts::before_all(&runs.counterparts(index)),
             insufficient: ServerEventLog::of(request).counts(),
             too_short: Duration::ZERO,
-            shortest_passing: None,
+            floor: Duration::ZERO,
         }
     }
 
@@ -196,6 +197,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
         let Some(mut enough) = self.first_passing_hold()? else {
             return Ok(None);
         };
+        let mut passing = enough.length;
 
         for _ in 0..MAX_PROBES {
             let Some(length) = self.next_length(&enough) else {
@@ -206,17 +208,31 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
                 result => result?,
             };
 
-            if probe.is_corrected {
-                enough = probe;
-            } else {
+            if !probe.is_corrected {
                 self.note_too_short(&probe);
+            } else if self.has_waited_in_server(&probe) {
+                self.floor = length;
+            } else {
+                if probe.trial.passes {
+                    passing = length;
+                }
+                enough = probe;
             }
         }
-        Ok(self.conclude(enough))
+        Ok(self.conclude(enough, passing))
+    }
+
+    /// Returns whether the events have followed the end of the hold, and have preceded the reply only
+    /// because the server was stalled or the command blocks. That hold is no measure of the wait.
+    fn has_waited_in_server(&self, probe: &HoldProbe) -> bool {
+        let end = self.request.sent_at() + probe.length;
+        let (_, events) = self.best_events(probe);
+        events.first().is_some_and(|first| first.at > end)
     }
 
     fn note_too_short(&mut self, probe: &HoldProbe) {
         self.too_short = probe.length;
+        self.floor = probe.length;
         if let Some(log) = &probe.log {
             self.insufficient = log.counts();
         }
@@ -264,9 +280,8 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
         let trial = self.runner.run(&variant.0)?;
         let journal = &*trial.journal;
 
-        let index = self.request.index;
-        let held = (index < journal.requests.len()).then_some(RunRequest { journal, index });
-        let judged = if index == self.difference.request {
+        let held = journal.held.map(|(index, _)| RunRequest { journal, index });
+        let judged = if self.request.index == self.difference.request {
             held
         } else {
             self.runs.locate(self.difference.request, journal)
@@ -277,9 +292,6 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
             let remaining = self.difference.remaining_in(request.reply()).len();
             remaining == 0 || (trial.passes && remaining < self.difference.terms.len())
         });
-        if is_corrected && trial.passes {
-            self.shortest_passing = Some(length);
-        }
 
         Ok(HoldProbe {
             length,
@@ -327,7 +339,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
 
     /// Returns the hold that halves the events which may have corrected the reply.
     fn next_length(&self, enough: &HoldProbe) -> Option<Duration> {
-        let is_open = |length: &Duration| self.too_short < *length && *length < enough.length;
+        let is_open = |length: &Duration| self.floor < *length && *length < enough.length;
         let median = |events: &[&MachineServerEvent]| {
             let start = self.request.sent_at();
             let holds = events
@@ -341,8 +353,8 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
         if let Some(length) = median(&best) {
             return Some(length);
         }
-        let gap = enough.length - self.too_short;
-        if gap <= NARROW && self.too_short > Duration::ZERO {
+        let gap = enough.length - self.floor;
+        if gap <= NARROW && self.floor > Duration::ZERO {
             return None;
         }
         if let Some(length) = median(&self.added_events(enough)) {
@@ -360,7 +372,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
         (best.is_empty() && is_rough && is_open(&next)).then_some(next)
     }
 
-    fn conclude(&self, enough: HoldProbe) -> Option<FoundHold<'d>> {
+    fn conclude(&self, enough: HoldProbe, passing: Duration) -> Option<FoundHold<'d>> {
         let (rank, best) = self.best_events(&enough);
         let are_usual = rank.is_some_and(|rank| rank <= EventRank::UsualMessage);
 
@@ -370,7 +382,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
             return None;
         }
 
-        let is_narrow = enough.length - self.too_short <= NARROW;
+        let is_narrow = enough.length - self.floor <= NARROW;
         let events = if are_usual || is_narrow {
             best.into_iter().cloned().collect()
         } else {
@@ -380,7 +392,7 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
         Some(FoundHold {
             difference: self.difference,
             request: self.request.index,
-            passing: self.hold(self.shortest_passing?),
+            passing: self.hold(passing),
             too_short: self.too_short,
             events,
             are_usual,
@@ -392,6 +404,14 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
 }
 
 impl FoundHold<'_> {
+    /// Returns the last event before the end of the hold. A server that stalls in the middle of one
+    /// task logs the rest later, and keeps the request waiting by itself.
+    pub(super) fn last_awaited(&self, request: RunRequest<'_>) -> Option<&MachineServerEvent> {
+        let end = request.sent_at() + self.passing.length;
+        let last = self.events.iter().rfind(|event| event.at <= end);
+        last.or(self.events.first())
+    }
+
     /// Returns whether the request had to wait for a server's timer, and not for a late thread.
     pub(super) fn awaits_timer(&self, runs: &AlignedRuns<'_>, calm: &DelayTrial) -> bool {
         let request = runs.failing(self.request);

@@ -21,7 +21,7 @@ use super::trials::{DelayTrial, SearchEnd, TrialRunner};
 const EARLIER_DELAYS: usize = 12;
 
 /// The unrelated places at which a delay of the same length is tried.
-const DECOYS: usize = 3;
+pub(super) const DECOYS: usize = 3;
 
 /// A search among the delays of a test that passes without any.
 pub(super) struct DelayIsolation<'r, 'a> {
@@ -92,6 +92,9 @@ impl<'r, 'a> DelayIsolation<'r, 'a> {
         let Some(moved) = (0..named.len()).min_by_key(|index| named[*index].length) else {
             return Ok(false);
         };
+
+        // The search has left these runs over.
+        self.runner.max_runs += DECOYS as u64;
 
         let early = seeded.delays.iter().filter(|delay| delay.at < until);
         let places: Vec<u64> = early.map(|delay| delay.repeats[0].place).collect();

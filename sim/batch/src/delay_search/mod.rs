@@ -29,7 +29,7 @@ use rebound_sim::scenario::programs::journal::MachineJournal;
 use rebound_sim::trace::NoTrace;
 
 use self::alignment::AlignedRuns;
-use self::isolation::DelayIsolation;
+use self::isolation::{DECOYS, DelayIsolation};
 pub use self::race::{AwaitedServerEvent, ConfirmedHold, RequestRace};
 pub use self::report::{DelayAblation, DelayConclusion, NeededDelay};
 pub use self::trials::DelaySearchProgress;
@@ -239,11 +239,12 @@ impl DelaySearch<'_> {
         passing: &[Arc<MachineJournal>],
     ) -> Result<DelayConclusion, SearchEnd> {
         let has_request = self.race.as_ref().is_some_and(|race| race.hold.is_some());
-        self.runner.max_runs = if has_request {
+        let max_runs = if has_request {
             MAX_RUNS_WITH_REQUEST
         } else {
             MAX_RUNS
         };
+        self.runner.max_runs = max_runs - DECOYS as u64;
 
         // A saved run has few delays, so the places for decoys come from the run that has most.
         let journals = passing.iter().chain([&failing.journal]);
@@ -257,8 +258,7 @@ impl DelaySearch<'_> {
             return Ok(DelayConclusion::NotIsolated);
         }
 
-        // The runs with a held request have already shown that no timer decides.
-        if !has_request && isolation.fails_with_decoy(&seeded)? {
+        if isolation.fails_with_decoy(&seeded)? {
             self.races_timer = true;
             return Ok(DelayConclusion::NotIsolated);
         }

@@ -6,6 +6,7 @@ use rebound_sim::scenario::escape;
 use rebound_sim::scenario::programs::journal::MachineJournal;
 use rebound_sim::text::truncate;
 use rebound_view::journal::name;
+use rebound_view::ordinal;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -68,15 +69,16 @@ pub struct ConfirmedHold {
 
 /// Shortens text of a run, which is masked, for a sentence.
 fn shorten(text: &str) -> String {
-    let is_id = |word: &str| word.len() == ID_DIGITS && word.bytes().all(|b| b.is_ascii_hexdigit());
-    let mut words = text.split(' ').map(|word| {
-        if is_id(word) {
-            format!("{}…", &word[..QUOTED_ID_DIGITS])
+    let mut short = String::new();
+    for part in text.split_inclusive(|letter: char| !letter.is_ascii_hexdigit()) {
+        let digits = part.trim_end_matches(|letter: char| !letter.is_ascii_hexdigit());
+        if digits.len() == ID_DIGITS {
+            short += &format!("{}…{}", &part[..QUOTED_ID_DIGITS], &part[ID_DIGITS..]);
         } else {
-            word.to_owned()
+            short += part;
         }
-    });
-    escape(&truncate(&words.join(" "), MAX_QUOTED_CHARS))
+    }
+    escape(&truncate(&short, MAX_QUOTED_CHARS))
 }
 
 fn quote_request(request: RunRequest<'_>) -> String {
@@ -133,7 +135,11 @@ fn describe_reply(runs: &AlignedRuns<'_>, index: usize, terms: &[&DifferingTerm]
     let expected = match (&replies[..], lacking) {
         ([only], _) if is_short(only) => format!("it got {}", quote_reply(only)),
         (_, Some(lacking)) => format!("the reply had {lacking}"),
-        (_, None) => "it got other replies".to_owned(),
+        ([first, ..], None) if is_short(first) => {
+            format!("it got replies such as {}", quote_reply(first))
+        }
+        (_, None) if is_short(request.reply()) => "it got longer replies".to_owned(),
+        (_, None) => "it did not".to_owned(),
     };
 
     format!(
@@ -164,24 +170,40 @@ fn describe_events(journal: &MachineJournal, events: &[MachineServerEvent]) -> O
     let (statuses, others): (Vec<_>, Vec<_>) = events.iter().partition(is_status);
     let telling = if others.is_empty() { statuses } else { others };
 
-    let describe = |event: &MachineServerEvent| match &event.action {
-        ServerAction::Logged(line) => format!("\"{}\"", shorten(line)),
-        ServerAction::Read { sender, text } => format!(
-            "{} from {}",
-            describe_message(text.as_deref()),
-            name_process(journal, *sender)
-        ),
-    };
-    let verb = match telling.first()?.action {
-        ServerAction::Logged(_) => "logged",
-        ServerAction::Read { .. } => "read",
+    let first = telling.first()?;
+    let last = telling.last()?;
+
+    let mut clause = match (&first.action, &last.action) {
+        (ServerAction::Logged(first), ServerAction::Logged(last)) => {
+            let quoted = [first, last].map(|line| format!("\"{}\"", shorten(line)));
+            format!("logged {}", quoted.iter().dedup().join(" and "))
+        }
+        (
+            ServerAction::Read { sender, text },
+            ServerAction::Read {
+                sender: last_sender,
+                text: last_text,
+            },
+        ) => {
+            let mut messages = vec![describe_message(text.as_deref())];
+            if last_sender == sender && last_text != text {
+                messages.push(describe_message(last_text.as_deref()));
+            }
+            format!(
+                "read {} from {}",
+                messages.join(" and "),
+                name_process(journal, *sender)
+            )
+        }
+        (ServerAction::Logged(_), ServerAction::Read { .. })
+        | (ServerAction::Read { .. }, ServerAction::Logged(_)) => return None,
     };
 
-    let mut ends = [telling.first()?, telling.last()?]
-        .into_iter()
-        .map(|event| describe(event))
-        .dedup();
-    Some(format!("{verb} {}", ends.join(" and ")))
+    // Where the first quotation alone is no news, its count sets the runs apart.
+    if first.occurrence > 1 && first.action == last.action {
+        clause += &format!(" for the {} time", ordinal(last.occurrence as u32));
+    }
+    Some(clause)
 }
 
 /// Returns the sentences about the event that the held request did not wait for.
@@ -206,15 +228,18 @@ fn describe_wait(
     // The failing run often ends before the event.
     let log = ServerEventLog::of(request);
     let is_awaited = |other: &&MachineServerEvent| {
-        let last = hold.events.last();
+        let last = hold.last_awaited(request);
         last.is_some_and(|last| {
             last.pattern == other.pattern && last.occurrence == other.occurrence
         })
     };
     let here = match log.later().iter().find(is_awaited) {
         Some(own) => match own.at.since(request.sent_at()).as_nanos() {
-            0 => "Here it did so just afterwards.".to_owned(),
-            nanos => format!("Here it did so {} later.", short_span(nanos)),
+            nanos if (1..=hold.passing.length.as_nanos()).contains(&nanos) => {
+                format!("Here it did so {} later.", short_span(nanos))
+            }
+            // The request itself can delay the server beyond the hold that suffices.
+            _ => "Here it did so only afterwards.".to_owned(),
         },
         None if event.later_ns == 0 => "Here it was about to.".to_owned(),
         None => format!("Here it needed {later} more."),
@@ -259,7 +284,7 @@ impl RequestRace {
 
         let held = runs.failing(hold.request);
         if let Some(words) = describe_events(corrected, &hold.events)
-            && let Some(last) = hold.events.last()
+            && let Some(last) = hold.last_awaited(held)
         {
             let event = AwaitedServerEvent {
                 words,

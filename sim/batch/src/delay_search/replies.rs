@@ -219,7 +219,13 @@ pub(super) fn clearest<'d>(
     differences: &'d [ReplyDifference],
 ) -> Option<&'d ReplyDifference> {
     let is_clear = |difference: &&ReplyDifference| {
+        let is_alike =
+            |reply: &&str| difference.remaining_in(reply).len() == difference.terms.len();
         !difference.is_recovered
+            && !runs
+                .interim_replies(difference.request)
+                .iter()
+                .any(is_alike)
             && difference.significance != ReplySignificance::Detail
             && difference.terms.iter().any(|term| term.is_lacking)
             && runs.counterparts(difference.request).len() > 1

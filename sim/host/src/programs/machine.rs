@@ -629,8 +629,11 @@ impl ProgramMachine {
         if let Some(writer) = self.journal_writer.take() {
             let (departures, delays) = self.kernel.take_delays();
             let mut journal = writer.finish(departures, delays);
-            super::requests::add_traffic(&mut journal, self.kernel.take_traffic());
-            journal.held = self.held_request;
+            super::requests::add_traffic(
+                &mut journal,
+                self.kernel.take_traffic(),
+                self.held_request,
+            );
             self.journal = Some(Arc::new(journal));
         }
         execution.dependencies.journal = self.journal.clone();

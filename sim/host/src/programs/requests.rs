@@ -1,15 +1,22 @@
 //! Adds the requests of a test, and the reads of its servers, to the journal of its machine.
 
 use rebound_kernel::traced::{ObservedRead, ObservedRequest, ServerTraffic};
+use rebound_sim::scenario::programs::held_request::HeldRequest;
 use rebound_sim::scenario::programs::journal::{JournalRead, JournalRequest, MachineJournal};
 
 use super::messages::full_text;
 
 /// Adds `traffic`, unless the journal lacks some of the entries that it refers to.
-pub(super) fn add_traffic(journal: &mut MachineJournal, traffic: ServerTraffic) {
+pub(super) fn add_traffic(
+    journal: &mut MachineJournal,
+    traffic: ServerTraffic,
+    hold: Option<HeldRequest>,
+) {
     if journal.omitted > 0 {
         return;
     }
+
+    journal.held = traffic.held.zip(hold.map(|hold| hold.length));
 
     let convert_request = |request: ObservedRequest| JournalRequest {
         entry: request.observation as usize,

@@ -28,6 +28,8 @@ const IDLE_GAP: u64 = 200_000;
 #[derive(Default)]
 pub struct ServerTraffic {
     pub requests: Vec<ObservedRequest>,
+    /// The index of the request that was held back. Those of other threads may have overtaken it.
+    pub held: Option<usize>,
     pub reads: Vec<ObservedRead>,
     /// The observations that a server's timer has set off, without any part of the test. Only the
     /// calm schedule shows that, because a delayed thread looks like one that has slept.
@@ -74,7 +76,8 @@ pub(super) struct TrafficTracker {
     last_run: u64,
     /// The first observation since a server's timer ended an idle time, until the test runs.
     after_timer_since: Option<u64>,
-    has_held: bool,
+    /// The test's end of the connection of the request that has been held back.
+    held_socket: Option<FileId>,
 }
 
 impl TrafficTracker {
@@ -95,6 +98,9 @@ impl TrafficTracker {
 
         self.total_bytes += size_of::<ObservedRequest>();
         let requests = &mut self.record.requests;
+        if self.held_socket == Some(socket) {
+            self.record.held.get_or_insert(requests.len());
+        }
         self.latest_requests.insert(socket, requests.len());
         requests.push(ObservedRequest {
             observation,
@@ -203,12 +209,12 @@ impl TracedKernel {
         let Some(length) = self.hold_of_next_request() else {
             return false;
         };
-        if !self.call_begins_request() {
+        let Some(socket) = self.socket_of_new_request() else {
             return false;
-        }
+        };
 
         if let Some(tracker) = &mut self.delays {
-            tracker.traffic.has_held = true;
+            tracker.traffic.held_socket = Some(socket);
         }
 
         let now = self.clock();
@@ -224,40 +230,38 @@ impl TracedKernel {
         let tracker = self.delays.as_ref()?;
         let (number, length) = tracker.rules.held_request?;
         let is_next = tracker.traffic.record.requests.len() as u64 + 1 == number;
-        (is_next && !tracker.traffic.has_held).then_some(length)
+        (is_next && tracker.traffic.held_socket.is_none()).then_some(length)
     }
 
-    fn call_begins_request(&mut self) -> bool {
+    /// Returns the socket on which the current call begins a request, if it does.
+    fn socket_of_new_request(&mut self) -> Option<FileId> {
         let registers = self.thread().registers;
         let is_write = matches!(
             arch::call_of(registers.call_number()),
             Some(Sysno::write | Sysno::writev | Sysno::sendto | Sysno::sendmsg)
         );
         if !is_write {
-            return false;
+            return None;
         }
 
         let [fd, ..] = registers.arguments();
-        let socket = match self.descriptor(fd as i32) {
-            Ok(DescriptorTarget::Emulated(socket)) => *socket,
-            Ok(DescriptorTarget::Real(_)) | Err(_) => return false,
+        let DescriptorTarget::Emulated(socket) = *self.descriptor(fd as i32).ok()? else {
+            return None;
         };
-        let peer = self.files.local_peer(socket);
-        let Some(receiver) = peer.and_then(|peer| self.holder_of(peer)) else {
-            return false;
-        };
+        let receiver = self.holder_of(self.files.local_peer(socket)?)?;
 
-        self.delays.as_ref().is_some_and(|tracker| {
-            tracker.namer.is_server(receiver)
-                && !tracker.namer.is_server(self.current_pid)
-                && tracker.traffic.begins_request(socket)
-        })
+        let tracker = self.delays.as_ref()?;
+        let is_request = tracker.namer.is_server(receiver)
+            && !tracker.namer.is_server(self.current_pid)
+            && tracker.traffic.begins_request(socket);
+        is_request.then_some(socket)
     }
 
     /// Returns the number of requests so far, if the one that the rules hold back is not among them.
     pub fn requests_without_hold(&self) -> Option<usize> {
         let tracker = self.delays.as_ref()?;
-        let is_unused = tracker.rules.held_request.is_some() && !tracker.traffic.has_held;
+        let is_unused =
+            tracker.rules.held_request.is_some() && tracker.traffic.held_socket.is_none();
         is_unused.then_some(tracker.traffic.record.requests.len())
     }
 

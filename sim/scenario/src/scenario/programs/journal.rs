@@ -6,8 +6,6 @@ use std::ops::Range;
 
 use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule, Time};
 
-use super::held_request::HeldRequest;
-
 /// The delays that a run has in place of all of its seed's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DelaySelection {
@@ -110,7 +108,8 @@ pub struct MachineJournal {
     /// The indices of the entries that a server's timer has set off, without any part of the test.
     /// They are reliable only in a run without delays.
     pub after_timers: Vec<Range<usize>>,
-    pub held: Option<HeldRequest>,
+    /// The index of the request that was held back, and the length of that hold.
+    pub held: Option<(usize, Duration)>,
 }
 
 /// A write of the test to a server, with any further ones on its connection before the reply.
