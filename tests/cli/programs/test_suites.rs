@@ -74,6 +74,47 @@ fn the_delays_that_shrink_keeps_are_those_that_the_failure_needs() {
 }
 
 #[test]
+#[ignore = "large: searches seeds and delays"]
+fn the_delays_of_a_saved_file_are_tested_again() {
+    let (lab, seed) = failing_seed();
+    let shrink = format!("shrink --seed {seed} --out only.json -- sh test.sh");
+    output(&lab, &shrink, 0);
+
+    let saved = &report(&lab, "cause only.json -- sh test.sh")["delays"];
+    assert_eq!(saved["needed"].as_array().unwrap().len(), 1, "{saved}");
+
+    let mut scenario: Value = serde_json::from_str(&lab.read("only.json")).unwrap();
+    scenario["choices"]["program delays 1"] = 2.into();
+    scenario["choices"]["program delay-place 2"] = 1.into();
+    scenario["choices"]["program delay 2"] = "1ms".into();
+    lab.write("more.json", &scenario.to_string());
+
+    output(&lab, "shrink more.json --out less.json -- sh test.sh", 0);
+    let less: Value = serde_json::from_str(&lab.read("less.json")).unwrap();
+    assert_eq!(less["choices"]["program delays 1"], 1, "{less}");
+}
+
+#[test]
+fn a_hold_that_cannot_apply_is_an_error() {
+    let lab = Lab::empty();
+    for (command, expected) in [
+        ("run --set hold-request=5ms -- true", "such as 57:38ms"),
+        ("run --set hold-request=0:5ms -- true", "such as 57:38ms"),
+        ("run --set hold-request=2:5ms -- true", "has no request 2"),
+        (
+            "run clean-failover --set hold-request=2:5ms",
+            "without a scenario",
+        ),
+        ("cause --set hold-request=2:5ms -- false", "leave it out"),
+    ] {
+        let ended = lab.shell(&format!("rebound {command}"));
+        assert_eq!(ended.code, 2, "{command}");
+        let message: Vec<&str> = ended.stderr.split_whitespace().collect();
+        assert!(message.join(" ").contains(expected), "{}", ended.stderr);
+    }
+}
+
+#[test]
 fn cause_says_if_no_delay_is_needed_or_if_its_time_has_ended() {
     let lab = Lab::empty();
     let text = output(&lab, "cause -- false", 0);

@@ -32,6 +32,7 @@ mod pod_networks;
 mod production;
 mod programs;
 mod protocol;
+mod races;
 mod resharding;
 mod retests;
 mod runbooks;
