@@ -263,7 +263,7 @@ impl ObstacleFacts<'_> {
                     self.stay_reason(reason);
                 }
             }
-            Searching | Held(..) | OldAddress(_) | LostReplica(_) | FrozenSentinel(_) => {
+            Searching | Held(..) | OldAddress(..) | LostReplica(_) | FrozenSentinel(_) => {
                 self.add(staleness);
             }
         }
@@ -288,9 +288,11 @@ impl ObstacleFacts<'_> {
             SentinelRedial(sentinel, wait) => {
                 self.add(("SentinelRedial", sentinel, round_span(wait.as_nanos())));
             }
-            NotAskedAgain(_) | OldSlotMap(_) | UselessSlotMap | UnlistedTarget(_)
-            | NameLeadsThere(_) | Lookup(..) | IgnoresSwitches | SwitchNotReceived
-            | SwitchNotApplied | IgnoresDemotion | NoDiscovery => self.add(reason),
+            NotAskedAgain(_) | OldSlotMap(_) | UselessSlotMap | WrongSlotMap(..)
+            | UnlistedTarget(_) | NameLeadsThere(_) | Lookup(..) | IgnoresSwitches
+            | SwitchNotReceived | SwitchNotApplied | IgnoresDemotion | NoDiscovery => {
+                self.add(reason)
+            }
         }
     }
 

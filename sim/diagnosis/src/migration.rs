@@ -18,6 +18,9 @@ struct StoredOutage {
     of_writes: bool,
     #[serde(default)]
     of_consumer: bool,
+    #[serde(default)]
+    has_peers: bool,
+    request: Option<String>,
     spread: Option<OutageSpread>,
     shard: Option<String>,
     since_ns: u64,

@@ -70,6 +70,14 @@ pub struct ExplainedOutage {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub of_consumer: bool,
+    /// True if the client is one of several of a program, so that the others may have been served.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_peers: bool,
+    /// The pattern of the affected requests, if a real client had others of this kind served.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
     /// The rest of the group, if most of it had a clearly shorter outage.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -107,6 +115,16 @@ impl ExplainedOutage {
     /// Returns the length in nanoseconds.
     pub fn length_ns(&self) -> u64 {
         self.until_ns.saturating_sub(self.since_ns)
+    }
+
+    /// Returns the name of its group, or that of its client if it says nothing about the others.
+    #[doc(hidden)]
+    pub fn subject(&self) -> &str {
+        if self.has_peers {
+            &self.client
+        } else {
+            &self.group
+        }
     }
 
     /// Returns the nanoseconds for which `owner` is responsible.
@@ -195,7 +213,7 @@ impl ExplainedOutage {
             cause: OutagePhaseCause::ClientDelay,
             obstacle: ObstacleId::unused_connection(),
             owner: Some(Owner::Client),
-            why: Wording::unused_connection(&self.group),
+            why: Wording::unused_connection(self.subject()),
             setting: None,
             remedy: Some(ClientRemedy::RetrySooner),
         });
@@ -274,9 +292,10 @@ impl DiagnosedOutage {
         let plan = wording.0;
         let client = self.outage.client;
         let group = &plan.groups[plan.group_of(client.0).0].name;
+        let subject = wording.subject(client);
 
         let phases = self.phases.iter().map(|(period, obstacle, owner)| {
-            let clause = wording.obstacle(group, obstacle);
+            let clause = wording.obstacle(&subject, obstacle);
             // The parameters of the presets do not apply to a real client.
             let setting_applies = !plan.is_external(client) || obstacle.is_of_servers();
             let setting = if setting_applies {
@@ -309,6 +328,8 @@ impl DiagnosedOutage {
             client: plan.client_name(client),
             of_writes: self.outage.kind == ReadOrWrite::Write,
             of_consumer: self.outage.of_consumer,
+            has_peers: plan.has_named_peers(client),
+            request: self.affected_request(plan),
             spread: self.spread,
             shard: names_shard.then(|| plan.node_name(self.shard).to_owned()),
             since_ns: self.since.nanos(),
@@ -324,6 +345,12 @@ impl DiagnosedOutage {
             unanswered_requests: NonZeroU64::new(self.count_unanswered(plan)),
             phases: phases.collect(),
         }
+    }
+
+    fn affected_request(&self, plan: &Plan) -> Option<String> {
+        let clients = plan.visit.as_ref()?;
+        let request = clients.command_request(self.outage.client, self.outage.only_like?)?;
+        Some(request.pattern())
     }
 
     fn count_unanswered(&self, plan: &Plan) -> u64 {

@@ -49,6 +49,8 @@ use rebound_sim::real::ServerError;
 use rebound_sim::valkey::Behaviour;
 
 #[doc(hidden)]
+pub use hosted::address_of_host;
+#[doc(hidden)]
 pub use program::find_server;
 pub use selection::{DebuggerAttachPoint, NodeScript, NodeScriptKind, ServerBinarySelection};
 

@@ -7,6 +7,7 @@ use rebound_scenario::scenario::programs::requests::{DroppedJob, ProgramRequest}
 
 use crate::observation::TrialRun;
 use crate::rhythm::RequestLog;
+use crate::wire::DatabaseChange;
 
 /// The connection attempts per second with which a program fails `connection-storm`, unless its
 /// scenario has another limit. One dial for each failed call is ordinary, so only a loop without a
@@ -34,6 +35,7 @@ pub struct ProgramChurn {
     pub busy_loop: Option<BusyLoop>,
     /// The first job that a worker popped around the start of an outage, and did not finish.
     pub dropped_job: Option<DroppedJob>,
+    pub database_changes: Vec<DatabaseChange>,
 }
 
 impl TrialRun {
@@ -46,12 +48,15 @@ impl TrialRun {
     ) -> Option<ProgramChurn> {
         let mut ignored_redirects = self.plan.visit.as_ref()?.ignored_redirects();
         ignored_redirects.retain(|request| is_own(request.sent_at));
+        let mut database_changes = self.database_changes.clone();
+        database_changes.retain(|change| is_own(change.since));
 
         Some(ProgramChurn {
             ignored_redirects,
             storm: self.storm(outages),
             busy_loop: self.longest_loop(is_own),
             dropped_job: self.dropped_job(outages),
+            database_changes,
         })
     }
 

@@ -290,9 +290,9 @@ impl TrialFacts {
         (!self.is_stuck_or_dead()).then_some(time)
     }
 
-    /// Returns the requests that a program neglected although it was served again.
+    /// Returns the requests that a program neglected, unless it was unserved until the end.
     pub(crate) fn neglected_work(&self) -> &[(String, RequestSilence)] {
-        if self.program == ProgramOutcome::Stayed && self.figures.recovered {
+        if self.program == ProgramOutcome::Stayed && !self.figures.is_unserved_at_end() {
             &self.silences
         } else {
             &[]

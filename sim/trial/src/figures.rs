@@ -149,6 +149,12 @@ impl FailoverFigures {
         writes.worst(reads)
     }
 
+    /// Returns whether a client was still unserved at the end. An outage also stays open if one of a
+    /// program's processes exits in it, but that process no longer waits.
+    pub fn is_unserved_at_end(self) -> bool {
+        !self.recovered && self.outage().needs_repair()
+    }
+
     /// Returns the lost writes to print. A zero is unknown while writes are at risk.
     pub fn settled_lost_writes(self) -> Option<u64> {
         self.lost_writes

@@ -69,3 +69,5 @@ pub mod successor;
 pub mod tally;
 #[doc(hidden)]
 pub mod whole_run;
+#[doc(hidden)]
+pub mod wire;

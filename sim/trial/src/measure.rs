@@ -10,7 +10,7 @@ use rebound_server::valkey::Behaviour;
 
 use crate::catalogue::FailoverIntent;
 use crate::figures::{FailoverFigures, OutageLength};
-use crate::observation::TrialRun;
+use crate::observation::{TrialRun, last_contact};
 use crate::output::NewOutput;
 use crate::prolong::{FaultEnd, PROLONGATION, fault_ends, prolonged, with_longer_load};
 use crate::rhythm::RequestSilence;
@@ -46,6 +46,18 @@ impl MeasuredTrial {
             .iter()
             .filter(|(_, silence)| matches!(silence, RequestSilence::Stopped(_)))
             .map(|(request, _)| request.as_str())
+    }
+
+    /// Returns whether the program went on after the outages without an end, as when one of its
+    /// processes has exited at its first error. Only the missing requests then show the harm.
+    pub fn has_outlived_outages(&self) -> bool {
+        let run = &self.runs[0];
+        let left_at = last_contact(&run.plan);
+        let mut open = run.outages.iter().filter(|outage| !outage.ended);
+
+        !self.figures.outage().needs_repair()
+            && !run.is_cut_short()
+            && open.all(|outage| Time(outage.until_ns) + REACTION_TIME < left_at)
     }
 
     /// Returns whether the program resumed a regular request that had stopped in a `shorter` trial:
@@ -188,7 +200,7 @@ fn follow_program<E>(
     execute: impl Fn(Arc<Plan>) -> Result<TrialRun, E>,
 ) -> Result<Option<Duration>, E> {
     let is_open = run.plan.programs().is_some()
-        && run.tally().figures().outage() == OutageLength::NeverEnds
+        && run.outages.iter().any(|outage| run.outlasts_load(outage))
         && !run.has_no_primary();
     if !is_open {
         return Ok(None);

@@ -23,6 +23,7 @@ use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
 use crate::struck_sentinel::StruckSentinelWatch;
 use crate::successor::{DetachedSuccessor, SuccessorWatch};
+use crate::wire::DatabaseChange;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 
@@ -101,6 +102,8 @@ pub struct TrialRun {
     pub(crate) dials: Vec<Time>,
     /// The pauses after a failure that the program also makes without the fault.
     pub(crate) idle_periods: Vec<Range<Time>>,
+    /// The kinds of request that a reconnect has moved to another database.
+    pub(crate) database_changes: Vec<DatabaseChange>,
     /// The programs' commands that ended with a timeout.
     pub(crate) timeouts: Vec<TimedOutCommand>,
     /// True if a Sentinel was disabled while no client had a connection to it.
@@ -324,6 +327,7 @@ impl TrialObserver {
         outages: Vec<ExplainedOutage>,
     ) -> TrialRun {
         TrialRun {
+            database_changes: DatabaseChange::all(&self.state.plan),
             plan: self.state.plan,
             report,
             extensions,
@@ -435,9 +439,9 @@ impl Sink for TrialObserver {
         let mut worst = BTreeMap::new();
         for outage in outages {
             let (group, index) = plan.group_of(outage.client.0);
-            let member = plan
-                .is_external(outage.client)
-                .then_some((index, outage.since));
+            let member =
+                plan.is_external(outage.client)
+                    .then_some((index, outage.since, outage.only_like));
             let key = (group, member, outage.kind as usize, outage.has_ended);
             let longest = worst.entry(key).or_insert(outage);
             if outage.length() > longest.length() {

@@ -4,6 +4,7 @@
 //! first has no outage, whatever its connections do. The second has one until its work resumes, even
 //! if its library has long been connected again.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rebound_diagnosis::events::ClientOutage;
@@ -13,7 +14,6 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, Finding, ReadOrWrite};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
-use rebound_server::valkey::NodeId;
 
 use crate::observation::TrialRun;
 use crate::rhythm::RequestLog;
@@ -82,7 +82,8 @@ impl TrialRun {
                 continue;
             };
 
-            let times = request_times(&usual, control, of_writes, seen.shard);
+            let foreign = actual.patterns_of_others(seen.client);
+            let times = request_times(&usual, control, seen, &foreign);
             let demand = UsualDemand::during(&(start..end), seen.since, &times);
             if demand == UsualDemand::Idle && seen.until >= end {
                 outage.shorten_to(start);
@@ -116,8 +117,17 @@ fn is_write(request: &ProgramRequest) -> bool {
     !matches!(request.risk, RequestRisk::Reads | RequestRisk::Subscribes)
 }
 
-/// Returns the times of the reads or the writes for a shard, in order.
-fn request_times(log: &RequestLog, plan: &Plan, writes: bool, shard: Option<NodeId>) -> Vec<Time> {
+/// Returns the times of the requests of an outage's kind and shard, in order. The `foreign` patterns
+/// are the work of other processes.
+fn request_times(
+    log: &RequestLog,
+    plan: &Plan,
+    outage: &ClientOutage,
+    foreign: &BTreeSet<String>,
+) -> Vec<Time> {
+    let writes = outage.kind == ReadOrWrite::Write;
+    let shard = outage.shard;
+
     log.requests()
         .iter()
         .filter(|request| is_write(request) == writes)
@@ -125,6 +135,7 @@ fn request_times(log: &RequestLog, plan: &Plan, writes: bool, shard: Option<Node
             Some(cluster) => request.slot.and_then(|slot| cluster.initial_owner(slot)) == shard,
             None => true,
         })
+        .filter(|request| foreign.is_empty() || !foreign.contains(&request.pattern()))
         .map(|request| request.sent_at)
         .collect()
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use rebound_client::ClientId;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::Plan;
@@ -57,6 +58,20 @@ impl RequestLog {
     pub(crate) fn is_silent(&self, period: Range<Time>) -> bool {
         let mut requests = self.0.iter();
         !requests.any(|request| period.contains(&request.sent_at))
+    }
+
+    /// Returns the patterns of the requests that only other clients than `client` have sent.
+    pub(crate) fn patterns_of_others(&self, client: ClientId) -> BTreeSet<String> {
+        let is_own = |request: &&ProgramRequest| request.client == Some(client);
+        let others = self.0.iter().filter(|request| !is_own(request));
+        let mut patterns: BTreeSet<String> = others.map(ProgramRequest::pattern).collect();
+
+        if !patterns.is_empty() {
+            for request in self.0.iter().filter(is_own) {
+                patterns.remove(&request.pattern());
+            }
+        }
+        patterns
     }
 
     pub fn rhythm(&self, pattern: &str) -> RequestRhythm {

@@ -16,6 +16,7 @@ const OLD_DATA: Duration = Duration::secs(3);
 /// A period in which one client was not served.
 #[derive(Clone, Debug)]
 pub struct MeasuredOutage {
+    /// The client, after the affected kind of request if it had others served.
     pub client: String,
     pub of_writes: bool,
     pub of_probe: bool,
@@ -38,7 +39,10 @@ impl MeasuredOutage {
         let longest = obstacles.max_by_key(|(_, nanos, _)| *nanos);
 
         MeasuredOutage {
-            client: outage.client.clone(),
+            client: match &outage.request {
+                Some(request) => format!("{request} of {}", outage.client),
+                None => outage.client.clone(),
+            },
             of_writes: outage.of_writes,
             of_probe: is_probe(&outage.group),
             has_ended: outage.ended,

@@ -212,15 +212,21 @@ impl TrialRun {
     }
 
     fn length_of(&self, outage: &ExplainedOutage) -> OutageLength {
-        // If the run or the program ended earlier, the client did not yet have to have recovered.
-        let outlasts_load = !self.is_cut_short()
-            && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until;
+        // A program ends when it likes, so its last request may just happen to be one that failed.
+        let is_too_short = self.plan.programs().is_some() && !outage.is_without_recovery();
 
-        if !outage.ended && outlasts_load {
+        if self.outlasts_load(outage) && !is_too_short {
             OutageLength::NeverEnds
         } else {
             OutageLength::observed(outage.length_ns(), outage.ended)
         }
+    }
+
+    /// If the run or the program ended earlier, the client did not yet have to have recovered.
+    pub(crate) fn outlasts_load(&self, outage: &ExplainedOutage) -> bool {
+        !outage.ended
+            && !self.is_cut_short()
+            && Time(outage.until_ns) + REACTION_TIME >= self.plan.limits.load_until
     }
 
     /// Returns the time that a client may take to follow the servers, if that is checked.

@@ -171,7 +171,7 @@ impl<'a> FailedRun<'a> {
             accept.extend(values.map(|value| format!("--accept {value}")));
         }
 
-        let mut evidence = Vec::new();
+        let mut evidence = diagnosis.into_iter().flat_map(state_facts).collect_vec();
         if let Some(diagnosis) = diagnosis
             && (is_open || detail == ExplanationDetail::Verbose)
         {
@@ -307,6 +307,14 @@ impl<'a> FailedRun<'a> {
         }
         facts.into_iter()
     }
+}
+
+/// Returns the state of the program's connections and of the servers that explains a run.
+fn state_facts(diagnosis: &TestDiagnosis) -> impl Iterator<Item = RowFact> {
+    let wire = diagnosis.wire.iter();
+    let servers = diagnosis.server_findings.iter();
+    wire.map(|text| RowFact::prose("wire", text))
+        .chain(servers.map(|text| RowFact::prose("server", text)))
 }
 
 fn first_notable_outage(diagnosis: &TestDiagnosis) -> Option<&ExplainedOutage> {

@@ -113,7 +113,8 @@ pub(super) fn describe_outage(outage: &ExplainedOutage) -> String {
 
 /// Describes an outage that lasted as long as its fault. Its length would be that of a longer run.
 pub(super) fn describe_wait_for_fault(outage: &ExplainedOutage) -> String {
-    let text = "The program was not served until the fault ended";
+    let subject = outages::subject(&[outage]);
+    let text = format!("{subject} were not served until the fault ended");
     match main_phase(outage) {
         Some(phase) if phase.owner == Some(Owner::Client) => {
             format!("{text}, although the servers had recovered: {}.", phase.why)

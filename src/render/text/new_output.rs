@@ -22,7 +22,11 @@ fn printable(text: &str) -> String {
 
 /// Returns a whole message, with its count and its last time.
 pub fn quote(message: &NewMessage) -> String {
-    format!("{} ({})", printable(&message.text), occurrences(message))
+    format!(
+        "{} ({})",
+        printable(message.counted_text()),
+        occurrences(message)
+    )
 }
 
 /// Returns a quotation for one line of a terminal. The bar keeps a CI system from taking the line
@@ -36,9 +40,9 @@ pub fn line(message: &NewMessage, columns: usize) -> String {
     let room = room.max(MIN_QUOTED_CHARS);
 
     // A long line begins with its time and its logger, which say the least.
-    let mut text = printable(&message.text);
+    let mut text = printable(message.counted_text());
     if text.chars().count() > room && message.new_part != message.text {
-        text = format!("…{}", printable(&message.new_part));
+        text = format!("…{}", printable(&message.counted_new_part()));
     }
 
     format!("{BAR}{}{suffix}\n", truncate(&text, room))

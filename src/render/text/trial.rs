@@ -89,7 +89,7 @@ pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<St
     if let Some((name, figures)) = outages.max_by_key(|(_, figures)| figures.outage().severity()) {
         let outage = figures.outage();
         sentences.push(if outage == OutageLength::NeverEnds {
-            format!("The client never recovered from the failover in {name}.")
+            format!("Some requests never recovered from the failover in {name}.")
         } else {
             format!("Longest outage: {outage}, in {name}.")
         });
@@ -261,7 +261,8 @@ impl TrialTable {
     }
 }
 
-/// Quotes the most serious new message of a row, or all of them with `--verbose`.
+/// Quotes the most serious new message of a row, and the next if that is harm too. `--verbose`
+/// quotes all of them.
 pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
     let messages = row.new_output.iter();
     if out.verbose() {
@@ -271,8 +272,12 @@ pub(super) fn quoted_output(row: &TrialRow, out: &Output) -> String {
     } else if row.is_accepted {
         String::new()
     } else {
+        let has_second_harm = row
+            .new_output
+            .get(1)
+            .is_some_and(|second| second.harm.is_some());
         messages
-            .take(1)
+            .take(if has_second_harm { 2 } else { 1 })
             .map(|message| new_output::line(message, width::text()))
             .collect()
     }

@@ -136,7 +136,10 @@ fn a_dead_consumer_does_not_hide_the_recovery_of_the_writer() {
 #[test]
 fn a_working_consumer_does_not_hide_a_stuck_writer() {
     let text = output(&lab(&hand_over()), &run("stuck_writer"), 1);
-    assert_in_order(&text, &["Writes of app never recovered", "READONLY"]);
+    assert_in_order(
+        &text,
+        &["Writes of app (SETEX k) never recovered", "READONLY"],
+    );
     assert_in_order(&text, &["stuck-client", "SETEX #"]);
 }
 

@@ -43,6 +43,7 @@ mod test_suites;
 pub mod tls;
 mod transparent;
 mod trials;
+pub mod wire_state;
 
 use serde_json::{Value, json};
 

@@ -239,3 +239,9 @@ fn the_pause_of_a_real_old_release_is_not_the_clients() {
     let servers = format!("--server {}", server("6.2.6").display());
     crate::programs::late_errors::check_leftover_pause(&servers);
 }
+
+#[test]
+#[ignore = "slow: needs REBOUND_OLD_SERVERS"]
+fn a_wrong_slot_map_appears_in_the_row_of_the_client_that_it_misleads() {
+    crate::programs::wire_state::check_wrong_slot_map(&server("7.2.4").display().to_string());
+}

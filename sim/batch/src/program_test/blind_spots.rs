@@ -6,12 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::programs::key_patterns::{MAX_DEPTH, key_pattern};
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use rebound_sim::valkey::ExternalRequestId;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::combination::{MAX_DEPTH, key_pattern, request_pattern};
 
 /// A program that claims fewer keys may just have a few locks.
 const MIN_CLAIMED_JOBS: usize = 3;
@@ -197,7 +196,7 @@ impl<'a> BlindSpotFinder<'a> {
 
     /// Examines a data command, whose first request had these `words`.
     fn add_command(&mut self, request: &ProgramRequest, words: &'a str, connection: u32) {
-        let pattern = request_pattern(request);
+        let pattern = request.pattern();
         if request.risk == RequestRisk::Consumes {
             self.note(BlindSpotKind::PoppedElement, &pattern);
         }

@@ -7,6 +7,7 @@ use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::programs::CertificateScope;
+use rebound_sim::scenario::programs::key_patterns::{MAX_DEPTH, key_pattern};
 use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
@@ -33,9 +34,6 @@ const HAND_OVER_LEAD: Duration = Duration::millis(500);
 
 /// The most patterns of keys for one command. More are merged by their prefixes.
 const MAX_PATTERNS: usize = 8;
-
-/// The most segments of a key that a pattern keeps.
-pub(super) const MAX_DEPTH: usize = 7;
 
 /// The requests with one command and one pattern of keys.
 pub(super) struct RequestKind {
@@ -99,70 +97,6 @@ impl ControlRequests {
             .or(label.split(' ').next())
             .unwrap_or(label)
     }
-}
-
-/// Replaces each UUID or hash with `*`. A part of one may have no digit.
-fn without_identifiers(key: &str) -> String {
-    const MIN_LENGTH: usize = 20;
-
-    let is_part = |word: &str| {
-        word.chars()
-            .all(|letter| letter.is_ascii_hexdigit() || !letter.is_alphanumeric())
-    };
-
-    // Each word keeps its separator. Hexadecimal words that hyphens join form one run.
-    let words: Vec<&str> = key
-        .split_inclusive(|letter: char| !letter.is_alphanumeric())
-        .collect();
-    let runs = words.chunk_by(|word, next| word.ends_with('-') && is_part(word) && is_part(next));
-
-    let mut pattern = String::new();
-    for run in runs.map(<[&str]>::concat) {
-        let rest =
-            run.trim_start_matches(|letter: char| letter.is_ascii_hexdigit() || letter == '-');
-        if run.len() - rest.len() < MIN_LENGTH {
-            pattern += &run;
-        } else {
-            pattern += if run.ends_with('-') { "*-" } else { "*" };
-            pattern += rest;
-        }
-    }
-    pattern
-}
-
-/// Replaces each word that has a digit with `*`, and all that follows `depth` colons too.
-pub(super) fn key_pattern(key: &str, depth: usize) -> String {
-    let key = without_identifiers(key);
-    let mut segments: Vec<&str> = key.splitn(depth + 1, ':').collect();
-    if !key.is_empty()
-        && let Some(rest) = segments.get_mut(depth)
-    {
-        *rest = "*";
-    }
-    let shortened = segments.join(":");
-
-    let mut pattern = String::new();
-    for piece in shortened.split_inclusive(|letter: char| !letter.is_alphanumeric()) {
-        let separator = piece.trim_start_matches(char::is_alphanumeric);
-        let word = &piece[..piece.len() - separator.len()];
-        let has_digit = word.contains(char::is_numeric);
-        pattern += if has_digit { "*" } else { word };
-        pattern += separator;
-    }
-
-    // The parts of a UUID or of a date are one value.
-    while let Some(parts) = ["*-*", "*.*", "**", "*…"]
-        .into_iter()
-        .find(|parts| pattern.contains(parts))
-    {
-        pattern = pattern.replace(parts, "*");
-    }
-    pattern
-}
-
-/// Returns the finest pattern that matches a request.
-pub(super) fn request_pattern(request: &ProgramRequest) -> String {
-    request.label(&key_pattern(&request.key, MAX_DEPTH))
 }
 
 /// Groups requests by their command and the pattern of their key.
@@ -485,35 +419,5 @@ impl<'a> Combination<'a> {
             (Duration(saved.limits.load_until.0) + delay).max(faults_until + observation);
         scenario.set_phase(RunPhase::FaultsUntil, faults_until);
         scenario.set_phase(RunPhase::LoadUntil, load_until);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::key_pattern;
-
-    #[test]
-    fn a_pattern_keeps_the_fixed_parts_of_a_key() {
-        for (key, depth, pattern) in [
-            ("orders", 7, "orders"),
-            ("{user:17}:cart", 7, "{user:*}:cart"),
-            ("job:3f2a-11ee-8c90", 7, "job:*"),
-            ("user:alice:cart", 1, "user:*"),
-            (
-                "rq:job:3f2a11ee-aebc-4c90-beef-0123456789ab:deps",
-                7,
-                "rq:job:*:deps",
-            ),
-            (
-                "task-meta-deadbeef-aebc-4c90-beef-abcdefabcdef-x",
-                7,
-                "task-meta-*-x",
-            ),
-            ("feed-face", 7, "feed-face"),
-            ("alice", 0, "*"),
-            ("", 0, ""),
-        ] {
-            assert_eq!(key_pattern(key, depth), pattern);
-        }
     }
 }

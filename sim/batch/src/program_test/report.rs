@@ -283,6 +283,12 @@ pub struct TestDiagnosis {
     /// The first groups of the error replies that continued after the servers had recovered.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub late_errors: Vec<LateErrors>,
+    /// Sentences about the settings that new connections lacked, and the reasons for redirects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub wire: Vec<String>,
+    /// The findings against the servers in the same run, each after the name of its check.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub server_findings: Vec<String>,
 }
 
 /// A finding or an exceeded limit, with the run that shows it.
@@ -290,7 +296,7 @@ pub struct TestDiagnosis {
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
     /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`,
-    /// `busy-loop`, `dropped-job`, or the option of a limit.
+    /// `busy-loop`, `dropped-job`, `changed-database`, or the option of a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]

@@ -116,7 +116,19 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
     let mut late_errors = run.late_errors();
     late_errors.truncate(MAX_LATE_ERRORS);
 
+    // A finding of the servers needs no quotation of itself.
+    let is_of_servers = reason
+        .fact()
+        .is_some_and(|fact| fact.finding.owner() == Owner::Servers);
+    let server_findings = if is_of_servers {
+        Vec::new()
+    } else {
+        run.server_findings()
+    };
+
     TestDiagnosis {
+        wire: run.wire_evidence(),
+        server_findings,
         causing_outage: outages
             .iter()
             .position(|outage| reason.is_symptom_of(outage)),
@@ -230,6 +242,9 @@ impl Combination<'_> {
         if let TrialReason::WorkStopped { request, .. } = &remark.reason {
             return Some(request.clone());
         }
+        if let TrialReason::ChangedDatabase(change) = &remark.reason {
+            return Some(change.request.clone());
+        }
 
         // The other failovers strike all requests, wherever they begin.
         let drops_reply = self.failover.properties().drops_reply;
@@ -250,6 +265,9 @@ impl Combination<'_> {
         {
             let control = self.long_control(options, &recorded)?;
             run.settle_pauses(&observed.outages, &control.plan);
+        }
+        if run.has_changed_database() {
+            run.excuse_chosen_databases(&self.long_control(options, &recorded)?.plan);
         }
         Ok(run)
     }
@@ -301,7 +319,8 @@ impl Combination<'_> {
                 suspects.push(actual);
             }
         }
-        if !measured.figures.recovered || suspects.is_empty() {
+        let is_cut_short = !measured.figures.recovered && !measured.has_outlived_outages();
+        if is_cut_short || suspects.is_empty() {
             return Ok(Vec::new());
         }
 

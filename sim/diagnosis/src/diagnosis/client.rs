@@ -406,6 +406,9 @@ impl ClientView<'_> {
         }
 
         // A cluster client routes by its slot map.
+        if let Some(reason) = self.reason_despite_slot_map(available) {
+            return Some(reason);
+        }
         if state.plan.cluster.is_some()
             && let Some(policy) = self.policy
         {

@@ -142,6 +142,7 @@ impl<'a> ClientView<'a> {
         }
 
         if failure.is_dial()
+            && !self.needs_no_lookup(state)
             && let Some(name) = self.last_lookup
             && let Some(obstacle) = self.lookup_obstacle(state, name)
         {
@@ -160,9 +161,10 @@ impl<'a> ClientView<'a> {
         };
 
         match (failure, able_node) {
-            (_, Some(id)) if failure.is_dial() && has_moved(id) => {
-                Stale(Staleness::OldAddress(host))
-            }
+            (_, Some(id)) if failure.is_dial() && has_moved(id) => Stale(Staleness::OldAddress(
+                host,
+                self.map_with_old_address(state, id),
+            )),
             (AttemptFailure::Redirected(leg), _) => {
                 // A primary without slots is in no slot map.
                 let is_unlisted = |id: &NodeId| {

@@ -2,9 +2,10 @@
 //! its queries show why it stays at the wrong node.
 
 use rebound_engine::{Duration, Time};
-use rebound_server::valkey::Addr;
+use rebound_scenario::scenario::programs::wire_state::SlotMapAnswer;
+use rebound_server::valkey::{Addr, NodeId};
 
-use super::obstacle::LookupProblem;
+use super::obstacle::{LookupProblem, StayReason};
 use super::view::{AvailableServers, ClientView};
 use crate::events::{Annotation, ClientOutage};
 use crate::state::DeploymentState;
@@ -59,6 +60,17 @@ pub(super) fn queries_of(
     queries
 }
 
+/// Returns the slot maps that a real client's process has received in the whole run, in order.
+pub(super) fn slot_maps_of(
+    recorder: &OutageRecorder<'_>,
+    outage: &ClientOutage,
+) -> Vec<SlotMapAnswer> {
+    match (&recorder.plan.visit, outage.shard) {
+        (Some(recording), Some(shard)) => recording.slot_maps(outage.client, shard, outage.until),
+        _ => Vec::new(),
+    }
+}
+
 /// Returns the first instants at which a real client's DNS answers are past their TTL. No event
 /// marks them, but from then on an old address no longer excuses the client.
 pub(super) fn answer_expiries(recorder: &OutageRecorder<'_>, outage: &ClientOutage) -> Vec<Time> {
@@ -99,11 +111,64 @@ impl ClientView<'_> {
     /// Returns the last lookup, if its answer is wrong and past its TTL. Until then, a correct client
     /// may use it too.
     pub(super) fn expired_lookup(&self, state: &DeploymentState) -> Option<StaleKnowledge> {
+        if self.needs_no_lookup(state) {
+            return None;
+        }
+
         let name = self.last_lookup?;
         let query = self.last_query(KnowledgeSource::Name(name))?;
         let answer = self.knowledge(state)?.lookups.get(&name)?.as_ref()?;
         let is_wrong = self.lookup_problem(state, name) == Some(LookupProblem::OldAddress);
         (is_wrong && self.now > query.asked_at + answer.latency + answer.ttl).then_some(query)
+    }
+
+    /// Returns the last slot map that has reached a real client's process.
+    fn last_slot_map(&self) -> Option<&SlotMapAnswer> {
+        let maps = &self.slot_maps;
+        maps[..maps.partition_point(|map| map.received_at <= self.now)].last()
+    }
+
+    /// Returns whether the client's slot map has the address of a running node. It can then reach
+    /// the cluster, and learn all other addresses, whatever the names of its seeds resolved to.
+    pub(super) fn needs_no_lookup(&self, state: &DeploymentState) -> bool {
+        let mut addresses = self
+            .last_slot_map()
+            .into_iter()
+            .flat_map(|map| &map.ip_addresses);
+        addresses.any(|address| {
+            state
+                .resolve(*address)
+                .is_some_and(|node| state.is_running(node))
+        })
+    }
+
+    /// Returns the last query for the slot map, if its answer has an address that `node` has left.
+    pub(super) fn map_with_old_address(
+        &self,
+        state: &DeploymentState,
+        node: NodeId,
+    ) -> Option<StaleKnowledge> {
+        let is_old = |address: &Addr| {
+            state.plan.addresses.node(*address) == Some(node) && state.resolve(*address).is_none()
+        };
+        if !self.last_slot_map()?.ip_addresses.iter().any(is_old) {
+            return None;
+        }
+        self.last_query(KnowledgeSource::SlotMap)
+    }
+
+    /// Explains a real client that stays at the wrong node, although it has fetched the slot map
+    /// since the right one became available.
+    pub(super) fn reason_despite_slot_map(
+        &self,
+        available: &AvailableServers<'_>,
+    ) -> Option<StayReason> {
+        let map = self.last_slot_map()?;
+        if map.received_at <= available.since {
+            return None;
+        }
+        map.is_wrong
+            .then_some(StayReason::WrongSlotMap(map.command, map.owner))
     }
 
     /// Returns the last query for the topology, if that has changed since.

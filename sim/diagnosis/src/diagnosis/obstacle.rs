@@ -5,7 +5,7 @@ use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_scenario::results::ReadOrWrite;
 use rebound_server::sentinel::SentinelId;
-use rebound_server::valkey::{Addr, ErrorKind, NodeId};
+use rebound_server::valkey::{Addr, CommandKind, ErrorKind, NodeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -204,7 +204,8 @@ pub(crate) enum Staleness {
     },
     /// A running node has not answered.
     Held(NodeId, Option<HoldReason>),
-    OldAddress(HostId),
+    /// The host has moved. A real client may have the old address from an old slot map.
+    OldAddress(HostId, Option<StaleKnowledge>),
     /// The replica has answered `MASTERDOWN` this many times.
     UnsyncedReplica(NodeId, AttemptFailure, u64),
     UnavailableReplica(NodeId, ServerObstacle),
@@ -248,6 +249,8 @@ pub(crate) enum StayReason {
     OldSlotMap(Option<CommandOutcome>),
     /// It has fetched a slot map, and stays all the same.
     UselessSlotMap,
+    /// It has fetched a slot map with this command, which listed this former owner, or none.
+    WrongSlotMap(CommandKind, Option<NodeId>),
     /// The target of the redirect has no slots, so `CLUSTER SLOTS` does not list it.
     UnlistedTarget(NodeId),
     NameLeadsThere(Addr),

@@ -81,6 +81,7 @@ impl Obstacle {
                 let redials = outage.of_consumer && failure.is_some_and(AttemptFailure::is_dial);
                 remedy_for_staying(failure, reason.as_ref()).or(redials.then_some(MoveConsumer))
             }
+            Stale(OldAddress(_, Some(_))) => Some(RefreshSlotMap),
             Stale(LostReplica(_)) => Some(ReadElsewhere),
             Stale(FrozenSentinel(_)) => Some(TryOtherSentinels),
             Loop(_, legs) => remedy_for_loop(legs),

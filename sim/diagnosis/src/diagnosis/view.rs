@@ -7,10 +7,11 @@ use rebound_client::{CommandOutcome, Policy};
 use rebound_engine::{Duration, Time};
 use rebound_net::{ConnectFailure, HostId};
 use rebound_scenario::results::ReadOrWrite;
+use rebound_scenario::scenario::programs::wire_state::SlotMapAnswer;
 use rebound_server::valkey::{Addr, NodeId, Reply};
 
 use super::attempts::Attempts;
-use super::knowledge::{KnowledgeSource, queries_of};
+use super::knowledge::{KnowledgeSource, queries_of, slot_maps_of};
 use super::servers::Requests;
 use crate::state::DeploymentState;
 use crate::state::recording::{ClientChange, OpenCommand, OutageRecorder};
@@ -56,6 +57,8 @@ pub(super) struct ClientView<'a> {
     pub(super) is_lookup_unused: bool,
     /// See [`queries_of`].
     pub(super) queries: Vec<(KnowledgeSource, Time)>,
+    /// See [`slot_maps_of`].
+    pub(super) slot_maps: Vec<SlotMapAnswer>,
     /// The host that has last served it a command of any kind for the shard, and the time.
     pub(super) last_success: Option<(HostId, Time)>,
 }
@@ -108,6 +111,7 @@ impl<'a> ClientView<'a> {
             given_addresses,
             is_lookup_unused: false,
             queries: queries_of(recorder, outage),
+            slot_maps: slot_maps_of(recorder, outage),
             last_success: None,
         }
     }

@@ -80,6 +80,9 @@ pub struct ClientOutage {
     /// `true` if it concerns only the blocking pops or the subscriptions of a real client.
     #[doc(hidden)]
     pub of_consumer: bool,
+    /// The number of a real client's command, if it concerns only the requests with that pattern.
+    #[doc(hidden)]
+    pub only_like: Option<u32>,
     /// The start and the end of a long pause between a real client's last failure and its next
     /// command, if the run does not show whether the client had anything to send in it.
     #[doc(hidden)]
@@ -121,6 +124,7 @@ impl ClientOutage {
             until,
             has_ended,
             of_consumer: false,
+            only_like: None,
             pause: None,
             silence: None,
         }

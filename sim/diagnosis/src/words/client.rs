@@ -240,10 +240,14 @@ impl Wording<'_> {
                 });
                 clause!("{name} waited for a reply from {}{state}", self.node(id))
             }
-            OldAddress(host) => clause!(
-                "{name} could not connect to {}, which had moved to a new address",
-                self.host(host)
-            ),
+            OldAddress(host, map) => {
+                let start = format!(
+                    "{name} could not connect to {}, which had moved to a new address",
+                    self.host(host)
+                );
+                let reason = map.map(|map| self.stale_knowledge(map));
+                reason.unwrap_or(clause!("")).after(&start)
+            }
             UnsyncedReplica(id, _, errors) => clause!(
                 "which answered MASTERDOWN {}, because it was not in sync",
                 times(errors)
@@ -306,6 +310,10 @@ impl Wording<'_> {
             OldSlotMap(ignored) => old_slot_map(ignored).after(", and"),
             UselessSlotMap => clause!(", although it had fetched another slot map")
                 .governed_by(GoverningSetting::SlotMapPeriod),
+            WrongSlotMap(command, owner) => clause!(
+                ": it had fetched the slot map again, but {}",
+                self.wrong_slot_map(command, owner)
+            ),
             UnlistedTarget(id) => {
                 clause!(": {} had no slots, so it was in no slot map", self.node(id))
             }

@@ -23,11 +23,7 @@ impl Wording<'_> {
         why: &RedirectLoopDiagnosis,
         obstacle: Option<TargetObstacle>,
     ) -> String {
-        let mut text = format!(
-            "The command got {} redirects in a row ({}).",
-            grouped(hops.len() as u64),
-            self.redirect_path(hops)
-        );
+        let mut text = self.redirect_count(hops);
 
         // The other diagnoses name a dead target themselves, if it matters.
         let is_migration = matches!(why, RedirectLoopDiagnosis::SlotMigration(..));
@@ -53,6 +49,16 @@ impl Wording<'_> {
             }
             None => text,
         }
+    }
+
+    /// Describes the length and the path of a chain.
+    #[doc(hidden)]
+    pub fn redirect_count(self, hops: &[TrackedRedirect]) -> String {
+        format!(
+            "The command got {} redirects in a row ({}).",
+            grouped(hops.len() as u64),
+            self.redirect_path(hops)
+        )
     }
 
     /// Says why a node had not applied `CLUSTER SETSLOT` at `time`. The sentence has a leading space.

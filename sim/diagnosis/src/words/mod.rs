@@ -7,6 +7,7 @@ mod findings;
 mod origins;
 mod phrases;
 mod servers;
+mod wire;
 
 use rebound_net::HostId;
 use rebound_scenario::scenario::{Plan, QuotedName};

@@ -85,7 +85,7 @@ pub(super) fn announced_host_and_port(plan: &Plan, addr: Addr) -> (String, u16) 
 }
 
 /// Returns the entry of the address book for an IP address or a host name that a server has used.
-pub(super) fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
+pub fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
     if let Ok(ip) = host.parse() {
         return addr_of(plan, ip);
     }

@@ -38,4 +38,5 @@ mod test_suite;
 mod turn;
 mod warm_up;
 
+pub use addresses::lookup as address_of_host;
 pub(crate) use launch::VerifiedBinarySet;

@@ -276,6 +276,12 @@ impl ProgramMachine {
         self.kernel.next_turn()
     }
 
+    /// Returns the number of system calls with which the program has worked so far.
+    #[doc(hidden)]
+    pub fn system_calls(&self) -> u64 {
+        self.kernel.working_calls()
+    }
+
     /// Runs the ready threads until all are blocked, or for one time slice.
     ///
     /// # Errors

@@ -185,6 +185,8 @@ pub struct TracedKernel {
     schedule: ScheduleVariation,
     delays: Option<DelayTracker>,
     costs: CallCostMeter,
+    /// See [`TracedKernel::working_calls`].
+    working_calls: u64,
     host_name: String,
     jvm_machine_bytes: u64,
     intercepted_programs: &'static [&'static str],
@@ -263,6 +265,7 @@ impl TracedKernel {
             delays: None,
             entropy,
             costs: CallCostMeter::default(),
+            working_calls: 0,
             host_name: options.host_name.to_owned(),
             jvm_machine_bytes: jvm::machine_bytes_for_limit(options.memory_limit),
             intercepted_programs: options.intercepted_programs,

@@ -59,7 +59,18 @@ impl CallCostMeter {
     }
 }
 
+fn moves_bytes(number: Sysno) -> bool {
+    use Sysno::{read, readv, recvmsg, sendmsg, write, writev};
+    [read, readv, recvmsg, write, writev, sendmsg].contains(&number)
+}
+
 impl TracedKernel {
+    /// Returns the number of system calls so far that wait, take virtual time or move bytes. The
+    /// others mostly find and load code, so their number varies between installations.
+    pub fn working_calls(&self) -> u64 {
+        self.working_calls
+    }
+
     /// Returns when a thread can next run if no input arrives. The time may be in the past.
     pub fn next_turn(&self) -> Time {
         let threads = self.threads.values().map(|thread| self.ready_at(thread));
@@ -362,7 +373,9 @@ impl TracedKernel {
             }
             number => number.unwrap_or(Sysno::getpid),
         };
-        self.shared.clock.advance(self.costs.charge(charged));
+        let cost = self.costs.charge(charged);
+        self.working_calls += u64::from(cost > 0 || moves_bytes(charged));
+        self.shared.clock.advance(cost);
         self.process_mut().processor_time += self.clock() - start;
 
         self.report_log_line();

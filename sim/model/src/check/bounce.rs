@@ -12,7 +12,7 @@ use rebound_client::{ClientEvent, ClientId};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::{
-    BouncedClient, CommandFate, Owner, RedirectChainHop, RedirectEndpoints,
+    BouncedClient, Cause, CommandFate, Owner, RedirectChainHop, RedirectEndpoints,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::wire_evidence::{HopRoute, ObservedHop};
@@ -172,7 +172,18 @@ impl BounceCheck {
 
             let wording = Wording(&self.plan);
             let obstacle = redirects.target_obstacle(client);
-            let mut why = wording.redirect_chain(&path, &reason, obstacle);
+
+            // The servers' state explains no chain that a real client's own state has begun.
+            let recording = self.plan.visit.as_ref();
+            let first_redirect = recording
+                .and_then(|clients| clients.first_explained_redirect(client, chain.command));
+            let mut why = match first_redirect {
+                Some(redirect) if cause == Cause::UnknownRedirects && obstacle.is_none() => {
+                    let reason = wording.redirect_reason(&redirect, None);
+                    format!("{} {reason}", wording.redirect_count(&path))
+                }
+                Some(_) | None => wording.redirect_chain(&path, &reason, obstacle),
+            };
             if let Some((wait, at)) = redirects.unapplied_setslot() {
                 why += &wording.unapplied_setslot(wait, at);
             }

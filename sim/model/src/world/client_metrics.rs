@@ -385,8 +385,8 @@ impl ClientMetrics {
         trackers.iter_mut().for_each(ClientOutageTracker::reset);
         for outage in observed.iter().filter(|outage| outage.client == client) {
             let tracker = &mut trackers[outage.kind as usize];
-            if outage.of_consumer {
-                tracker.of_consumer.push(*outage);
+            if outage.of_consumer || outage.only_like.is_some() {
+                tracker.of_parts.push(*outage);
             } else {
                 tracker.add_period(outage.shard, [outage.since, outage.until], outage.has_ended);
             }

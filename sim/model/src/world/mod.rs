@@ -329,6 +329,9 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
         }
         self.acknowledge_program_writes(until);
         let clients = self.external.as_mut()?;
+        if self.state.plan.may_end_at_loop() && self.state.recorder.steps.have_all_run() {
+            clients.external.note_last_step(now);
+        }
         (clients.external).next_step(now, until, self.state.net.listening())
     }
 

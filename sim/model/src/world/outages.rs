@@ -81,8 +81,9 @@ pub(super) struct ClientOutageTracker {
     served_after_silence: Vec<(OngoingOutage, Time)>,
     /// The outages of a real client that are long enough to be judged one by one.
     notable: Vec<OutagePeriod>,
-    /// The outages of a real client's consumer, which must not hide those of its other commands.
-    pub(super) of_consumer: Vec<ClientOutage>,
+    /// The outages of a real client's consumer or of one kind of its requests, which must not hide
+    /// those of its other commands.
+    pub(super) of_parts: Vec<ClientOutage>,
 }
 
 /// Consecutive failed commands for one target.
@@ -192,25 +193,25 @@ impl ClientOutageTracker {
     pub(super) fn reset(&mut self) {
         self.ongoing_outages.clear();
         self.served_after_silence.clear();
-        self.of_consumer.clear();
+        self.of_parts.clear();
         (self.longest, self.longest_active, self.notable) = Default::default();
     }
 
     pub(super) fn longest(&self) -> Duration {
         let lengths = self
-            .of_consumer
+            .of_parts
             .iter()
             .map(|outage| outage.until.since(outage.since));
         lengths.fold(self.longest.length, Duration::max)
     }
 
-    /// Returns the longest outage, if there was any, and those of the consumer.
+    /// Returns the longest outage, if there was any, and those of a real client's parts.
     pub(super) fn longest_outages(
         &self,
         client: ClientId,
         kind: ReadOrWrite,
     ) -> impl Iterator<Item = ClientOutage> {
-        (self.longest.of(client, kind).into_iter()).chain(self.of_consumer.iter().copied())
+        (self.longest.of(client, kind).into_iter()).chain(self.of_parts.iter().copied())
     }
 
     pub(super) fn active_outages(
@@ -220,7 +221,7 @@ impl ClientOutageTracker {
     ) -> impl Iterator<Item = ClientOutage> {
         (self.longest_active.iter().chain(&self.notable))
             .filter_map(move |period| period.of(client, kind))
-            .chain(self.of_consumer.iter().copied())
+            .chain(self.of_parts.iter().copied())
     }
 
     pub(super) fn is_ongoing(&self) -> bool {

@@ -13,6 +13,7 @@ use super::intervention::Intervention;
 use super::programs::busy_loop::BusyLoop;
 use super::programs::requests::{DroppedJob, ProgramRequest, RequestNames};
 use super::programs::sockets::{DeliveryQuery, SynResponse};
+use super::programs::wire_state::{ExplainedRedirect, LostSetting, SlotMapAnswer};
 use super::programs::{ProgramEvent, ProgramInput};
 use super::wire_evidence::{
     ClientStall, CommandCatalog, ErrorReply, ObservedHop, OvertakenCommand, PossibleWrite,
@@ -49,6 +50,10 @@ pub trait ExternalClients: ExternalCommandHandler {
 
     /// Returns `true` once every client has left and none will connect again.
     fn are_gone(&self) -> bool;
+
+    /// Announces that every step of the timeline has run by `now`. Its faults may still last.
+    #[doc(hidden)]
+    fn note_last_step(&mut self, _now: Time) {}
 
     /// Hands an input to the program with this index.
     #[doc(hidden)]
@@ -248,6 +253,35 @@ pub trait RecordedClients: Debug + Send + Sync {
     #[doc(hidden)]
     fn ignored_redirects(&self) -> Vec<ProgramRequest> {
         Vec::new()
+    }
+
+    /// Returns the redirects whose reasons the state on the wire shows, in the order of their commands.
+    #[doc(hidden)]
+    fn explained_redirects(&self) -> Vec<ExplainedRedirect> {
+        Vec::new()
+    }
+
+    /// Returns the first of those that a client's command got.
+    #[doc(hidden)]
+    fn first_explained_redirect(
+        &self,
+        _client: ClientId,
+        _command: u32,
+    ) -> Option<ExplainedRedirect> {
+        None
+    }
+
+    /// Returns the slot maps that a client's process has received, in order. Each answers for the
+    /// slot of the client's last request `until` a time in the shard that first had this primary.
+    #[doc(hidden)]
+    fn slot_maps(&self, _client: ClientId, _shard: NodeId, _until: Time) -> Vec<SlotMapAnswer> {
+        Vec::new()
+    }
+
+    /// Returns the settings that clients did not repeat after a reconnect, in order of time.
+    #[doc(hidden)]
+    fn lost_settings(&self) -> &[LostSetting] {
+        &[]
     }
 
     /// Returns the popped jobs that their workers appear to have dropped.

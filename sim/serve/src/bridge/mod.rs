@@ -97,6 +97,11 @@ pub(crate) trait RealClientIo {
         SynResponse::Refuse
     }
 
+    /// Returns the number of system calls that the programs have made.
+    fn system_calls(&self) -> u64 {
+        0
+    }
+
     /// Reports that a request has received its reply.
     fn on_reply(&mut self, _: &TrafficObserver, _: &DeliveredReply) {}
 }
@@ -368,8 +373,13 @@ impl<O: RealClientIo> ExternalClients for RealClientBridge<'_, O> {
         self.frontend.next_step(now, until, &status)
     }
 
+    fn note_last_step(&mut self, now: Time) {
+        self.observer.loops.on_last_step(now);
+    }
+
     fn step(&mut self, now: Time, effects: &mut Effects) {
         self.observer.now = now;
+        self.observer.loops.system_calls = self.frontend.system_calls();
 
         match self.frontend.take_step(now) {
             BridgeStep::Client(action) => self.apply_action(action, effects),

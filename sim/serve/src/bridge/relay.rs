@@ -21,7 +21,7 @@ use super::pushes::SubscriberMode;
 use super::replicated::{self, ReplicatingRequest};
 use super::{RealClientBridge, RealClientIo, loopback};
 use crate::commands::ServerKind;
-use crate::observer::is_usage_error;
+use crate::observer::{is_usage_error, slot_map_command};
 use crate::resp::Arg;
 use crate::resp::tokens::{RespToken, elements, join, split_reply};
 
@@ -143,6 +143,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 let evidence = execution_evidence(&frame[0]);
                 let interventions = relay.reader.read(args.iter().map(|arg| &**arg), evidence);
                 relay.interventions.extend(interventions);
+                if let Some(command) = slot_map_command(args) {
+                    let asked_at = self.requests[&call].sent_at;
+                    self.observer
+                        .on_slot_map(self.config, call, asked_at, command, &frame);
+                }
                 self.record_evidence(call, &frame, &mut relay.last_slot);
                 self.record_execution(call, &frame, &mut relay);
             }

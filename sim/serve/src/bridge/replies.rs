@@ -7,9 +7,9 @@ use rebound_sim::valkey::{ExternalRequestId, Reply};
 use super::relay::is_failure;
 use super::{DeliveredReply, RealClientBridge, RealClientIo, is_http};
 use crate::commands::event;
-use crate::observer::is_usage_error;
-use crate::resp::RespFrame;
+use crate::observer::{is_usage_error, slot_map_command};
 use crate::resp::tokens::{RespToken, split_reply};
+use crate::resp::{RespFrame, RespVersion};
 
 /// A reply of more bytes closes its connection, like `client-output-buffer-limit`.
 pub(super) const MAX_REPLY_BYTES: usize = 64 << 20;
@@ -93,6 +93,8 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
                 self.observe_wait(call, [count].into_iter());
             }
 
+            self.observe_slot_map(call, &frame);
+
             self.send(conn, &frame);
             let postponed = &mut self.connections[conn as usize].postponed;
             for message in std::mem::take(postponed) {
@@ -102,6 +104,11 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         };
 
         self.observer.on_reply(call, reply, &summary);
+        if !summary.starts_with('-') {
+            let request = &self.requests[&call];
+            self.observer.on_accepted(call, request.kind, &request.args);
+        }
+
         let connection = &self.connections[conn as usize];
         let kind = self.requests[&call].kind;
         let is_last = connection.unanswered.is_empty();
@@ -124,6 +131,21 @@ impl<O: RealClientIo> RealClientBridge<'_, O> {
         if connection.is_quitting && is_last && !awaits_fin {
             self.end_tls_session(conn);
             self.hang_up(conn, CloseReason::Fin, effects);
+        }
+    }
+
+    /// Shows a reply of the model to the observer, if it is a slot map.
+    fn observe_slot_map(&mut self, call: ExternalRequestId, frame: &RespFrame) {
+        let request = &self.requests[&call];
+        let Some(command) = slot_map_command(&request.args) else {
+            return;
+        };
+
+        let mut bytes = Vec::new();
+        frame.encode(RespVersion::Resp2, &mut bytes);
+        if let Some((tokens, _)) = split_reply(&bytes) {
+            self.observer
+                .on_slot_map(self.config, call, request.sent_at, command, &tokens);
         }
     }
 

@@ -23,7 +23,7 @@ pub(crate) struct ObservedTls {
 }
 
 /// Returns the user that a request names, if it is a login with a name.
-fn user_of_login(args: &[Arg]) -> Option<&Arg> {
+pub(super) fn user_of_login(args: &[Arg]) -> Option<&Arg> {
     match args {
         [command, user, _password] if command.is_keyword("auth") => Some(user),
         [command, _version, options @ ..] if command.is_keyword("hello") => {

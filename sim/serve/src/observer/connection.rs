@@ -9,6 +9,7 @@ use rebound_sim::scenario::programs::ConnectionWaits;
 use rebound_sim::valkey::{Addr, AddressBook, CommandKind, NodeId};
 
 use super::loops::{Refusal, RepeatedAction};
+use super::session::SettingsChange;
 use super::{AttemptId, AttemptOutcome, TrafficObserver};
 use crate::commands::ServerKind;
 use crate::resp::Arg;
@@ -28,8 +29,10 @@ pub(crate) struct ObservedConnection {
     /// The node that the address led to.
     pub node: Option<NodeId>,
     pub identity: DeclaredIdentity,
-    /// True if the client has sent `READONLY`.
+    /// True if the client has ever sent `READONLY`.
     pub is_readonly: bool,
+    /// The settings that its server has accepted, in order.
+    pub settings: Vec<SettingsChange>,
     pub opened_at: Time,
     pub connected_at: Option<Time>,
     pub failure: Option<ConnectFailure>,
@@ -137,6 +140,7 @@ impl TrafficObserver {
             node: None,
             identity: DeclaredIdentity::default(),
             is_readonly: false,
+            settings: Vec::new(),
             opened_at: self.now,
             connected_at: None,
             failure: None,

@@ -40,6 +40,13 @@ const ENOUGH_DIALS: u64 = 10_000;
 /// The time after the faults have healed in which a server may begin to listen again.
 const RESTART_TIME: Duration = Duration::secs(1);
 
+/// The system calls for each refusal that make a loop too costly to follow for its whole patience.
+/// A library that buffers its input needs a handful.
+const COSTLY_CALLS: u64 = 30;
+
+/// The time after the failover in which even a costly loop may end by itself.
+const LEAST_PATIENCE: Duration = Duration::secs(2);
+
 /// The action that a program repeats.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum RepeatedAction {
@@ -82,10 +89,16 @@ struct OpenStreak {
     confirmed: Option<RefusalStreak>,
     /// The value of [`ProgramWork::other_than`] at the start of the current block.
     other_work: u64,
+    /// The system calls that all programs had made at its start.
+    earlier_calls: u64,
+    /// The start of its last part in which the program used one connection, and dialled no other.
+    unchanged_since: Time,
+    /// The value of [`ProgramWork::connections`] then.
+    connections: u64,
 }
 
 impl OpenStreak {
-    fn new(first: Refusal, other_work: u64) -> OpenStreak {
+    fn new(first: Refusal, other_work: u64, earlier_calls: u64) -> OpenStreak {
         OpenStreak {
             all: RefusalStreak {
                 since: first.at,
@@ -94,6 +107,9 @@ impl OpenStreak {
             },
             confirmed: None,
             other_work,
+            earlier_calls,
+            unchanged_since: first.at,
+            connections: 0,
         }
     }
 
@@ -107,6 +123,8 @@ impl OpenStreak {
 #[derive(Debug, Default)]
 struct ProgramWork {
     last_input_at: Time,
+    /// True from a prompt read of that input until the next output.
+    is_reading: bool,
     /// The arrival of the resolver's latest answer, which may be in the future.
     dns_answer_at: Time,
     /// The requests, lookups and connection attempts that were no reaction to an input.
@@ -132,6 +150,10 @@ impl ProgramWork {
 #[derive(Debug, Default)]
 pub(super) struct LoopLimits {
     healed_at: Time,
+    /// The longest fault of the timeline, or `None` if faults can outlast their steps otherwise.
+    longest_fault: Option<Duration>,
+    /// The time at which the last fault ends, once all steps have run.
+    faults_end_at: Option<Time>,
     failover_time: Duration,
     /// The limit of `stuck-client`, if that is checked.
     patience: Option<Duration>,
@@ -147,8 +169,16 @@ impl LoopLimits {
 
         let stuck = &plan.checks.stuck_client;
         let storm = &plan.checks.connection_storm;
+        let has_only_steps = plan.faults.specs.is_empty() && plan.reshardings().next().is_none();
+        let lengths = plan
+            .timeline
+            .iter()
+            .filter_map(|step| step.action.duration());
+
         LoopLimits {
             healed_at: plan.limits.heal_at,
+            longest_fault: has_only_steps.then(|| lengths.max().unwrap_or_default()),
+            faults_end_at: None,
             failover_time: failover_time(plan).unwrap_or_default(),
             patience: stuck.enabled.then_some(stuck.within),
             storm: (storm.enabled).then_some((storm.max_opened.into(), storm.within)),
@@ -188,6 +218,19 @@ impl LoopLimits {
         (streak.last.at > overdue_at && !streak.last.is_loading).then_some(Cause::BusyLoop)
     }
 
+    /// Returns whether the cause of a loop can no longer change: the faults and the failover are
+    /// over, and the program has since stayed with one connection to a server that refuses it.
+    fn is_final(&self, streak: &OpenStreak) -> bool {
+        let last = &streak.all.last;
+        let faults_end_at = self.faults_end_at.unwrap_or(Time::NEVER);
+        let settled_at = faults_end_at.min(self.healed_at) + self.failover_time;
+
+        self.patience.is_some()
+            && last.requests.is_some()
+            && !last.is_loading
+            && last.at > settled_at.max(streak.unchanged_since) + LEAST_PATIENCE
+    }
+
     /// The check also allows a client's usual connections, which are at most all that it has opened.
     fn is_storm(&self, streak: &RefusalStreak, work: &ProgramWork) -> bool {
         let Some((allowed, within)) = self.storm else {
@@ -206,6 +249,8 @@ pub(crate) struct LoopDetector {
     work: BTreeMap<usize, ProgramWork>,
     open: BTreeMap<(usize, RepeatedAction), OpenStreak>,
     ended: Vec<RefusalStreak>,
+    /// The system calls that all programs have made.
+    pub system_calls: u64,
     /// The loop that ends the run.
     pub established: Option<(Cause, RefusalStreak)>,
 }
@@ -227,6 +272,23 @@ impl LoopDetector {
         self.work(program).last_input_at = now;
     }
 
+    /// Records that a program has read from a socket. One that reads a reply in many small pieces is
+    /// reacting to it for as long as that takes.
+    pub(super) fn on_read(&mut self, program: usize, now: Time) {
+        let work = self.work(program);
+        work.is_reading |= now <= work.last_input_at + REACTION_TIME;
+        if work.is_reading {
+            work.last_input_at = now;
+        }
+    }
+
+    /// Records that every step of the timeline has run.
+    pub(crate) fn on_last_step(&mut self, now: Time) {
+        if let Some(length) = self.limits.longest_fault {
+            self.limits.faults_end_at.get_or_insert(now + length);
+        }
+    }
+
     pub(crate) fn on_dns_answer(&mut self, program: usize, arrives_at: Time) {
         self.work(program).dns_answer_at = arrives_at;
     }
@@ -234,6 +296,7 @@ impl LoopDetector {
     /// Records a request, a lookup or a connection attempt.
     pub(crate) fn on_output(&mut self, program: usize, now: Time) {
         let work = self.work(program);
+        work.is_reading = false;
         let follows = |input: Time| input <= now && now <= input + REACTION_TIME;
         if !follows(work.last_input_at) && !follows(work.dns_answer_at) {
             work.unprompted += 1;
@@ -253,12 +316,19 @@ impl LoopDetector {
     pub(super) fn on_refusal(&mut self, program: usize, action: RepeatedAction, refusal: Refusal) {
         let work = self.work.entry(program).or_default();
         let other_work = work.other_than(action);
-        let fresh = || OpenStreak::new(refusal, other_work);
+        let system_calls = self.system_calls;
+        let fresh = || OpenStreak::new(refusal, other_work, system_calls);
         let streak = self.open.entry((program, action)).or_insert_with(fresh);
 
         if refusal.at.since(streak.all.last.at) > LONGEST_GAP {
             self.ended.extend(streak.as_loop());
             *streak = fresh();
+        }
+        if refusal.connection != streak.all.last.connection
+            || work.connections != streak.connections
+        {
+            streak.unchanged_since = refusal.at;
+            streak.connections = work.connections;
         }
         streak.all.repeats += 1;
         streak.all.last = refusal;
@@ -274,9 +344,15 @@ impl LoopDetector {
         streak.other_work = other_work;
         streak.confirmed = Some(streak.all);
 
+        // A cheap loop gets the whole patience, in which a timer of the program may still end it.
+        let is_costly = system_calls - streak.earlier_calls > COSTLY_CALLS * streak.all.repeats;
+        let is_command = matches!(action, RepeatedAction::Command(_));
+        let ends_early = is_costly && is_command && self.limits.is_final(streak);
+        let early_verdict = ends_early.then_some(Cause::BusyLoop);
+
         if self.established.is_none()
             && let Some(found) = streak.as_loop()
-            && let Some(cause) = self.limits.verdict(action, &found, work)
+            && let Some(cause) = early_verdict.or(self.limits.verdict(action, &found, work))
         {
             self.established = Some((cause, found));
             self.open.remove(&(program, action));
@@ -311,6 +387,8 @@ mod tests {
         /// The program completes one `SET` in this many rounds.
         served_every: u64,
         until_secs: u64,
+        system_calls: u64,
+        reconnects: bool,
     }
 
     const BUSY: Round = Round {
@@ -318,23 +396,32 @@ mod tests {
         pause: Duration::ZERO,
         served_every: u64::MAX,
         until_secs: 20,
+        system_calls: 4,
+        reconnects: false,
     };
 
     /// Returns whether the rounds are a loop, and the cause and the second with which they end the run.
     fn detect(round: &Round) -> (bool, Option<(Cause, u64)>) {
         let mut detector = LoopDetector::new(LoopLimits {
             healed_at: Time::ZERO + Duration::secs(5),
+            longest_fault: Some(Duration::secs(1)),
+            faults_end_at: None,
             failover_time: Duration::secs(3),
             patience: Some(Duration::secs(10)),
             storm: Some((1000, Duration::secs(1))),
         });
 
         let mut now = Time::ZERO + Duration::secs(2);
+        detector.on_last_step(now);
         let mut count = 0;
         while now < Time::ZERO + Duration::secs(round.until_secs) {
             detector.on_output(0, now);
             now += Duration::micros(500);
             detector.on_input(0, now);
+            detector.system_calls += round.system_calls;
+            if round.reconnects {
+                detector.on_connected(0);
+            }
 
             let refusal = Refusal {
                 at: now,
@@ -362,6 +449,21 @@ mod tests {
 
         let until_secs = 14;
         assert_eq!(detect(&Round { until_secs, ..BUSY }), (true, None));
+    }
+
+    #[test]
+    fn a_costly_loop_ends_as_soon_as_its_cause_cannot_change() {
+        let costly = Round {
+            system_calls: 60,
+            ..BUSY
+        };
+        assert_eq!(detect(&costly), (true, Some((Cause::BusyLoop, 8))));
+
+        let searching = Round {
+            reconnects: true,
+            ..costly
+        };
+        assert_eq!(detect(&searching), (true, Some((Cause::BusyLoop, 15))));
     }
 
     #[test]

@@ -15,6 +15,8 @@ mod pubsub;
 mod replies;
 mod requests;
 mod servers;
+mod session;
+mod slot_maps;
 mod stalls;
 mod texts;
 
@@ -29,6 +31,8 @@ pub(crate) use pubsub::{ObservedSubscription, SubscriptionKind};
 pub(crate) use replies::is_usage_error;
 pub(crate) use requests::SentRequest;
 pub(crate) use servers::ServerHistory;
+pub(crate) use session::ConnectionSettings;
+pub(crate) use slot_maps::{ObservedSlotMap, slot_map_command};
 pub(crate) use texts::RequestTexts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,6 +46,7 @@ use rebound_sim::valkey::{ExternalRequestId, Redirect, WriteId};
 use self::connection::OpenConnectionState;
 use self::loops::{LoopDetector, LoopLimits};
 use self::pubsub::PubSubFacts;
+use self::slot_maps::ObservedSlotMaps;
 use crate::config::SessionConfig;
 use crate::resp::Arg;
 use crate::step::ServeEndReason;
@@ -85,6 +90,7 @@ pub(crate) struct TrafficObserver {
     pub waits: BTreeMap<ExternalRequestId, ObservedWait>,
     /// The connection and the time of each `SENTINEL` command, and of each request for the slot map.
     pub topology_queries: Vec<(u32, Time)>,
+    pub slot_maps: ObservedSlotMaps,
     /// The results of the attempts that can write, whether or not their replies arrived.
     pub executions: BTreeMap<AttemptId, AttemptExecution>,
     pub pubsub: PubSubFacts,

@@ -74,6 +74,10 @@ impl TrafficObserver {
 
     /// Records that a program has read bytes from its socket.
     pub(crate) fn on_read(&mut self, connection: u32, bytes: usize) {
+        if let Some(program) = self.connection(connection).program {
+            self.loops.on_read(program, self.now);
+        }
+
         let Some(state) = self.open.get_mut(&connection) else {
             return;
         };
@@ -91,6 +95,9 @@ impl TrafficObserver {
     pub(crate) fn on_reply(&mut self, request: ExternalRequestId, reply: Reply, text: &str) {
         let number = self.texts.connection_of(request);
         self.texts.set_reply(request, text);
+        if let Some(map) = self.slot_maps.get_mut(&request) {
+            map.received_at = self.now;
+        }
         let code = text
             .strip_prefix('-')
             .and_then(|error| error.split(' ').next());

@@ -181,6 +181,8 @@ impl TrafficObserver {
                 .to_owned(),
             sent_at: attempt.begun,
             node: self.connection(attempt.connection).node,
+            client: None,
+            database: self.settings_of(attempt).database,
             slot: attempt.slot,
             risk,
             error: self.error_of(attempt).map(str::to_owned),

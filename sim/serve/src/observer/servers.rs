@@ -18,7 +18,8 @@ use super::{ConnectionCloseCause, TrafficObserver};
 pub(crate) struct ServerHistory {
     roles: BTreeMap<(NodeId, Time), Role>,
     deaths: BTreeSet<(NodeId, Time)>,
-    pub last_promotion: Option<(Time, NodeId)>,
+    /// In order of time.
+    pub promotions: Vec<(Time, NodeId)>,
     /// The time of the first fault, operator command or promotion.
     pub disturbed_at: Option<Time>,
     /// The program and the time of each lookup of a scenario's name that returned no address.
@@ -99,7 +100,7 @@ impl ServerEndReader<'_> {
         } else if let ServerEvent::Role { role, .. } = event {
             let was_replica = servers.role_at(node, at) == Some(Role::Replica);
             if was_replica && role == Role::Primary {
-                servers.last_promotion = Some((at, node));
+                servers.promotions.push((at, node));
                 // A failover that the operator asks of a Sentinel has no other event on a node.
                 servers.disturbed_at.get_or_insert(at);
             }

@@ -13,7 +13,7 @@ use rebound_sim::scenario::programs::{ProgramEvent, ProgramInput};
 use super::ListedProgram;
 use super::connections::{ProgramConnectionTable, SocketOfProgram};
 use super::instance::{ProgramInstance, ProgramStatus};
-use super::work_limit::allowed_wake_ups;
+use super::work_limit::{allowed_system_calls, allowed_wake_ups};
 use crate::bridge::{RealClientIo, SimStateForClientIo};
 use crate::config::SessionConfig;
 use crate::step::{BridgeStep, ClientAction, ServeEndReason};
@@ -24,6 +24,7 @@ enum EarlyEnd {
     EndlessLoop,
     MemoryLimit,
     WorkLimit,
+    SystemCallLimit,
 }
 
 /// The programs of one run.
@@ -40,6 +41,7 @@ pub(super) struct ProgramClientIo<'a> {
     /// The first program that ignored the final `SIGTERM`.
     overdue: Option<usize>,
     wake_ups: u64,
+    system_calls: u64,
     early_end: Option<(Time, EarlyEnd)>,
     error: Option<String>,
 }
@@ -55,6 +57,7 @@ impl<'a> ProgramClientIo<'a> {
             blocked_senders: Vec::new(),
             overdue: None,
             wake_ups: 0,
+            system_calls: 0,
             early_end: None,
             error: None,
         }
@@ -91,6 +94,11 @@ impl<'a> ProgramClientIo<'a> {
                 let what = format!("the programs woke up more than {limit} times");
                 ("budget.max_events", limit, what)
             }
+            EarlyEnd::SystemCallLimit => {
+                let calls = allowed_system_calls(plan, at);
+                let what = format!("the programs made more than {calls} system calls");
+                ("budget.max_events", allowed_wake_ups(plan, at), what)
+            }
         };
         let budget = BudgetExhaustion::new(at, plan.limits.load_until, setting, limit);
         Some((budget, what))
@@ -103,6 +111,8 @@ impl<'a> ProgramClientIo<'a> {
             Some(EarlyEnd::MemoryLimit)
         } else if self.wake_ups > allowed_wake_ups(&self.config.plan, now) {
             Some(EarlyEnd::WorkLimit)
+        } else if self.system_calls > allowed_system_calls(&self.config.plan, now) {
+            Some(EarlyEnd::SystemCallLimit)
         } else {
             None
         }
@@ -134,7 +144,11 @@ impl<'a> ProgramClientIo<'a> {
     fn run_turn(&mut self, now: Time, program: usize) {
         self.wake_ups += 1;
         let instance = self.instances[program].as_mut().expect("it has a turn");
-        match instance.run_turn(now, &mut self.table) {
+        let earlier_calls = instance.machine.system_calls();
+        let status = instance.run_turn(now, &mut self.table);
+        self.system_calls += instance.machine.system_calls() - earlier_calls;
+
+        match status {
             Ok(ProgramStatus::Running) => return self.find_blocked_senders(),
             Ok(ProgramStatus::Ended) => {}
             Ok(ProgramStatus::Overdue) => self.overdue = self.overdue.or(Some(program)),
@@ -256,6 +270,10 @@ impl RealClientIo for ProgramClientIo<'_> {
             };
             BridgeStep::Client(ClientAction::End(end))
         }
+    }
+
+    fn system_calls(&self) -> u64 {
+        self.system_calls
     }
 
     fn send(&mut self, connection: u32, bytes: &[u8]) {

@@ -15,6 +15,7 @@ use rebound_sim::trace::ClientOutage;
 use super::commands::ClientCommands;
 use super::outages::shard_of;
 use super::resends::MAX_RESEND_DELAY;
+use super::subjects;
 use super::unanswered::was_blocked;
 use crate::classify::is_subscription;
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
@@ -169,6 +170,7 @@ impl ConsumerTraffic<'_> {
         let mut outage =
             ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], false);
         outage.of_consumer = true;
+        subjects::narrow(plan, self.all, &mut outage, wait);
         Some((outage, stall))
     }
 
@@ -205,6 +207,7 @@ impl ConsumerTraffic<'_> {
         let mut outage =
             ClientOutage::new(client, ReadOrWrite::of(kind), shard, [since, until], true);
         outage.of_consumer = true;
+        subjects::narrow(plan, self.all, &mut outage, wait);
         Some((outage, stall))
     }
 

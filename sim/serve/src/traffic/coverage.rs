@@ -144,7 +144,7 @@ pub(super) fn describe_early_end(config: &SessionConfig, all: &ClientCommands) -
     }
 
     let left = all.departures.iter().map(|departure| departure.at).max()?;
-    let (at, what) = match servers.last_promotion {
+    let (at, what) = match servers.promotions.last().copied() {
         Some((at, node)) => (at, format!("{} became a primary", plan.quoted_node(node))),
         None => (
             servers.disturbed_at?,

@@ -9,9 +9,12 @@
 //! | `resends`, `commands` | The attempts that belong to one command |
 //! | `hops` | The nodes to which a command went after its redirects |
 //! | `redirects` | The redirects that a client could have followed, and did not |
+//! | `routing` | The reasons for redirects |
+//! | `lost_settings` | The settings that a client did not repeat after a reconnect |
 //! | `rhythm` | The pace at which a client works when nothing fails |
 //! | `overtaken` | The requests that a client has left behind on another connection |
 //! | `outages`, `consumers` | The periods without service |
+//! | `subjects` | The kinds of request that have an outage of their own |
 //! | `surviving_writes` | The writes in the final data, and lost pops |
 //! | `dropped_jobs` | The popped jobs that a worker did not finish |
 //! | `wake_ups` | The popped elements that only wake a worker |
@@ -33,6 +36,7 @@ mod dropped_jobs;
 mod duplicates;
 mod history;
 mod hops;
+mod lost_settings;
 mod messages;
 mod outages;
 pub(crate) mod overload;
@@ -41,9 +45,11 @@ mod recording;
 mod redirects;
 mod resends;
 mod rhythm;
+mod routing;
 mod scripts;
 mod senders;
 mod service;
+mod subjects;
 mod surviving_writes;
 mod unanswered;
 mod untouched;

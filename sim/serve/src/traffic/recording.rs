@@ -11,6 +11,7 @@ use rebound_sim::results::Owner;
 use rebound_sim::scenario::external_clients::{ClientExitState, ExternalClients, RecordedClients};
 use rebound_sim::scenario::programs::busy_loop::BusyLoop;
 use rebound_sim::scenario::programs::requests::{DroppedJob, ProgramRequest};
+use rebound_sim::scenario::programs::wire_state::{ExplainedRedirect, LostSetting, SlotMapAnswer};
 use rebound_sim::scenario::wire_evidence::{
     ClientStall, ErrorReply, ObservedHop, OvertakenCommand, SubscriberSilence,
 };
@@ -21,10 +22,14 @@ use super::commands::ClientCommands;
 use super::duplicates::JudgedResends;
 use super::history::SessionOperationHistory;
 use super::resends::MAX_RESEND_DELAY;
+use super::routing::RoutingEvidence;
 use super::service::{ServiceFindings, refusals};
 use super::surviving_writes::SurvivingWrites;
 use super::unanswered::REPLY_TIME;
-use super::{coverage, dropped_jobs, messages, overload, overtaken, redirects, untouched};
+use super::{
+    coverage, dropped_jobs, lost_settings, messages, outages, overload, overtaken, redirects,
+    untouched,
+};
 use crate::bridge::{ModelledRequestState, RealClientBridge, ReplayClientIo};
 use crate::commands::ServerKind;
 use crate::config::SessionConfig;
@@ -43,6 +48,7 @@ pub(crate) struct JudgedRecording {
     pub commands: Arc<ClientCommands>,
     pub observed: ObservedRun,
     busy_loops: Vec<BusyLoop>,
+    lost_settings: Vec<LostSetting>,
     stalls: Vec<ClientStall>,
     overtaken: Vec<OvertakenCommand>,
     silences: Vec<SubscriberSilence>,
@@ -136,6 +142,7 @@ impl JudgedRecording {
             program_digest: None,
             cut_short,
             busy_loops,
+            lost_settings: lost_settings::find(&commands),
             stalls: service.stalls,
             overtaken,
             silences: missed.silences,
@@ -246,13 +253,61 @@ impl RecordedClients for JudgedRecording {
     }
 
     fn program_requests(&self) -> Vec<ProgramRequest> {
-        let facts = &self.commands.facts;
-        facts
+        let all = &self.commands;
+        all.facts
             .attempts
             .iter()
             .filter(|attempt| attempt.is_complete)
-            .map(|attempt| facts.describe(attempt))
+            .map(|attempt| ProgramRequest {
+                client: Some(all.client_id(all.owner_of(attempt))),
+                ..all.facts.describe(attempt)
+            })
             .collect()
+    }
+
+    fn explained_redirects(&self) -> Vec<ExplainedRedirect> {
+        let all = &self.commands;
+        if all.facts.redirects.is_empty() {
+            return Vec::new();
+        }
+
+        let evidence = RoutingEvidence::new(&self.config.plan, all);
+        let commands = all.commands.iter();
+        commands
+            .flat_map(|command| evidence.explain(command))
+            .collect()
+    }
+
+    fn first_explained_redirect(
+        &self,
+        client: ClientId,
+        command: u32,
+    ) -> Option<ExplainedRedirect> {
+        let command = self.commands.numbered(client, command)?;
+        let evidence = RoutingEvidence::new(&self.config.plan, &self.commands);
+        evidence.explain(command).into_iter().next()
+    }
+
+    fn slot_maps(&self, client: ClientId, shard: NodeId, until: Time) -> Vec<SlotMapAnswer> {
+        let plan = &self.config.plan;
+        let all = &self.commands;
+        if all.facts.slot_maps.is_empty() {
+            return Vec::new();
+        }
+
+        let last = all.facts.attempts.iter().rfind(|attempt| {
+            attempt.begun <= until
+                && all.client_id(all.owner_of(attempt)) == client
+                && outages::shard_of(plan, attempt) == Some(shard)
+        });
+        match last {
+            Some(attempt) => RoutingEvidence::new(plan, all).answers_for(attempt),
+            None => Vec::new(),
+        }
+    }
+
+    fn lost_settings(&self) -> &[LostSetting] {
+        &self.lost_settings
     }
 
     fn error_replies(&self) -> Vec<ErrorReply> {

@@ -27,7 +27,11 @@ impl ReasonKind {
             Self::Check(CheckId::LostWrite)
             | Self::Limit(LimitKind::Outage | LimitKind::LostWrites) => true,
             Self::Check(CheckId::NotSimulated | CheckId::BudgetExceeded) => false,
-            Self::Check(_) | Self::StoppedEarly | Self::Paused | Self::Limit(_) => is_test,
+            Self::Check(_)
+            | Self::StoppedEarly
+            | Self::Paused
+            | Self::ChangedDatabase
+            | Self::Limit(_) => is_test,
             Self::OldDataLost | Self::NoRecovery => !is_test,
             Self::Missed
             | Self::NoFailover

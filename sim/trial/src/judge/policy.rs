@@ -122,7 +122,7 @@ impl TrialPolicy {
         match reason {
             Finding(fact) => self.severity_of_finding(fact),
             SlowRecovery { .. } | ProgramStopped(_) => self.client_fault,
-            WaitedForFault(_) => self.client_fault,
+            WaitedForFault(_) | ChangedDatabase(_) => self.client_fault,
             UnshownRecovery(_) => self.unshown_recovery,
             UnexplainedOutage => self.unknown_owner,
 

@@ -15,6 +15,7 @@ use crate::limits::{LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
 use crate::stall::StallTimeouts;
 use crate::tally::MeasuredOutage;
+use crate::wire::DatabaseChange;
 
 /// A reason why a trial is not "ok", with the facts that its explanation needs.
 #[derive(Clone, Debug)]
@@ -46,6 +47,8 @@ pub enum TrialReason {
     },
     /// A regular request resumed only after a long pause.
     WorkPaused { request: String, length: Duration },
+    /// A kind of request ran in another database after a reconnect.
+    ChangedDatabase(DatabaseChange),
     /// Commands returned to a node that had redirected them. The finding has the first of them.
     Bounced {
         count: u64,
@@ -166,6 +169,7 @@ pub enum ReasonKind {
     NewErrors,
     BusyLoop,
     DroppedJob,
+    ChangedDatabase,
     OldDataLost,
     NoRecovery,
     /// The result of a drill depends on a library that no input names.
@@ -204,6 +208,7 @@ impl ReasonKind {
                 Self::NewErrors,
                 Self::BusyLoop,
                 Self::DroppedJob,
+                Self::ChangedDatabase,
                 Self::OldDataLost,
                 Self::NoRecovery,
                 Self::Library,
@@ -223,6 +228,7 @@ impl ReasonKind {
             Self::NewErrors => "new-errors",
             Self::BusyLoop => "busy-loop",
             Self::DroppedJob => "dropped-job",
+            Self::ChangedDatabase => "changed-database",
             Self::OldDataLost => "old-data-lost",
             Self::NoRecovery => "no-recovery",
             Self::Library => "library",
@@ -253,6 +259,7 @@ impl ReasonKind {
             | Self::NewErrors
             | Self::BusyLoop
             | Self::DroppedJob
+            | Self::ChangedDatabase
             | Self::Library => false,
         }
     }
@@ -284,6 +291,7 @@ impl TrialReason {
             Self::DialStorm(_) => ReasonKind::Check(CheckId::ConnectionStorm),
             Self::BusyLoop(_) => ReasonKind::BusyLoop,
             Self::DroppedJob(_) => ReasonKind::DroppedJob,
+            Self::ChangedDatabase(_) => ReasonKind::ChangedDatabase,
             Self::EndedUnserved(_) => ReasonKind::Outage,
             Self::Limit(limit) => ReasonKind::Limit(limit.kind),
             Self::TestFailed(_) | Self::Session(Failure { .. } | StillRunning { .. }) => {
@@ -337,6 +345,7 @@ impl TrialReason {
     pub fn request(&self) -> Option<&str> {
         if let Self::WorkStopped { request, .. }
         | Self::WorkPaused { request, .. }
+        | Self::ChangedDatabase(DatabaseChange { request, .. })
         | Self::IgnoredRedirects { request, .. } = self
         {
             return Some(request);

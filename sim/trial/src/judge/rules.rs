@@ -13,10 +13,11 @@ use crate::rhythm::RequestSilence;
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 20] = [
+pub(super) const ALL: [TrialRule; 21] = [
     slow_recovery,
     unshown_recovery,
     findings,
+    changed_databases,
     stopped_work,
     busy_loop,
     dropped_job,
@@ -92,6 +93,13 @@ fn shows_only_short_run(finding: &Finding, facts: &TrialFacts) -> bool {
     }
 
     facts.may_end_early() && matches!(finding.check, StuckClient | BudgetExceeded)
+}
+
+/// A request in another database succeeds, so neither an error nor a lost write shows the harm.
+fn changed_databases(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
+    let churn = facts.churn.iter();
+    let changes = churn.flat_map(|churn| &churn.database_changes);
+    changes.cloned().map(TrialReason::ChangedDatabase).collect()
 }
 
 /// A program must go on with its work. One that stops has no failed request to show for it.
@@ -302,7 +310,11 @@ fn unknown_outage(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> 
     }
 
     if !facts.may_end_early() {
-        if matches!(facts.figures.outage(), OutageLength::AtLeastNs(_)) {
+        // Work that has stopped has an outage to the end.
+        if matches!(
+            facts.reported_figures().outage(),
+            OutageLength::AtLeastNs(_)
+        ) {
             reasons.push(TrialReason::Unknown(UnknownFigure::Outage));
         }
         if facts.may_hide(HiddenOutage::SubscribedAtDeadHost) {

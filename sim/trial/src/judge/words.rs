@@ -46,6 +46,7 @@ impl TrialReason {
                 "The program {}. Without the fault, it keeps sending that request.",
                 self.summary().unwrap_or_default()
             ),
+            Self::ChangedDatabase(change) => change.why.clone(),
             Self::Bounced { count, example } => describe_bounces(*count, example.as_ref()),
             Self::IgnoredRedirects {
                 count,
@@ -115,6 +116,7 @@ impl TrialReason {
             Self::WorkPaused { request, length } => {
                 Some(format!("sends no {request} for {}", short_span(length.0)))
             }
+            Self::ChangedDatabase(_) => Some("changes its database".into()),
             Self::Bounced { .. } => Some("commands bounce".into()),
             Self::IgnoredRedirects { .. } => Some("does not follow a redirect".into()),
             Self::DialStorm(_) => Some("connection storm".into()),

@@ -7,6 +7,7 @@
 mod course;
 mod message;
 mod ordinary;
+mod variants;
 mod vocabulary;
 
 use std::cmp::Reverse;
@@ -40,6 +41,10 @@ pub struct NewMessage {
     pub text: String,
     /// The end of `text`, from its first word that the program does not ordinarily print.
     pub new_part: String,
+    /// `text` with `*` for each word or number that differs between the occurrences. Missing if
+    /// none does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pattern: Option<String>,
     /// Its severity, as its words show it.
     pub kind: MessageKind,
     /// The number of its occurrences since the failover began.
@@ -49,6 +54,23 @@ pub struct NewMessage {
     /// The reason why it is harm, if it is.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub harm: Option<MessageHarm>,
+}
+
+impl NewMessage {
+    /// Returns the text that all `count` occurrences have.
+    pub fn counted_text(&self) -> &str {
+        self.pattern.as_deref().unwrap_or(&self.text)
+    }
+
+    /// Returns the end of that text which corresponds to `new_part`.
+    pub fn counted_new_part(&self) -> String {
+        let Some(pattern) = &self.pattern else {
+            return self.new_part.clone();
+        };
+        let start = self.text.strip_suffix(&self.new_part).unwrap_or_default();
+        let skipped = variants::pieces(start).count();
+        variants::pieces(pattern).skip(skipped).collect()
+    }
 }
 
 /// The reason why a message is harm. A later one is more serious.
@@ -102,7 +124,7 @@ impl NewOutput {
         let mut messages: Vec<NewMessage> = group(&after)
             .iter()
             .filter(|occurrences| is_new(occurrences, &ordinary))
-            .map(|occurrences| summarize(occurrences, &ordinary, course))
+            .flat_map(|occurrences| summarize(occurrences, &ordinary, course))
             .collect();
         messages.sort_by_key(|message| Reverse((message.harm, message.kind, message.count)));
         NewOutput {
@@ -176,14 +198,16 @@ fn is_new(occurrences: &[&LoggedMessage], ordinary: &OrdinaryOutput) -> bool {
     usual == 0 || (states_problem && has_multiplied)
 }
 
+/// Describes the occurrences of one message. They are judged together, but only those that one text
+/// can quote are counted together.
 fn summarize(
     occurrences: &[&LoggedMessage],
     ordinary: &OrdinaryOutput,
     course: FailoverCourse,
-) -> NewMessage {
-    let last = occurrences[occurrences.len() - 1];
+) -> Vec<NewMessage> {
+    let kind = occurrences[0].kind;
 
-    let reports_failure = matches!(last.kind, MessageKind::Tally | MessageKind::Error);
+    let reports_failure = matches!(kind, MessageKind::Tally | MessageKind::Error);
     let harm = if continues(occurrences, course) {
         Some(MessageHarm::Continues)
     } else if course.needs_no_error && reports_failure {
@@ -192,14 +216,19 @@ fn summarize(
         None
     };
 
-    NewMessage {
-        text: truncate(&last.text, MAX_TEXT_CHARS),
-        new_part: truncate(ordinary.new_part(&last.text), MAX_TEXT_CHARS),
-        kind: last.kind,
-        count: occurrences.len() as u64,
-        last_at_ns: last.at.0,
-        harm,
-    }
+    let describe = |alike: Vec<&LoggedMessage>| {
+        let last = alike[alike.len() - 1];
+        NewMessage {
+            text: truncate(&last.text, MAX_TEXT_CHARS),
+            new_part: truncate(ordinary.new_part(&last.text), MAX_TEXT_CHARS),
+            pattern: variants::pattern(&alike).map(|text| truncate(&text, MAX_TEXT_CHARS)),
+            kind,
+            count: alike.len() as u64,
+            last_at_ns: last.at.0,
+            harm,
+        }
+    };
+    variants::by_length(occurrences).map(describe).collect()
 }
 
 /// Returns whether a problem recurs although the servers have recovered.

@@ -119,7 +119,13 @@ pub fn main_phase(outage: &ExplainedOutage) -> Option<&OutagePhase> {
             .iter_mut()
             .find(|(first, _)| is_same_obstacle(first, phase))
         {
-            Some((_, nanos)) => *nanos = nanos.saturating_add(phase.length_ns),
+            Some((example, nanos)) => {
+                *nanos = nanos.saturating_add(phase.length_ns);
+                // A client's first failure is often brief, and shows less than its later ones.
+                if phase.owner == Some(Owner::Client) && phase.length_ns > example.length_ns {
+                    *example = phase;
+                }
+            }
             None => totals.push((phase, phase.length_ns)),
         }
     }

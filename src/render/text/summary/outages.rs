@@ -179,8 +179,10 @@ impl SharedOutage<'_> {
             matches!(phase.cause, RedirectLoop | StaleClient)
         });
 
+        let names_client = outage.spread.is_some() || outage.has_peers;
+
         let headline = self.headline();
-        if counts_attempts && has_peers && outage.spread.is_none() && !outage.not_retried {
+        if counts_attempts && has_peers && !names_client && !outage.not_retried {
             format!("{headline} For {}:", outage.client)
         } else {
             headline
@@ -242,27 +244,39 @@ fn describe(outages: &[&ExplainedOutage], scope: &str) -> String {
     text
 }
 
-/// Returns the sentence that says who was affected, from when and for how long.
-fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
+/// Names the requests that coinciding outages are about, as in "Writes of app/worker (SET jobs)".
+pub fn subject(outages: &[&ExplainedOutage]) -> String {
     let outage = outages[0];
     let commands = match (outage.of_consumer, outage.of_writes) {
         (true, _) => "Consumers",
         (false, true) => "Writes",
         (false, false) => "Reads",
     };
-    let length_of = |outage: &ExplainedOutage| short_span(outage.length_ns());
     let shard = outage.shard.as_deref().map(QuotedName);
     let shard = shard.map_or(String::new(), |shard| format!(" to the shard of {shard}"));
-    // An outage has a spread if most of the group had a clearly shorter one. It is then that of the
-    // slowest client, and not of the whole group.
-    let names = outages.iter().map(|outage| match outage.spread {
-        Some(_) => outage.client.clone(),
-        None => outage.group.clone(),
+
+    let names = outages.iter().map(|outage| {
+        // An outage has a spread if most of the group had a clearly shorter one. It is then that of
+        // the slowest client, and not of the whole group.
+        let name = match outage.spread {
+            Some(_) => &outage.client,
+            None => outage.subject(),
+        };
+        match &outage.request {
+            Some(request) => format!("{name} ({request})"),
+            None => name.to_owned(),
+        }
     });
-    let groups = join_names(&names.collect_vec());
+    format!("{commands} of {}{shard}", join_names(&names.collect_vec()))
+}
+
+/// Returns the sentence that says who was affected, from when and for how long.
+fn describe_length(outages: &[&ExplainedOutage], scope: &str) -> String {
+    let outage = outages[0];
+    let length_of = |outage: &ExplainedOutage| short_span(outage.length_ns());
     let since = short_time(outage.since_ns);
     let length = length_of(outage);
-    let subject = format!("{commands} of {groups}{shard}");
+    let subject = subject(outages);
 
     if outage.not_retried {
         let is_brief = |period: MeasuredPeriod| period.idle_ns < STOPPED_TRYING_NS;

@@ -166,6 +166,14 @@ impl TimelineStepTracker {
         self.statuses[step].0 == StepOutcome::Applied
     }
 
+    /// Returns whether every step has become due, and no node has yet to answer or finish one.
+    pub(super) fn have_all_run(&self) -> bool {
+        let is_due = |(outcome, _): &TimelineStepStatus| *outcome != StepOutcome::NotReached;
+        self.statuses.iter().rev().all(is_due)
+            && self.requests.is_empty()
+            && self.operations.is_empty()
+    }
+
     /// Returns whether a node has yet to answer a command of `step`.
     pub(super) fn awaits_reply(&self, step: usize) -> bool {
         let mut reshardings = self.reshardings.iter();

@@ -16,6 +16,8 @@ pub mod held_request;
 mod interface;
 #[doc(hidden)]
 pub mod journal;
+#[doc(hidden)]
+pub mod key_patterns;
 mod report;
 #[doc(hidden)]
 pub mod requests;
@@ -23,6 +25,8 @@ pub mod requests;
 pub mod sockets;
 mod tls;
 mod waits;
+#[doc(hidden)]
+pub mod wire_state;
 
 #[doc(hidden)]
 pub use address_map::AddressMapping;
@@ -316,6 +320,12 @@ impl Plan {
         clients
             .filter(|clients| clients.len() > 1)
             .map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns whether a client is one of several of its program, which then have names.
+    #[doc(hidden)]
+    pub fn has_named_peers(&self, client: ClientId) -> bool {
+        !self.named_clients(self.group_of(client.0).0).is_empty()
     }
 
     /// Returns the name of a client group that a process fault targets, but that runs no program.

@@ -4,6 +4,7 @@
 //! run whose request goes elsewhere starts over with the right values. It is deterministic, so it
 //! meets the same request again.
 
+use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_server::valkey::{HashSlot, NodeId};
 use schemars::JsonSchema;
@@ -11,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use strum::IntoStaticStr;
 
+use super::key_patterns::{MAX_DEPTH, key_pattern};
 use crate::scenario::load::validate_for;
 use crate::scenario::{Plan, RealServerTrigger, ScenarioError, TimelineAction, Trigger};
 
@@ -64,6 +66,9 @@ pub struct ProgramRequest {
     pub sent_at: Time,
     /// Known only after the run.
     pub node: Option<NodeId>,
+    /// Known only after the run.
+    pub client: Option<ClientId>,
+    pub database: u32,
     pub slot: Option<HashSlot>,
     pub risk: RequestRisk,
     /// True if it failed, or found a queue empty. Nothing then depends on its reply.
@@ -105,6 +110,11 @@ impl ProgramRequest {
         let words = [&*self.command, key, &self.qualifier].into_iter();
         let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
         words.join(" ")
+    }
+
+    /// Returns the finest pattern that matches it, such as `SET user:*`.
+    pub fn pattern(&self) -> String {
+        self.label(&key_pattern(&self.key, MAX_DEPTH))
     }
 }
 

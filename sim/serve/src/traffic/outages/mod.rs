@@ -18,6 +18,7 @@ use rebound_sim::valkey::{CommandKind, NodeId};
 use self::periods::{OutagePeriodFinder, UnservedPeriod};
 use super::commands::ClientCommands;
 use super::resends::MAX_RESEND_DELAY;
+use super::subjects;
 use super::unanswered::{REPLY_TIME, unserved_since, was_blocked};
 use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::step::ServeEndReason;
@@ -42,21 +43,33 @@ struct Setback {
     until: Time,
 }
 
+impl Setback {
+    fn attempt(&self) -> Option<AttemptId> {
+        match self.kind {
+            SetbackKind::Command(id) => Some(id),
+            SetbackKind::Connecting | SetbackKind::IdleClose => None,
+        }
+    }
+}
+
 /// A part of a client's work that can fail while the rest is served.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum ClientRole {
+enum ClientRole<'a> {
     NonBlocking,
     Consumer,
     /// The calls of a script that a server lacked, by [`RequestAttempt::family`].
     Script(u32),
+    /// One kind of request, by the fingerprints of all that match its pattern.
+    Request(&'a BTreeSet<u64>),
 }
 
-impl ClientRole {
+impl ClientRole<'_> {
     fn includes(self, attempt: &RequestAttempt) -> bool {
         match self {
             ClientRole::NonBlocking => !attempt.is_wait(),
             ClientRole::Consumer => attempt.is_wait(),
             ClientRole::Script(family) => attempt.family == family,
+            ClientRole::Request(fingerprints) => fingerprints.contains(&attempt.fingerprint),
         }
     }
 }
@@ -133,9 +146,10 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
                 let mut outage = ClientOutage::new(client, kind, *shard, times, period.has_ended);
                 outage.of_consumer = of_consumer;
                 outage.pause = period.pause;
+                subjects::narrow(plan, all, &mut outage, period.example);
                 outages.push(outage);
 
-                if let Some(stall) = to_stall(&finder, &period, of_consumer) {
+                if let Some(stall) = to_stall(&finder, &period, &outage) {
                     stalls.push(stall);
                 }
             }
@@ -146,7 +160,7 @@ pub(super) fn find(plan: &Plan, all: &ClientCommands) -> (Vec<ClientOutage>, Vec
 
 /// Returns a client's outages, each with whether it is only its consumer's. A role has one of its own
 /// if it stayed unserved after another role had been served.
-fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
+fn find_by_role(finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool)> {
     let mut shared = finder.find();
     let recoveries: Vec<Time> = shared
         .iter()
@@ -160,11 +174,19 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
         .iter()
         .filter(|(_, count)| **count > 1)
         .map(|(family, _)| ClientRole::Script(*family));
+    let kinds = late_kinds(&finder, &recoveries);
+    let roles = scripts
+        .chain([ClientRole::NonBlocking, ClientRole::Consumer])
+        .chain(kinds.iter().map(ClientRole::Request));
+
     let mut found = Vec::new();
-    for role in scripts.chain([ClientRole::NonBlocking, ClientRole::Consumer]) {
-        finder.role = Some(role);
+    for role in roles {
         let of_consumer = role == ClientRole::Consumer;
-        for period in finder.find() {
+        let of_role = OutagePeriodFinder {
+            role: Some(role),
+            ..finder
+        };
+        for period in of_role.find() {
             let is_missed =
                 |at: &Time| period.since < *at && *at + MAX_RESEND_DELAY < period.last_attempt_at;
             let keeps_failing = period.failed_attempts > 1 && recoveries.iter().any(is_missed);
@@ -206,6 +228,18 @@ fn find_by_role(mut finder: OutagePeriodFinder<'_>) -> Vec<(UnservedPeriod, bool
         found.push((period, of_consumer));
     }
     found
+}
+
+/// Returns the kinds of request that still failed well after the first of the `recoveries`.
+fn late_kinds(finder: &OutagePeriodFinder<'_>, recoveries: &[Time]) -> Vec<BTreeSet<u64>> {
+    let Some(first) = recoveries.first() else {
+        return Vec::new();
+    };
+
+    let setbacks = finder.commands.setbacks[finder.kind as usize].iter();
+    let failed: Vec<AttemptId> = setbacks.filter_map(Setback::attempt).collect();
+    let served = &finder.commands.served;
+    subjects::kinds_failing_after(finder.all, *first + MAX_RESEND_DELAY, &failed, served)
 }
 
 /// Returns the served attempts and the setbacks of each client's commands, by client and shard.
@@ -392,7 +426,7 @@ fn collect_dials(all: &ClientCommands) -> Vec<ClientDialHistory> {
 fn to_stall(
     finder: &OutagePeriodFinder<'_>,
     period: &UnservedPeriod,
-    of_consumer: bool,
+    outage: &ClientOutage,
 ) -> Option<ClientStall> {
     let plan = finder.plan;
     let all = finder.all;
@@ -413,8 +447,10 @@ fn to_stall(
         return None;
     }
 
+    let first = all.facts.attempt(period.example);
     let noun = match finder.kind {
-        _ if of_consumer => "blocking command or subscription",
+        _ if outage.only_like.is_some() => &all.facts.describe(first).pattern(),
+        _ if outage.of_consumer => "blocking command or subscription",
         ReadOrWrite::Read => "read",
         ReadOrWrite::Write => "write",
     };
@@ -445,7 +481,6 @@ fn to_stall(
     };
 
     // Phases and counts have no name for an error that the model lacks.
-    let first = all.facts.attempt(period.example);
     let error = if first.outcome == AttemptOutcome::OTHER_ERROR
         && let Some(error) = all.facts.error_of(first)
     {

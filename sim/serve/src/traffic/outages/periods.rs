@@ -20,6 +20,7 @@ use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
 use crate::traffic::commands::ClientCommands;
 use crate::traffic::resends::MAX_RESEND_DELAY;
 use crate::traffic::rhythm::{ShardDemand, UsualIntervals};
+use crate::traffic::unanswered::REPLY_TIME;
 
 /// An outage, or its part so far.
 #[derive(Copy, Clone, Debug)]
@@ -78,7 +79,7 @@ pub(super) struct OutagePeriodFinder<'a> {
     pub kind: ReadOrWrite,
     pub client: usize,
     /// The only role to judge, if not all.
-    pub role: Option<ClientRole>,
+    pub role: Option<ClientRole<'a>>,
     pub commands: &'a ShardCommands,
     pub dials: &'a ClientDialHistory,
 }
@@ -97,12 +98,7 @@ impl OutagePeriodFinder<'_> {
             .retain(|setback| matches!(setback.kind, SetbackKind::Command(id) if has_role(id)));
         let mut setbacks = [&command_setbacks[..], &self.dials.setbacks].concat();
         setbacks.compact_sort_by_key(|setback| setback.until);
-        let first_failure = command_setbacks
-            .first()
-            .and_then(|setback| match setback.kind {
-                SetbackKind::Command(id) => Some(id),
-                SetbackKind::Connecting | SetbackKind::IdleClose => None,
-            });
+        let first_failure = command_setbacks.first().and_then(Setback::attempt);
 
         let served = self.commands.served.iter().copied();
         let served = served
@@ -278,7 +274,9 @@ impl OutagePeriodFinder<'_> {
             open = Some(self.extend(gap, open, setback));
         }
 
-        if let Some(period) = open {
+        if let Some(period) = open
+            && !self.belongs_to_other_work(gap, &period)
+        {
             let was_idle = |next: &RequestAttempt| self.was_idle(gap, &period, next.begun);
             periods.push(if is_on_schedule || gap.next.is_some_and(was_idle) {
                 UnservedPeriod {
@@ -289,6 +287,25 @@ impl OutagePeriodFinder<'_> {
                 self.close(gap, period)
             });
         }
+    }
+
+    /// Returns whether a period after the last command has no request that failed, waited or was
+    /// overdue, while the client has other work that explains its dials. A reader that has written
+    /// once at its start would otherwise have an outage of writes that nothing can end.
+    fn belongs_to_other_work(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod) -> bool {
+        let has_demand = period.failed_attempts > 0
+            || self.has_failed_in_test(period)
+            || gap.was_active_at(period.since)
+            || self.is_of_consumer(gap, period);
+        if gap.next.is_some() || has_demand {
+            return false;
+        }
+
+        // The requests that follow at once belong to the same piece of work.
+        let attempts = self.all.facts.attempts.iter().rev();
+        attempts
+            .take_while(|attempt| attempt.begun > gap.since + REPLY_TIME)
+            .any(|attempt| self.all.owner_of(attempt) == self.client)
     }
 
     /// Returns whether a period concerns a consumer, which always has demand.
@@ -341,6 +358,14 @@ impl OutagePeriodFinder<'_> {
             let has_paused = next.begun.since(period.until) > MAX_RESEND_DELAY;
             if has_paused && !self.is_of_consumer(gap, &period) {
                 period.pause = Some((period.until, next.begun));
+            }
+
+            // The client's own connection has lasted, so it may only have rested beside the dials.
+            let has_kept_connection = gap
+                .previous
+                .is_some_and(|previous| previous.connection == next.connection);
+            if has_kept_connection && period.failed_attempts == 0 {
+                period.pause = Some((gap.since, next.begun));
             }
 
             let ended = self.end_if_idle(gap, period, next.begun, MAX_RESEND_DELAY);
@@ -544,6 +569,10 @@ impl OutagePeriodFinder<'_> {
         }
 
         // No command follows, so only earlier signs can show that the client needed the connection.
+        // It did not need one that it was dialling while its last command was served.
+        if setback.since < gap.since && !is_in_outage {
+            return false;
+        }
         let has_working_connection = || {
             self.dials.established.iter().rev().any(|&(since, number)| {
                 let connection = facts.connection(number);

@@ -83,6 +83,7 @@ fn neglect(facts: &mut TrialFacts, silence: RequestSilence) {
 
 fn print(facts: &mut TrialFacts, harm: Option<MessageHarm>) {
     let message = NewMessage {
+        pattern: None,
         text: "call failed".into(),
         new_part: "failed".into(),
         kind: MessageKind::Error,
@@ -111,6 +112,8 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
             qualifier: String::new(),
             sent_at: Time(1),
             node: None,
+            client: None,
+            database: 0,
             slot: None,
             risk: RequestRisk::Overwrites,
             failed_or_empty: true,
@@ -118,6 +121,15 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
             error: Some("MOVED 1 b:6379".into()),
         });
     }
+}
+
+fn change_database(facts: &mut TrialFacts) {
+    facts.churn.get_or_insert_default().database_changes = vec![crate::wire::DatabaseChange {
+        request: "SET k".into(),
+        database: 0,
+        since: Time(1),
+        why: "SET k ran in another database.".into(),
+    }];
 }
 
 fn spin(facts: &mut TrialFacts) {
@@ -162,6 +174,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("a modelled client's bounce without a finding", |facts| bounce(facts, false), [Ok; 4]),
     ("an ignored redirect", |facts| end_at_redirect(facts, true), [Harm; 4]),
     ("a redirect to a dead node", |facts| end_at_redirect(facts, false), [Ok; 4]),
+    ("a changed database", change_database, [Failed, Harm, Harm, Harm]),
     ("a connection storm", |facts| facts.churn.get_or_insert_default().storm = Some(600), [Harm; 4]),
     ("a loop that ends by itself", spin, [Harm; 4]),
     ("a loop that has ended the run", spin_without_end, [Failed, Harm, Harm, Harm]),
