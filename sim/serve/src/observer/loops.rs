@@ -226,7 +226,6 @@ impl LoopLimits {
         let settled_at = faults_end_at.min(self.healed_at) + self.failover_time;
 
         self.patience.is_some()
-            && last.requests.is_some()
             && !last.is_loading
             && last.at > settled_at.max(streak.unchanged_since) + LEAST_PATIENCE
     }

@@ -83,6 +83,7 @@ fn measure(edit: Edit) -> MeasuredTrial {
     let measured = trial.measure(|plan| {
         let end = 10 + plan.timeline[0].action.duration().unwrap().0 / SECOND;
         let mut run = TrialRun {
+            database_changes: Vec::new(),
             plan,
             report: from_value(report.clone()).unwrap(),
             extensions: Default::default(),
