@@ -12,6 +12,7 @@
 //!
 //! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
 //! the servers, and compares the figures of the runs that the judge accepts as measurements.
+//! `fitness` lists the settings that a server needs in order to succeed its primary.
 //!
 //! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
 
@@ -27,6 +28,8 @@ pub mod facts;
 pub mod features;
 #[doc(hidden)]
 pub mod figures;
+#[doc(hidden)]
+pub mod fitness;
 #[doc(hidden)]
 pub mod growth;
 #[doc(hidden)]
