@@ -15,7 +15,7 @@ use crate::harm::DrillHarm;
 impl ChangeCondition {
     pub(super) fn describe(&self) -> String {
         format!(
-            "The harm and this remedy apply only if {}, which no input shows. Pass {} to settle that.",
+            "The harm and this remedy apply only if {}, as the drills assume. Pass {} to settle that.",
             self.clause, self.input
         )
     }
