@@ -84,11 +84,20 @@ def find_untested() -> Iterator[str]:
             yield f"{INDEX.name}: the hazard {hazard} is missing"
 
 
+def find_dead_ends() -> Iterator[str]:
+    """Yields a complaint for each step that can stop its reader, and says nothing more."""
+    for title, steps in read_procedures(PAGE).items():
+        for step in steps:
+            if re.search(r"\b(Stop|Wait) ", step.result) and not step.at_stop:
+                yield f"{PAGE.name}: '{title}', step {step.number}, does not say what to do at a stop"
+
+
 def main() -> int:
     pages = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
     pages = [page for page in pages if page not in EXEMPT_PAGES and "development" not in page.parts]
     complaints = [complaint for page in pages for complaint in find_advice(page)]
     complaints += find_untested()
+    complaints += find_dead_ends()
     for complaint in complaints:
         print(complaint)
     return 1 if complaints else 0

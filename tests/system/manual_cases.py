@@ -1,23 +1,26 @@
 """The states in which each procedure of docs/procedures.md is followed.
 
 A case sets up a state, and says whether the reader must get through the procedure or be stopped.
-The verdict on the data and on the next failover is the deployment's, and not the page's.
+After a stop, it does what the page says next. `Deployment.verify` then judges every case.
 """
 
 import shutil
 import signal
+import subprocess
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Literal
 
 from manual_clients import HandOverRelay
 from manual_deployment import Deployment, info, require, restart, start
-from manual_page import Procedures
-from manual_reader import Reader, StopError, has_version
+from manual_fitness import Rule
+from manual_page import ROOT, Procedures
+from manual_reader import Reader, StopError, backup_of, has_version
 from plain_servers import HOST, PlainProcess, wait_until
 
 PASSWORD = "secret"
+PREPARE = "Prepare a planned failover"
 
 
 class UnsupportedError(Exception):
@@ -30,16 +33,20 @@ class Trial:
 
     title: str
     procedures: Procedures
+    rules: list[Rule]
     tools: Path
     deployment: Deployment
+    followed_steps: set[str] = field(default_factory=set)
 
     def reader(self, primary: PlainProcess, target: PlainProcess) -> Reader:
-        return Reader(self.procedures, self.tools, self.deployment, primary, target)
+        return Reader(
+            self.procedures, self.rules, self.tools, self.deployment, primary, target,
+            self.followed_steps,
+        )
 
     def succeeds(self, primary: PlainProcess, target: PlainProcess) -> None:
-        """Follows the procedure to its end, and judges the deployment."""
+        """Follows the procedure to its end."""
         self.reader(primary, target).follow(self.title)
-        self.deployment.verify()
 
     def stops(self, reader: Reader, place: str, heal: Callable[[], object] = lambda: None) -> None:
         """Requires that the page stops the reader, with a reason that contains `place`."""
@@ -79,13 +86,16 @@ def send_signal(process: PlainProcess, number: signal.Signals) -> None:
         process.process.send_signal(number)
 
 
-def load_snapshot(deployment: Deployment, snapshot: Path) -> PlainProcess:
-    """Starts a separate server on a copy of the snapshot."""
-    server = deployment.create("node")
-    server.configure({}, [])
-    shutil.copy(snapshot, server.folder / "dump.rdb")
-    start(server)
-    return server
+def write_setting(server: PlainProcess, line: str) -> None:
+    """Appends a line to the server's file."""
+    with (server.folder / "own.conf").open("a") as file:
+        file.write(f"{line}\n")
+
+
+def correct(server: PlainProcess, line: str) -> None:
+    """Corrects the running server first, and then its file."""
+    server.ask(f"CONFIG SET {line}")
+    write_setting(server, line)
 
 
 @case("Save the data")
@@ -102,8 +112,7 @@ def primary_is_down(trial: Trial) -> None:
         snapshot.unlink()
     start(primary)
     wait_until(lambda: deployment.writer.count_missing(replica))
-    backup = replica.folder.with_suffix(".backup")
-    deployment.require_all_writes(load_snapshot(deployment, backup / "latest.rdb"))
+    deployment.restore(backup_of(replica) / "latest.rdb")
 
 
 @case("Save the data")
@@ -117,8 +126,7 @@ def only_the_disk_has_the_keys(trial: Trial) -> None:
     require(deployment.writer.count_missing(server), "the server did not ignore its snapshot")
 
     trial.reader(server, server).follow(trial.title)
-    backup = server.folder.with_suffix(".backup")
-    deployment.require_all_writes(load_snapshot(deployment, backup / "before/0.rdb"))
+    deployment.restore(backup_of(server) / "before/0.rdb")
 
 
 @case("Fail over without Sentinel")
@@ -134,7 +142,7 @@ def another_replica_is_down(trial: Trial) -> None:
     primary, target, other = trial.deployment.start_replication(3)
     trial.deployment.writer.start()
     other.kill()
-    trial.stops(trial.reader(primary, target), "Check the replication, step 2")
+    trial.stops(trial.reader(primary, target), "Check the replication, step 1")
     start(other)
     trial.succeeds(primary, target)
 
@@ -144,7 +152,8 @@ def sentinels_watch(trial: Trial) -> None:
     primary, target = trial.deployment.start_sentinels(2)
     trial.deployment.writer.start()
     trial.stops(trial.reader(primary, target), "__sentinel__")
-    trial.deployment.verify()
+    if has_version(primary, r"9\.|\d\d"):
+        trial.reader(primary, target).follow("Fail over with Sentinel")
 
 
 @case("Fail over without Sentinel")
@@ -152,16 +161,64 @@ def target_serves_no_stale_data(trial: Trial) -> None:
     settings = {"node": ["replica-serve-stale-data no"]}
     primary, target = trial.deployment.start_replication(2, settings)
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 4")
-    trial.deployment.verify()
+    trial.stops(trial.reader(primary, target), "unfit by replica-serve-stale-data")
+    for server in (primary, target):
+        correct(server, "replica-serve-stale-data yes")
+    trial.succeeds(primary, target)
 
 
 @case("Fail over without Sentinel")
 def target_has_no_aof(trial: Trial) -> None:
     primary, target = trial.deployment.start_replication(2, {"node-1": ["appendonly no"]})
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 3")
-    trial.deployment.verify()
+    trial.stops(trial.reader(primary, target), "unfit by appendonly")
+    correct(target, "appendonly yes")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def aof_is_in_no_file(trial: Trial) -> None:
+    servers = trial.deployment.start_replication(3, {"node": ["appendonly no"]})
+    primary, target, _ = servers
+    for server in servers:
+        server.ask("CONFIG SET appendonly yes")
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "a restart would change appendonly")
+    for server in servers:
+        write_setting(server, "appendonly yes")
+    trial.succeeds(primary, target)
+
+
+@case("Fail over without Sentinel")
+def each_setting_differs(trial: Trial) -> None:
+    deployment = trial.deployment
+    primary, target = deployment.start_replication(2, {"node": ["save 3600 1"]})
+    module = deployment.folder / "module.so"
+    source = ROOT / "tests/cli/real_servers/module.c"
+    subprocess.run(["cc", "-shared", "-fPIC", "-o", module, source], check=True)
+
+    # The logins of a replica change on the primary, where they break no link.
+    differences = {
+        "save": (target, 'appendonly no\nsave ""'),
+        "appendfsync": (target, "appendfsync no"),
+        "maxmemory-policy": (target, "maxmemory 1gb\nmaxmemory-policy allkeys-lru"),
+        "requirepass": (target, f"requirepass {PASSWORD}"),
+        "masteruser": (primary, "masteruser nobody"),
+        "maxclients": (target, "maxclients 100"),
+        "databases": (target, "databases 1"),
+        "loadmodule": (target, f"loadmodule {module}"),
+        "min-replicas-to-write": (target, "min-replicas-to-write 2"),
+    }
+    for name, (server, lines) in differences.items():
+        file = server.folder / "own.conf"
+        original = file.read_text()
+        write_setting(server, lines)
+        restart(server)
+        trial.stops(trial.reader(primary, target), f" {name}")
+        file.write_text(original)
+        restart(server)
+    deployment.writer.start()
+    trial.succeeds(primary, target)
 
 
 @case("Fail over without Sentinel")
@@ -169,9 +226,8 @@ def target_has_less_memory(trial: Trial) -> None:
     settings = {"node": ["maxmemory-policy allkeys-lru"], "node-1": ["maxmemory 1"]}
     primary, target = trial.deployment.start_replication(2, settings)
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 6")
-    target.ask("CONFIG SET maxmemory 0")
-    target.ask("CONFIG REWRITE")
+    trial.stops(trial.reader(primary, target), "unfit by maxmemory")
+    correct(target, "maxmemory 0")
     trial.succeeds(primary, target)
 
 
@@ -179,8 +235,9 @@ def target_has_less_memory(trial: Trial) -> None:
 def replicas_accept_writes(trial: Trial) -> None:
     primary, target = trial.deployment.start_replication(2, {"node-0": ["replica-read-only no"]})
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 7")
-    trial.deployment.verify()
+    trial.stops(trial.reader(primary, target), "unfit by replica-read-only")
+    correct(primary, "replica-read-only yes")
+    trial.succeeds(primary, target)
 
 
 @case("Fail over without Sentinel")
@@ -191,7 +248,7 @@ def target_lacks_the_user(trial: Trial) -> None:
     }
     primary, target = trial.deployment.start_replication(2, settings)
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 5")
+    trial.stops(trial.reader(primary, target), "unfit by user")
     target.ask(f"ACL SETUSER replication on >{PASSWORD} +@all")
     target.ask("CONFIG REWRITE")
     trial.succeeds(primary, target)
@@ -208,7 +265,7 @@ def target_freezes(trial: Trial) -> None:
         trial.deployment.fill(primary)
 
     reader = trial.reader(primary, target)
-    reader.accidents["CONFIG GET replica-read-only"] = freeze
+    reader.accidents[PREPARE] = freeze
     trial.stops(reader, "Fail over without Sentinel, step 3")
     trial.deployment.fill(primary)
     send_signal(target, signal.SIGCONT)
@@ -217,13 +274,24 @@ def target_freezes(trial: Trial) -> None:
 
 @case("Fail over with Sentinel")
 def healthy_sentinels(trial: Trial) -> None:
-    primary, replica, _ = trial.deployment.start_sentinels(3)
+    # These differences do no harm.
+    settings = {"node-1": ["save 3600 1", "replica-priority 10"], "node-2": ["replica-priority 0"]}
+    primary, replica, _ = trial.deployment.start_sentinels(3, settings)
     trial.deployment.writer.start()
     if has_version(primary, r"9\.|\d\d"):
         trial.succeeds(primary, replica)
     else:
         trial.stops(trial.reader(primary, replica), "Fail over with Sentinel, step 2")
-        trial.deployment.verify()
+
+
+@case("Fail over with Sentinel")
+def primary_has_priority_zero(trial: Trial) -> None:
+    primary, target = trial.deployment.start_sentinels(2, {"node-0": ["replica-priority 0"]})
+    trial.needs_valkey(primary, r"9\.|\d\d")
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "unfit by replica-priority")
+    correct(primary, "replica-priority 100")
+    trial.succeeds(primary, target)
 
 
 @case("Fail over with Sentinel")
@@ -232,8 +300,10 @@ def primary_lacks_the_password(trial: Trial) -> None:
     settings = {"node": [f"requirepass {PASSWORD}"], "node-1": [f"masterauth {PASSWORD}"]}
     primary, replica = trial.deployment.start_sentinels(2, settings)
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, replica), "Prepare a planned failover, step 2")
-    trial.deployment.verify()
+    trial.stops(trial.reader(primary, replica), "unfit by masterauth")
+    correct(primary, f"masterauth {PASSWORD}")
+    if has_version(primary, r"9\.|\d\d"):
+        trial.succeeds(primary, replica)
 
 
 @case("Fail over with Sentinel")
@@ -251,7 +321,6 @@ def leader_restarts(trial: Trial) -> None:
     reader = trial.reader(primary, replica)
     reader.accidents["SENTINEL FAILOVER"] = restart_leader
     reader.follow(trial.title)
-    deployment.verify()
 
 
 @case("Fail over with Sentinel")
@@ -268,7 +337,11 @@ def promoted_target_dies(trial: Trial) -> None:
     reader = trial.reader(primary, replica)
     reader.accidents["SENTINEL FAILOVER"] = kill_target
     trial.stops(reader, "Fail over with Sentinel, step 3")
-    deployment.require_all_writes(primary)
+    primary.ask("REPLICAOF NO ONE")
+    primary.ask("CLIENT UNPAUSE")
+    write_setting(primary, "replicaof no one")
+    start(replica)
+    wait_until(lambda: deployment.primaries() == [primary])
 
 
 @case("Fail over in a cluster")
@@ -284,8 +357,9 @@ def two_replicas(trial: Trial) -> None:
 @case("Fail over in a cluster")
 def first_sync_has_not_ended(trial: Trial) -> None:
     # The hazard needs an idle primary without an AOF.
-    primary = trial.deployment.start_cluster(["appendonly no", "repl-diskless-sync-delay 25"])
-    target = trial.deployment.join(primary, ["appendonly no"])
+    snapshots = ["appendonly no", "save 3600 1"]
+    primary = trial.deployment.start_cluster([*snapshots, "repl-diskless-sync-delay 25"])
+    target = trial.deployment.join(primary, snapshots)
     require(info(target, "master_link_status") == "down", "the first sync has ended")
     trial.succeeds(primary, target)
 
@@ -302,7 +376,7 @@ def attempt_times_out(trial: Trial) -> None:
         deployment.fill(primary)
 
     reader = trial.reader(primary, target)
-    reader.accidents["CONFIG GET appendonly"] = delay_replication
+    reader.accidents[PREPARE] = delay_replication
     trial.stops(reader, "Fail over in a cluster, step 3")
     trial.succeeds(primary, target)
 
@@ -354,7 +428,8 @@ def slot_is_open(trial: Trial) -> None:
 
     primary.ask(f"CLUSTER SETSLOT 0 MIGRATING {deployment.other_shards[0].ask('CLUSTER MYID')}")
     trial.stops(trial.reader(primary, target), "slots are open")
-    deployment.verify()
+    primary.ask("CLUSTER SETSLOT 0 STABLE")
+    trial.succeeds(primary, target)
 
 
 @case("Fail over in a cluster")
@@ -362,8 +437,19 @@ def primary_could_not_rejoin(trial: Trial) -> None:
     primary = trial.deployment.start_cluster(["masterauth wrong"])
     target = trial.deployment.join(primary, [])
     trial.deployment.writer.start()
-    trial.stops(trial.reader(primary, target), "Prepare a planned failover, step 2")
-    trial.deployment.verify()
+    trial.stops(trial.reader(primary, target), "unfit by masterauth")
+    correct(primary, 'masterauth ""')
+    trial.succeeds(primary, target)
+
+
+@case("Fail over in a cluster")
+def primary_never_fails_over(trial: Trial) -> None:
+    primary = trial.deployment.start_cluster(["cluster-replica-no-failover yes"])
+    target = trial.deployment.join(primary, [])
+    trial.deployment.writer.start()
+    trial.stops(trial.reader(primary, target), "unfit by cluster-replica-no-failover")
+    correct(primary, "cluster-replica-no-failover no")
+    trial.succeeds(primary, target)
 
 
 def stall_hand_over(trial: Trial, drops: Literal["request", "reply"]) -> list[PlainProcess]:
@@ -399,8 +485,11 @@ def target_has_restarted_empty(trial: Trial) -> None:
     shutil.rmtree(target.folder / "appendonlydir")
     target.configure({}, ["logfile log"])
     start(target)
-    trial.stops(trial.reader(primary, target), "master_replid2")
-    require(info(primary, "db0"), "the primary has lost its keys")
+    reader = trial.reader(primary, target)
+    trial.stops(reader, "master_replid2")
+    reader.follow("Save the data")
+    target.kill()
+    reader.follow("Abort a stalled failover")
 
 
 @case("Abort a stalled failover")
@@ -417,19 +506,31 @@ def target_is_down(trial: Trial) -> None:
 
 
 @case("Abort a stalled failover")
+def target_is_frozen(trial: Trial) -> None:
+    primary, target, _ = stall_hand_over(trial, "request")
+    send_signal(target, signal.SIGSTOP)
+    trial.stops(trial.reader(primary, target), "Abort a stalled failover, step 2")
+    target.kill()
+    trial.succeeds(primary, target)
+
+
+@case("Abort a stalled failover")
 def target_is_promoted(trial: Trial) -> None:
     primary, target, _ = stall_hand_over(trial, "reply")
     trial.stops(trial.reader(primary, target), "Abort a stalled failover, step 2")
-    trial.deployment.writer.stop()
-    trial.deployment.require_all_writes(target)
+    trial.reader(primary, target).follow("Complete a stalled failover")
 
 
 @case("Abort a stalled failover")
 def promoted_target_has_restarted(trial: Trial) -> None:
     primary, target, _ = stall_hand_over(trial, "reply")
     restart(target)
-    trial.stops(trial.reader(primary, target), "Abort a stalled failover, step 4")
-    trial.deployment.require_all_writes(target)
+    reader = trial.reader(primary, target)
+    trial.stops(reader, "Abort a stalled failover, step 4")
+    reader.follow("Save the data")
+    reader.follow(trial.title, first_step=5)
+    trial.deployment.writer.stop()
+    trial.deployment.settle_with_backup(primary, backup_of(target) / "latest.rdb")
 
 
 @case("Abort a stalled failover")
@@ -452,6 +553,24 @@ def replica_follows_a_replica(trial: Trial) -> None:
     replica.ask(f"REPLICAOF {HOST} {other.port}")
     trial.deployment.writer.start()
     trial.succeeds(primary, replica)
+
+
+@case("Reconnect a replica")
+def servers_share_a_directory(trial: Trial) -> None:
+    deployment = trial.deployment
+    directory = deployment.folder / "data"
+    directory.mkdir()
+    shared = {"node": [f"dir {directory}", "dbfilename dump.rdb"]}
+    former, primary = deployment.start_replication(2, shared)
+    deployment.wait_for_replicas(former)
+
+    # The former primary misses a failover, and accepts writes that no other server has.
+    primary.ask("REPLICAOF NO ONE")
+    primary.ask("CONFIG REWRITE")
+    for server in (former, primary, primary):
+        deployment.fill(server)
+    trial.succeeds(primary, former)
+    deployment.settle_with_backup(primary, backup_of(former) / "latest.rdb")
 
 
 @case("Reconnect a replica")
@@ -479,7 +598,7 @@ def primary_has_restarted_empty(trial: Trial) -> None:
     primary.configure({}, [f"requirepass {PASSWORD}"])
     start(primary)
     trial.stops(trial.reader(primary, replica), "more keys")
-    deployment.require_all_writes(replica)
+    deployment.restore(backup_of(replica) / "latest.rdb")
 
 
 @case("Reconnect a replica")
@@ -496,7 +615,7 @@ def empty_primary_has_refilled(trial: Trial) -> None:
         primary.ask(f"SET new:{number} value")
 
     trial.stops(trial.reader(primary, replica), "uptime_in_seconds")
-    deployment.require_all_writes(replica)
+    deployment.restore(backup_of(replica) / "latest.rdb")
 
 
 @case("Reconnect a replica")
@@ -519,6 +638,7 @@ def resync_uses_two_channels(trial: Trial) -> None:
     primary.kill()
     restart(replica)
     deployment.require_all_writes(replica)
+    start(primary)
 
 
 @case("Forget replaced Sentinels")
@@ -551,6 +671,6 @@ def former_primary_is_down(trial: Trial) -> None:
         start(former)
         wait_until(is_demoted)
 
-    trial.stops(trial.reader(primary, former), "Check the replication, step 2", return_as_replica)
+    trial.stops(trial.reader(primary, former), "Check the replication, step 1", return_as_replica)
     deployment.writer.start()
     trial.succeeds(primary, former)

@@ -49,6 +49,10 @@ class Writer:
         found = [server.ask(f"EXISTS {' '.join(batch)}") for batch in batches]
         return len(keys) - sum(int(reply.removeprefix(":")) for reply in found)
 
+    def find_missing(self, server: PlainProcess) -> set[str]:
+        """Returns the acknowledged keys that the server lacks."""
+        return {key for key in list(self.acknowledged) if server.ask(f"EXISTS {key}").startswith(":0")}
+
     def _run(self, server: PlainProcess, stopped: threading.Event) -> None:
         while not stopped.wait(0.1):
             with suppress(OSError):

@@ -1,10 +1,12 @@
 """A deployment of plain servers on which a procedure is followed, and the verdict on its state."""
 
 import re
+import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
 from manual_clients import Writer
+from manual_fitness import Mode
 from plain_servers import HOST, Case, PlainProcess, wait_until
 
 NAME = "shop"
@@ -54,6 +56,13 @@ class Deployment:
         self.process_count = 0
         cleanup.callback(self.writer.stop)
 
+    @property
+    def mode(self) -> Mode:
+        """Returns the way in which it promotes a replica."""
+        if self.other_shards:
+            return "cluster"
+        return "sentinel" if self.sentinels else "manual"
+
     def create(self, kind: str) -> PlainProcess:
         """Returns a new node or Sentinel, whose name has the number of earlier processes."""
         folder = self.folder / f"{kind}-{self.process_count}"
@@ -78,6 +87,41 @@ class Deployment:
         self.wait_for_replicas(self.servers[0])
         self.fill(self.servers[0])
         return list(self.servers)
+
+    def start_copy_of(self, server: PlainProcess) -> PlainProcess:
+        """Starts a separate, empty server with the settings in the file of `server`."""
+        copy = self.create("node")
+        lines = (server.folder / "own.conf").read_text().splitlines()
+        kept = [line for line in lines if not re.match(r"(bind|dir|port|replicaof) ", line)]
+        copy.configure({}, [*kept, f"cluster-port {copy.bus_port}"])
+        start(copy)
+        return copy
+
+    def load_snapshot(self, snapshot: Path) -> PlainProcess:
+        """Starts a separate server on a copy of the snapshot."""
+        server = self.create("node")
+        server.configure({}, ["logfile log", "repl-diskless-sync-delay 0"])
+        shutil.copy(snapshot, server.folder / "dump.rdb")
+        start(server)
+        return server
+
+    def restore(self, snapshot: Path) -> None:
+        """Replaces all servers by a new primary with the snapshot, and its replica."""
+        for server in self.servers:
+            server.kill()
+        primary = self.load_snapshot(snapshot)
+        replica = self.create("node")
+        replica.configure({}, ["logfile log", f"replicaof {HOST} {primary.port}"])
+        start(replica)
+        self.servers[:] = [primary, replica]
+
+    def settle_with_backup(self, primary: PlainProcess, snapshot: Path) -> None:
+        """Accepts the loss of some writes, of which the page warns, if the snapshot has them."""
+        lost = self.writer.find_missing(primary)
+        require(lost, "the case has lost no write")
+        unsaved = lost & self.writer.find_missing(self.load_snapshot(snapshot))
+        require(not unsaved, f"{len(unsaved)} of {len(lost)} lost writes are in no backup")
+        self.writer.acknowledged[:] = [key for key in self.writer.acknowledged if key not in lost]
 
     def add_sentinel(self, primary: PlainProcess) -> PlainProcess:
         """Starts a Sentinel, and waits until it knows the replicas and the other Sentinels."""
@@ -178,33 +222,31 @@ class Deployment:
         require(not missing, f"{server.folder.name} lacks {missing} of {total} acknowledged writes")
 
     def verify(self) -> None:
-        """Requires one writable primary with all writes, and a failover once it is killed."""
+        """Requires all writes now, after a restart of the primary, and after another failover."""
         self.writer.stop()
         primaries = self.primaries()
         require(len(primaries) == 1, f"there are {len(primaries)} primaries")
         primary = primaries[0]
-        self.fill(primary)
-        self.require_all_writes(primary)
-        self.wait_for_replicas(primary)
+        self._require_service(primary)
 
-        is_standalone = not self.sentinels and not self.other_shards
-        if is_standalone:
-            self._restart_from_files(primary)
+        # Only the files have the roles of a deployment without Sentinel or a cluster.
+        for server in self.servers if self.mode == "manual" else [primary]:
+            restart(server)
+        require(self.primaries() == [primary], "a restart changes the roles")
+        self._require_service(primary)
 
         primary.kill()
-        if is_standalone:
+        if self.mode == "manual":
             next(filter(is_running, self.servers)).ask("REPLICAOF NO ONE")
         wait_until(self.primaries)
         successor = self.primaries()[0]
-        if not is_standalone:
+        if self.mode != "manual":
             self.fill(successor)
         self.require_all_writes(successor)
 
-    def _restart_from_files(self, primary: PlainProcess) -> None:
-        # Nothing else saves the roles of such a deployment.
-        for server in self.servers:
-            restart(server)
-        require(self.primaries() == [primary], "a restart changes the roles")
+    def _require_service(self, primary: PlainProcess) -> None:
+        self.fill(primary)
+        self.require_all_writes(primary)
         self.wait_for_replicas(primary)
 
 

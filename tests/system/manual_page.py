@@ -9,12 +9,13 @@ PAGE = ROOT / "docs/procedures.md"
 
 
 class Step(NamedTuple):
-    """A row of a procedure's table, without its explanation."""
+    """A row of a procedure's table."""
 
     number: int
     where: str
     action: str
     result: str
+    at_stop: str
 
     @property
     def called_procedure(self) -> str | None:
@@ -36,11 +37,16 @@ def read_procedures(page: Path) -> Procedures:
         elif line.startswith("#"):
             steps = None
         elif line.startswith("|") and not line.startswith(("| Step |", "|---")):
-            number, where, action, result, _why = (cell.strip() for cell in line.split("|")[1:-1])
+            number, *cells = (cell.strip() for cell in line.split("|")[1:-1])
             if steps is None or number != str(len(steps) + 1):
                 raise ValueError(f"{page}: expected the next step of a procedure, found {line}")
-            steps.append(Step(int(number), where, action, result))
+            steps.append(Step(int(number), *cells))
     return procedures
+
+
+def without_links(text: str) -> str:
+    """Replaces each link by its label."""
+    return re.sub(r"\[(.+?)\]\([^)]*\)", r"\1", text)
 
 
 def code_spans(text: str) -> list[str]:

@@ -3,8 +3,9 @@
 
     tests/system/manual_procedures.py SERVER [--tools FOLDER] [--only REGEX] [--page FILE]
 
-It needs valkey-cli and valkey-check-rdb, by default in the server's folder. It fails if a case
-loses an acknowledged write or cannot fail over afterwards, or if no case has followed some step.
+It needs valkey-cli and valkey-check-rdb, by default in the server's folder. Each case ends with a
+restart of the primary and another failover. The test fails if a case loses an acknowledged write or
+cannot fail over, or if no case that passed has followed some step.
 """
 
 import argparse
@@ -19,8 +20,9 @@ from pathlib import Path
 
 from manual_cases import CASES, CaseFunction, Trial, UnsupportedError
 from manual_deployment import Deployment
+from manual_fitness import read_rules
 from manual_page import PAGE, read_procedures
-from manual_reader import FOLLOWED_STEPS, StopError
+from manual_reader import StopError
 
 sys.path.append(str(Path(__file__).resolve().parents[1]))
 from decided import has_decided_each
@@ -37,8 +39,8 @@ def parse_options() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def run_case(options: argparse.Namespace, case: tuple[str, CaseFunction]) -> str:
-    """Prints and returns the outcome: `ok`, `skipped` or `FAILED`."""
+def run_case(options: argparse.Namespace, case: tuple[str, CaseFunction]) -> tuple[str, set[str]]:
+    """Prints the outcome, `ok`, `skipped` or `FAILED`, and returns it with the steps it confirms."""
     title, function = case
     server = options.server.absolute()
     tools = (options.tools or server.parent).absolute()
@@ -47,15 +49,18 @@ def run_case(options: argparse.Namespace, case: tuple[str, CaseFunction]) -> str
     with ExitStack() as cleanup:
         temporary = tempfile.TemporaryDirectory(ignore_cleanup_errors=True)
         deployment = Deployment(server, Path(cleanup.enter_context(temporary)), cleanup)
+        rules = read_rules(options.page.read_text())
+        trial = Trial(title, read_procedures(options.page), rules, tools, deployment)
         try:
-            function(Trial(title, read_procedures(options.page), tools, deployment))
+            function(trial)
+            deployment.verify()
         except UnsupportedError:
             outcome = "skipped"
         except (AssertionError, OSError, RuntimeError, StopError):
             outcome, details = "FAILED", "\n" + traceback.format_exc(chain=False)
 
     print(f"{outcome:8}{title}: {function.__name__}{details}", flush=True)
-    return outcome
+    return outcome, trial.followed_steps if outcome == "ok" else set()
 
 
 def main() -> int:
@@ -64,15 +69,16 @@ def main() -> int:
     if not cases:
         sys.exit(f"--only {options.only} matches no case")
     with ThreadPoolExecutor(options.jobs) as pool:
-        outcomes = list(pool.map(partial(run_case, options), cases))
+        results = list(pool.map(partial(run_case, options), cases))
+    outcomes = [outcome for outcome, _ in results]
 
-    # A skipped case follows no step, so another case must follow those that it would have.
+    # A skipped case confirms no step, so another case must follow those that it would have.
     if options.only:
         has_decided = has_decided_each(["ok"], outcomes)
     else:
         procedures = read_procedures(options.page).items()
         steps = [f"{title}, step {step.number}" for title, steps in procedures for step in steps]
-        followed = [f"{title}, step {number}" for title, number in FOLLOWED_STEPS]
+        followed = [step for _, confirmed in results for step in confirmed]
         has_decided = has_decided_each(steps, followed)
 
     print(f"{outcomes.count('ok')} of {len(cases)} cases passed")

@@ -3,6 +3,7 @@
 A phrase that this module does not know is an error, so no step of the page can be skipped.
 """
 
+import itertools
 import os
 import re
 import shlex
@@ -14,6 +15,7 @@ from pathlib import Path
 
 import manual_deployment
 from manual_deployment import NAME, Deployment, info, is_running
+from manual_fitness import Rule, Settings, find_unfit
 from manual_page import Procedures, Step, code_spans
 from plain_servers import HOST, PlainProcess
 
@@ -21,8 +23,10 @@ from plain_servers import HOST, PlainProcess
 WAIT_SECONDS = 60
 # A person needs time between two steps, in which the clients go on writing.
 STEP_SECONDS = 0.5
-# The steps that some case has carried out, by title and number.
-FOLLOWED_STEPS: set[tuple[str, int]] = set()
+# The place of a step that follows the one before it on each server, before the next server's turn.
+SAME_TURN = "Its host, before the next server saves"
+# The settings that `CONFIG GET` does not show.
+LISTINGS = {"user": "ACL LIST", "loadmodule": "MODULE LIST"}
 
 
 class StopError(Exception):
@@ -35,6 +39,9 @@ class CommandError(StopError):
 
 def contains(reply: str, text: str) -> bool:
     """Returns whether the reply has the text, and not merely a longer word or number."""
+    if text.startswith("flags "):
+        # valkey-cli prints a field's name and its value on two lines.
+        return text.replace(" ", "\n") + "\n" in reply
     return re.search(rf"(?<![a-zA-Z0-9]){re.escape(text)}(?![a-zA-Z0-9])", reply) is not None
 
 
@@ -49,6 +56,11 @@ def setting(server: PlainProcess, name: str) -> str:
     return values[-1] if values else ""
 
 
+def backup_of(server: PlainProcess) -> Path:
+    """Returns the folder that the page calls `<backup>`."""
+    return server.folder.with_suffix(".backup")
+
+
 def has_version(server: PlainProcess, pattern: str) -> bool:
     """Returns whether the server is Valkey, with a version that begins with the pattern."""
     return re.match(pattern, info(server, "valkey_version")) is not None
@@ -59,42 +71,95 @@ class Reader:
     """What the reader knows: the page, the deployment, and the roles at the start."""
 
     procedures: Procedures
+    rules: list[Rule]
     tools: Path
     deployment: Deployment
     primary: PlainProcess
     # The target of a failover, or the replica to repair.
     target: PlainProcess
+    followed_steps: set[str]
     notes: dict[str, str] = field(default_factory=dict)
-    # What happens to the deployment right after the command that begins with a key.
+    # What happens to the deployment right after the command or the procedure that a key begins.
     accidents: dict[str, Callable[[], object]] = field(default_factory=dict)
 
-    def follow(self, title: str) -> None:
+    def follow(self, title: str, first_step: int = 1) -> None:
         """Carries out a procedure. Raises StopError, with the step, if the page says to stop."""
-        for step in self.procedures[title]:
+        steps = self.procedures[title]
+        for step in steps[first_step - 1 :]:
+            later = steps[step.number : step.number + 1]
+            together = [step, *(own for own in later if own.where == SAME_TURN)]
             try:
-                self._take(title, step)
+                if step.where != SAME_TURN:
+                    self._take(title, together)
             except StopError as stop:
                 raise StopError(f"{title}, step {step.number}: {stop}") from stop
             time.sleep(STEP_SECONDS)
+        self._suffer_accidents(title)
 
-    def _take(self, title: str, step: Step) -> None:
-        if called := step.called_procedure:
-            FOLLOWED_STEPS.add((title, step.number))
-            is_new = step.action.endswith(", with the new primary")
+    def _take(self, title: str, together: list[Step]) -> None:
+        first = together[0]
+        names = [f"{title}, step {step.number}" for step in together]
+        if called := first.called_procedure:
+            self.followed_steps.update(names)
+            is_new = first.action.endswith(", with the new primary")
             (self._with_new_primary() if is_new else self).follow(called)
             return
 
-        replies: list[str] = []
-        for process in self._select(step.where):
-            FOLLOWED_STEPS.add((title, step.number))
-            # A step that waits for its own reply repeats its command.
-            is_poll = re.match(r"Wait until (it has|`\w+` has reached)", step.result)
-            replies.append("" if is_poll else self._act(process, step.action))
-            for sentence in filter(None, re.split(r"(?<=\.) ", step.result)):
-                if sentence.startswith("Wait until "):
-                    replies[-1] = self._wait(process, step.action, sentence)
-                else:
-                    self._judge(sentence, replies)
+        processes = self._select(first.where)
+        if first.result.endswith(" Skip this before Valkey 9.0."):
+            processes = [own for own in processes if has_version(own, r"9\.|\d\d")]
+        if processes:
+            self.followed_steps.update(names)
+
+        if first.result == "Stop if a rule below applies.":
+            self._compare_servers(processes, first.action)
+        elif first.result == "Stop if one differs from the running value.":
+            self._compare_files(processes)
+        else:
+            for process, step in itertools.product(processes, together):
+                self._take_on(process, step)
+
+    def _take_on(self, process: PlainProcess, step: Step) -> None:
+        if step.result.endswith(", as read just before."):
+            self.notes["master_repl_offset"] = info(self.primary, "master_repl_offset")
+
+        # A step that waits for its own reply repeats its command.
+        is_poll = re.match(r"Wait until (it has|`\w+` has reached)", step.result)
+        reply = "" if is_poll else self._act(process, step.action)
+        for sentence in filter(None, re.split(r"(?<=\.) ", step.result)):
+            if sentence.startswith("Wait until "):
+                reply = self._wait(process, step.action, sentence)
+            else:
+                self._judge(sentence, reply)
+
+    def _read_settings(self, server: PlainProcess) -> Settings:
+        """Returns the running value of each setting that a rule names."""
+        names = [rule.name for rule in self.rules]
+        lines = self._run(server, f"CONFIG GET {' '.join(names)}").splitlines()
+        values = dict(zip(lines[::2], lines[1::2], strict=True))
+        for name, command in LISTINGS.items():
+            values[name] = "\n".join(sorted(self._run(server, command).splitlines()))
+        return {name: values[name] for name in names}
+
+    def _compare_servers(self, servers: list[PlainProcess], action: str) -> None:
+        if code_spans(action) != ["CONFIG GET <setting>", *LISTINGS.values()]:
+            raise ValueError(f"unknown action: {action}")
+        settings = [self._read_settings(server) for server in servers]
+        if unfit := find_unfit(self.rules, self.deployment.mode, settings):
+            raise StopError(f"unfit by {', '.join(unfit)}.")
+
+    def _compare_files(self, servers: list[PlainProcess]) -> None:
+        """Lets a scratch server read each file, since only a server knows its defaults and units."""
+        for server in servers:
+            scratch = self.deployment.start_copy_of(server)
+            running, saved = self._read_settings(server), self._read_settings(scratch)
+            scratch.kill()
+            if unsaved := [name for name in running if running[name] != saved[name]]:
+                raise StopError(f"a restart would change {', '.join(unsaved)}.")
+
+    def _suffer_accidents(self, after: str) -> None:
+        for beginning in [key for key in self.accidents if after.startswith(key)]:
+            self.accidents.pop(beginning)()
 
     def _with_new_primary(self) -> "Reader":
         port = info(self.primary, "master_port")
@@ -112,8 +177,6 @@ class Reader:
         def only_if(condition: object, *processes: PlainProcess) -> list[PlainProcess]:
             return list(processes) if condition else []
 
-        if where == "The primary, on Valkey 9.0 or later":
-            return only_if(has_version(primary, r"9\.|\d\d"), primary)
         if where == "The replica, on Valkey 9.1 with an AOF":
             has_aof = info(target, "aof_enabled") == "1"
             return only_if(has_aof and has_version(target, r"9\.1\."), target)
@@ -121,7 +184,7 @@ class Reader:
             return [self._with_new_primary().primary]
         return {
             "The primary": [primary],
-            "The primary, outside a cluster": only_if(not is_cluster, primary),
+            "The primary, in a cluster": only_if(is_cluster, primary),
             "The old primary": [primary],
             "The target": [target],
             "The target's host": [target],
@@ -133,11 +196,8 @@ class Reader:
             ),
             "The replica, if the primary has a password": only_if(deployment.password, target),
             "Each replica": replicas,
-            "Each replica, outside a cluster": only_if(not is_cluster, *replicas),
             "Each server": servers,
-            "Each server, if `masteruser` is set": only_if(
-                setting(primary, "masteruser"), *servers
-            ),
+            "Each server, in a cluster": only_if(is_cluster, *servers),
             "Each server's host that you can reach": servers,
             "Each server but the target": [server for server in servers if server is not target],
             "Each server that runs": running,
@@ -148,8 +208,6 @@ class Reader:
             "One Sentinel": sentinels[:1],
             "Each Sentinel": sentinels,
             "Each Sentinel, one at a time": sentinels,
-            "Each primary of a cluster": only_if(is_cluster, primary, *deployment.other_shards),
-            "A shell, for a cluster": only_if(is_cluster, primary),
         }[where]
 
     def _fill_in(self, process: PlainProcess, text: str) -> str:
@@ -163,11 +221,10 @@ class Reader:
             "replicas": len(deployment.servers) - 1,
             "sentinels": len(deployment.sentinels),
             "password": deployment.password,
-            "masteruser": setting(self.primary, "masteruser"),
-            "dir": process.folder,
+            "dir": setting(process, "dir") or process.folder,
             "dbfilename": setting(process, "dbfilename") or "dump.rdb",
             "logfile": process.folder / "log",
-            "backup": process.folder.with_suffix(".backup"),
+            "backup": backup_of(process),
         }
         return re.sub(r"<([a-z-]+)>", lambda name: str(values[name[1]]), text)
 
@@ -187,11 +244,12 @@ class Reader:
 
     def _run(self, process: PlainProcess, command: str) -> str:
         words = shlex.split(self._fill_in(process, command))
-        if words[0].isupper():
-            words = ["valkey-cli", "-e", "-h", HOST, "-p", str(process.port), *words]
         environment = os.environ | {"PATH": f"{self.tools}{os.pathsep}{os.environ['PATH']}"}
-        if self.deployment.password and process.kind == "node":
-            environment["REDISCLI_AUTH"] = self.deployment.password
+        if words[0].isupper():
+            if process.kind == "node":
+                words = ["--user", "probe", *words]
+                environment["REDISCLI_AUTH"] = "probe"
+            words = ["valkey-cli", "-e", "-h", HOST, "-p", str(process.port), *words]
 
         try:
             ended = subprocess.run(
@@ -204,8 +262,7 @@ class Reader:
         # The exit code of a cluster check repeats its findings, which the page's results judge.
         if ended.returncode and "--cluster check" not in command:
             raise CommandError(f"{command}: {ended.stdout.strip()}{ended.stderr.strip()}")
-        for beginning in [key for key in self.accidents if command.startswith(key)]:
-            self.accidents.pop(beginning)()
+        self._suffer_accidents(command)
         return ended.stdout
 
     def _wait(self, process: PlainProcess, action: str, sentence: str) -> str:
@@ -216,31 +273,37 @@ class Reader:
         deadline = time.monotonic() + WAIT_SECONDS
         while time.monotonic() < deadline:
             reply = self._act(process, action)
-            if self._holds(condition, [reply]):
+            if self._holds(condition, reply):
                 return reply
             time.sleep(0.5)
         raise StopError(sentence)
 
-    def _judge(self, sentence: str, replies: list[str]) -> None:
+    def _judge(self, sentence: str, reply: str) -> None:
         if sentence.startswith("Note "):
             for name in code_spans(sentence):
-                self.notes[name] = manual_deployment.field(replies[-1], name)
+                self.notes[name] = manual_deployment.field(reply, name)
         elif rule := re.fullmatch(r"Stop (if|unless) (.*)", sentence):
-            if self._holds(rule[2], replies) == (rule[1] == "if"):
+            if self._holds(rule[2], reply) == (rule[1] == "if"):
                 raise StopError(sentence)
-        else:
+        elif sentence == "Check the primary's oldest keys yourself if it is `-1`.":
+            oldest = self.deployment.writer.acknowledged[0]
+            is_unknown = manual_deployment.field(reply, "master_link_down_since_seconds") == "-1"
+            if is_unknown and oldest in self.deployment.writer.find_missing(self.primary):
+                raise StopError(sentence)
+        elif not sentence.startswith("Skip this "):
             raise ValueError(f"unknown result: {sentence}")
 
-    def _holds(self, condition: str, replies: list[str]) -> bool:
-        """Judges the last of a step's replies."""
-        reply = replies[-1]
+    def _holds(self, condition: str, reply: str) -> bool:
         spans = [self._fill_in(self.primary, span) for span in code_spans(condition)]
         phrase = re.sub(r"`[^`]+`((, | and | or )`[^`]+`)*", "…", condition)
 
         if phrase == "it has ….":
             return all(contains(reply, span) for span in spans)
-        if phrase == "all replies have the same values.":
-            return sorted(reply.splitlines()) == sorted(replies[0].splitlines())
+        if phrase == "it names a new primary.":
+            return reply.split() != [HOST, str(self.primary.port)]
+        if phrase == "it stays in the start command.":
+            # `PlainProcess.start` passes no role.
+            return False
         if phrase == "it has more keys than the primary.":
             return count_keys(reply) > count_keys(self._run(self.primary, "INFO keyspace"))
         if phrase == "it prints a line from after the ….":
@@ -254,6 +317,6 @@ class Reader:
             return value == self.notes[spans[1]]
         if phrase == "… is above the noted ….":
             return int(value) > int(self.notes[spans[1]])
-        if phrase == "… has reached the noted ….":
+        if phrase in {"… has reached the noted ….", "… has reached the primary's …, as read just before."}:
             return bool(value) and int(value) >= int(self.notes[spans[1]])
         raise ValueError(f"unknown condition: {condition}")

@@ -21,13 +21,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
 import yaml
-from control_plane import ControlPlane, RejectionError
+from control_plane import QUIET_SECONDS, ControlPlane, RejectionError
 from plain_servers import run_rebound
 
 DEPLOYMENTS = Path(__file__).resolve().parent / "deployments"
@@ -35,6 +36,7 @@ LOAD = "--seeds 1 --clients 1 --no-variations --jobs 1"
 
 SPAN = re.compile(r"`([^`]+)`")
 FIELD = re.compile(r"[a-z]\w*: .*|(spec|deploy|affinity)\.[\w.]+|volume\w+")
+STRATEGIES = {"strategy", "updateStrategy"}
 WORKLOAD = r"(?P<kind>\w+) (?P<name>[\w-]+) \("
 EDIT = re.compile(rf" (in|to) (?P<where>.*?)(of )?{WORKLOAD}")
 OF_WORKLOAD = re.compile(rf" of {WORKLOAD}")
@@ -59,7 +61,7 @@ DRILLS = [
     PlatformCase(
         "separate-sentinels.yaml",
         "--drill host-loss,lost-majority --placement one-host",
-        ["podAntiAffinity", "rollout pause", "-n shop"],
+        ["a different host", "rollout pause", "-n shop"],
     ),
     PlatformCase("redis-8.yaml", "--drill partition", ["patch ", "docker compose up"]),
     PlatformCase("redis-8.yaml", "--drill host-loss,rolling-restart,partition", ["one host", "loadmodule"]),
@@ -168,7 +170,7 @@ class KubernetesProject:
         spec = objects[index]["spec"]
         if span == "spec.replicas":
             spec["replicas"] += 1
-        elif span == "updateStrategy":
+        elif span in STRATEGIES:
             spec.pop(span)
             spec |= {key: value for key, value in self.original[index]["spec"].items() if key == span}
         else:
@@ -194,7 +196,7 @@ class KubernetesProject:
                 service = self.plane.objects("services", self.namespace)[self.servers]
                 if not yaml.safe_load(span).items() <= service["spec"].items():
                     raise StepError("a precondition does not hold", span)
-            elif (FIELD.fullmatch(span) or span == "updateStrategy") and not rest.startswith(" is immutable"):
+            elif (FIELD.fullmatch(span) or span in STRATEGIES) and not rest.startswith(" is immutable"):
                 self.edit(span, rest)
 
     def run_step(self, command: str) -> None:
@@ -234,15 +236,26 @@ class KubernetesProject:
         """Replaces the Sentinels of a Deployment."""
         old = {name for name in self.pods if name not in self.pods_of(self.servers)}
         self.run(next(command for command in self.restart_commands if " rollout resume " in command))
+
+        # No new pod is ready yet, so the controller must be waiting for the first one.
+        time.sleep(QUIET_SECONDS)
+        if len(stopped := old - self.plane.objects("pods", self.namespace).keys()) > 1:
+            raise StepError("several Sentinels stopped together", stopped)
+
         self.pods = self.current_pods()
         if old & self.pods.keys():
             raise StepError("a Sentinel was not replaced", old)
 
     def finish(self) -> None:
-        """Checks that the file is deployed, and that each StatefulSet rolls out edits again."""
+        """Checks that the file is deployed, and that each workload has its former strategy."""
         self.run_step(f"kubectl apply -f {self.file}")
         for name, own in self.plane.objects("statefulsets", self.namespace).items():
             if own["spec"]["updateStrategy"]["type"] != "RollingUpdate":
+                raise StepError("the strategy was not restored", name)
+
+        written = {own["metadata"]["name"]: own["spec"].get("strategy", {}) for own in self.original if "spec" in own}
+        for name, own in self.plane.objects("deployments", self.namespace).items():
+            if own["spec"]["strategy"]["type"] != written[name].get("type", "RollingUpdate"):
                 raise StepError("the strategy was not restored", name)
 
 

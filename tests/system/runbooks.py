@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Follows runbooks under load, on plain servers that start as containers do.
 
-In most cases, each node and one Sentinel restart between any two steps. Within a hand-over, the old
-primary does. The others replace whole pods, or begin with a node that is down or has no data.
+In most cases, each node and one Sentinel restart beside each step that changes something. Within a
+hand-over, the old primary does. The others replace whole pods, or begin with a node that is down or has no data.
 No write may be lost, the new settings must survive, and a replica must take over when the primary
 is killed at the end. sim/import/tests/changes/real_servers.rs writes the cases.
 """
@@ -301,6 +301,16 @@ class Deployment:
         sidecar.settings |= sidecar.pending
         sidecar.start()
 
+    def is_new_gap(self, step: int) -> bool:
+        """Returns whether restarts before `step` show anything new. Between two checks they do not."""
+        neighbours = self.case.steps[step - 2 : step]
+        changes = [
+            own["on"] == "configuration" or action["action"] in {"run", "restart"}
+            for own in neighbours
+            for action in own["actions"]
+        ]
+        return step not in self.gaps and any(changes)
+
     def handle(self, event: dict[str, Any]) -> None:
         """Acts on an event of the follower. A gap that it passes again has no further restarts."""
         named = [own for own in self.nodes + self.sentinels if own.port == event.get("port")]
@@ -308,7 +318,7 @@ class Deployment:
             self.edit(event["step"])
         elif event["event"] == "replace":
             self.replace(named[0])
-        elif self.case.trouble == "restarts" and event["step"] not in self.gaps:
+        elif self.case.trouble == "restarts" and self.is_new_gap(event["step"]):
             self.gaps.add(event["step"])
             if not named:
                 wait_until(self.is_healthy)

@@ -203,6 +203,9 @@ pub fn markdown(report: &InitReport, prose: fn(&str) -> String) -> String {
             for action in &step.actions {
                 text += &format!("    - {}\n", prose(&action.to_string()));
             }
+            if let Some(next) = &step.at_stop {
+                text += &format!("    - **At a stop:** {}\n", prose(next));
+            }
         }
         if let Some(command) = section.diff_command() {
             text += &format!("\n{}", markdown::fenced("sh", command));
@@ -275,6 +278,9 @@ fn step_facts(runbook: &Runbook) -> Vec<RowFact> {
         }
         facts.push(RowFact::prose("step", &heading));
         facts.extend(lines);
+        if let Some(next) = &step.at_stop {
+            facts.push(RowFact::prose("at stop", next));
+        }
     }
     facts
 }

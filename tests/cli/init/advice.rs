@@ -32,7 +32,7 @@ fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_forma
         let mut rest = text.as_str();
         for part in [
             "Change 1",
-            "which no input shows",
+            "as the drills assume",
             "loses no writes",
             "loses old data",
             "Do not begin by editing the file",
@@ -53,10 +53,8 @@ fn a_coordinated_failover_names_the_sentinels_permissions() {
     let found = advice("sentinel-slow.conf --from 9.0 --drill planned-failover");
     let runbook = &found["remedy"]["changes"][0]["runbook"];
 
-    assert_eq!(
-        runbook["steps"][1]["actions"][0]["command"],
-        "SENTINEL FAILOVER shop COORDINATED"
-    );
+    let steps = runbook["steps"].to_string();
+    assert!(steps.contains("SENTINEL FAILOVER shop COORDINATED"));
     assert!(
         runbook["preconditions"]
             .to_string()

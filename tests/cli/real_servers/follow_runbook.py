@@ -192,6 +192,8 @@ class Operator:
             "<primary-id>": lambda: ask(current_primary(), "CLUSTER MYID"),
             "<new-primary-ip>": lambda: current_primary()[0],
             "<new-primary-port>": lambda: current_primary()[1],
+            "<replicas>": lambda: len(self.processes("each-replica")),
+            "<setting>": lambda: "*",
             "<password>": lambda: PASSWORD,
             "<run-id>": lambda: self.run_id,
             "<usual-priority>": lambda: self.usual_priority,
@@ -270,6 +272,11 @@ class Operator:
             case "confirm":
                 if not all(self.shows(other, action) for other in self.processes(action["on"])):
                     raise UndoneStepError
+            case "inspect":
+                # The test of the manual judges the replies to the same steps.
+                for command in action["commands"]:
+                    if command[0].isupper():
+                        ask(process, self.fill_in(command))
             case "await-catch-up":
                 offset = int(replication(current_primary(), "master_repl_offset"))
                 wait_until(lambda: int(replication(process, "master_repl_offset")) >= offset)
@@ -293,7 +300,7 @@ class Operator:
                     return action["to_step"]
             elif action["action"] != "manual":
                 self.perform(action, process)
-            elif IS_SUPERVISED:
+            elif IS_SUPERVISED and target == "configuration":
                 notify("edit", step=number)
 
         if target == "old-primary":

@@ -26,16 +26,14 @@ impl Remedy {
             runbook.require(pause);
         }
 
-        runbook.adapt_rewrites(site);
-        runbook.require_permissions();
+        runbook.complete(site);
         runbook
     }
 
     /// Returns its instructions up to the edit, and the rest, which several changes can share.
     pub fn prepare(&self, plan: &Plan, site: &ChangeSite) -> (Runbook, Option<PendingRollout>) {
         let (mut runbook, pending) = self.first_steps(plan, site);
-        runbook.adapt_rewrites(site);
-        runbook.require_permissions();
+        runbook.complete(site);
         (runbook, pending)
     }
 

@@ -2,6 +2,7 @@
 
 mod change;
 mod checks;
+mod failover;
 mod procedure;
 mod restarts;
 mod rollout;

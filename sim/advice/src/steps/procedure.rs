@@ -3,10 +3,9 @@
 use rebound_sim::scenario::Plan;
 
 use super::checks::DeploymentCheck;
-use super::runbook::RunbookTarget::{
-    EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel, Primary,
-};
-use super::runbook::{Runbook, RunbookAction, await_replication, await_reply, confirm, run};
+use super::failover::{self, RoleMove};
+use super::runbook::RunbookTarget::OldPrimary;
+use super::runbook::{Runbook, RunbookAction, await_replication};
 use super::site::ChangeSite;
 
 /// The pause must last until the old primary is stopped, disconnected or a replica.
@@ -42,8 +41,9 @@ impl HandOverProcedure {
     /// Adds the checks, the move, and the restart that it is for.
     pub(super) fn add_all_steps(self, plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
         let check = DeploymentCheck::of(plan);
-        check.add_replicas(runbook);
-        self.add_steps(plan.sentinel_service(), runbook);
+        let role_move = self.role_move();
+        failover::prepare(check, runbook);
+        role_move.add_steps(plan.sentinel_service(), runbook);
 
         if matches!(
             self,
@@ -53,68 +53,21 @@ impl HandOverProcedure {
             let restart = RunbookAction::Restart { how };
             runbook.add(OldPrimary, [restart, await_replication()]);
             if site.has_sidecar_sentinels == Some(true) {
-                check.add_nodes(runbook);
+                check.add_links(runbook);
                 check.add_reset(runbook);
             }
         }
-    }
-
-    /// Adds the steps that move the role.
-    pub(super) fn add_steps(self, service: &str, runbook: &mut Runbook) {
-        match self {
-            Self::Coordinated | Self::CoordinatedBeforeStop => coordinate(service, runbook),
-            Self::PausedBeforeStop => pause_and_fail_over(service, runbook),
-            Self::PauseAndDemote => {
-                pause_and_fail_over(service, runbook);
-                runbook.add(OldPrimary, [run(DEMOTE)]);
-                runbook.add(OldPrimary, AFTER_DEMOTION.map(run));
-            }
-            Self::ClusterBeforeStop => {
-                runbook.add(OneReplica, [await_replication(), run("CLUSTER FAILOVER")]);
-                runbook.add(OldPrimary, [await_replication()]);
-            }
+        if role_move != RoleMove::Cluster {
+            failover::keep_role(runbook);
         }
     }
-}
 
-fn await_new_primary(service: &str) -> RunbookAction {
-    RunbookAction::AwaitNewPrimary {
-        command: format!("SENTINEL GET-MASTER-ADDR-BY-NAME {service}"),
+    fn role_move(self) -> RoleMove {
+        match self {
+            Self::Coordinated | Self::CoordinatedBeforeStop => RoleMove::Coordinated,
+            Self::PausedBeforeStop => RoleMove::Paused,
+            Self::PauseAndDemote => RoleMove::PausedAndDemoted,
+            Self::ClusterBeforeStop => RoleMove::Cluster,
+        }
     }
-}
-
-fn coordinate(service: &str, runbook: &mut Runbook) {
-    runbook.require("The Sentinels run Valkey 9.0 or later.");
-    runbook.require(format!(
-        "If they log in as an ACL user, run `ACL SETUSER <user> {COORDINATION_PERMISSIONS}` on each \
-         node, and save that rule. Without it, Sentinel replies OK but does not fail over."
-    ));
-
-    let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
-    runbook.add(OneSentinel, [failover]);
-    runbook.add(EachSentinel, [await_new_primary(service)]);
-    runbook.add(
-        OldPrimary,
-        [await_reply("INFO replication", &["role:slave"])],
-    );
-}
-
-fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
-    runbook.require(
-        "A script runs the steps from the pause on, because they must end within its 25 s. If a \
-         replica does not catch up or Sentinel refuses, run `CLIENT UNPAUSE` and stop. A node \
-         that restarts during the failover itself can still lose writes.",
-    );
-    runbook.require(
-        "`<run-id>` is the primary's `run_id` before the pause, which a restart would end.",
-    );
-
-    runbook.add_step(Primary, [run(PAUSE)]);
-    runbook.add(EachReplica, [RunbookAction::AwaitCatchUp]);
-    let is_paused = confirm(Primary, "INFO server", &["run_id:<run-id>"]);
-    runbook.add(
-        OneSentinel,
-        [is_paused, run(format!("SENTINEL FAILOVER {service}"))],
-    );
-    runbook.add(EachSentinel, [await_new_primary(service)]);
 }

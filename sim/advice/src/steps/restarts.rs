@@ -3,7 +3,8 @@
 use rebound_sim::scenario::Plan;
 
 use super::checks::DeploymentCheck;
-use super::procedure::{DEMOTE, DISCONNECT, HandOverProcedure};
+use super::failover::{self, RoleMove};
+use super::procedure::{DEMOTE, DISCONNECT};
 use super::rollout::PendingRollout;
 use super::runbook::RunbookTarget::{
     Configuration, ConfiguredPrimary, EachReplica, EachSentinel, OldPrimary, Primary,
@@ -18,6 +19,13 @@ const DISCOVERY: RunbookAction = RunbookAction::Sleep { seconds: 20 };
 
 /// A time that outlasts the restart of a primary, in milliseconds.
 const RESTART_MILLIS: u64 = 600_000;
+
+/// The way in which a process starts again, as a phrase that follows "start it".
+const EDITED: &str = "with the edited configuration";
+
+const LOSES_DIRECTORY: &str = "Do not deploy the edits while you need the data: a replaced node loses \
+    its directory, and no order of restarts makes up for that here. Follow \"Save the data\" in \
+    docs/procedures.md first, and plan a restore.";
 
 /// The way in which the primary gets its restart.
 #[derive(Copy, Clone, PartialEq, Eq)]
@@ -47,18 +55,27 @@ impl RestartOrder<'_> {
         } else {
             None
         };
-        if restarts_nodes && primary.is_none() {
-            let text = "Do not deploy the edits while you need the data: a replaced node loses its \
-                        directory, and no order of restarts makes up for that here.";
-            runbook.add(Configuration, [manual(text)]);
-            return None;
+        let platform = &self.site.platform;
+        let obstacle = if restarts_nodes && primary.is_none() {
+            Some(LOSES_DIRECTORY)
+        } else {
+            platform.obstacle.as_deref()
+        };
+        if let Some(obstacle) = obstacle {
+            runbook.add(Configuration, [manual(obstacle)]);
+            return Some(
+                "The restarts have no steps, so their effect on writes is unknown.".into(),
+            );
         }
 
-        let platform = &self.site.platform;
         for sentence in &platform.replacement {
             runbook.require(sentence);
         }
-        self.check.add_nodes(runbook);
+        if restarts_nodes {
+            failover::prepare(self.check, runbook);
+        } else {
+            self.check.add_all(runbook);
+        }
         add_manual_steps(&platform.deployment, runbook);
 
         if let Some(primary) = primary {
@@ -67,12 +84,12 @@ impl RestartOrder<'_> {
         let sidecars = self.site.has_sidecar_sentinels;
         let has_replaced_sentinels = restarts_nodes && sidecars == Some(true);
         if self.pending.restarts_sentinels && !has_replaced_sentinels {
-            let restart = RunbookAction::Restart { how: self.how() };
+            let restart = restart_edited();
             runbook.add_step(EachSentinel, [restart, self.check.await_quorum()]);
         }
 
         let may_have_new_ids = self.pending.restarts_sentinels || sidecars != Some(false);
-        if self.check.sentinels > 0 && may_have_new_ids {
+        if self.check.sentinels > 0 && (may_have_new_ids || platform.changes_addresses) {
             self.check.add_reset(runbook);
         }
 
@@ -94,8 +111,7 @@ impl RestartOrder<'_> {
         } else {
             // A failover is the greater risk if a restart would undo it. The Sentinels would not
             // find a primary that returns at another address, and would promote a second one.
-            let moves = self.pending.moves_hosts || self.site.platform.changes_addresses;
-            let can_stay = keeps_data && has_fixed_order && !moves;
+            let can_stay = keeps_data && has_fixed_order && !self.site.platform.changes_addresses;
             self.plan.sentinel.is_some() && !can_stay
         };
 
@@ -151,7 +167,9 @@ impl RestartOrder<'_> {
             PrimaryRestart::Last => {
                 self.add_replicas(runbook);
                 self.add_hand_over(runbook);
-                runbook.add(OldPrimary, [await_replication()]);
+                if self.plan.cluster.is_none() {
+                    runbook.add(OldPrimary, [await_replication()]);
+                }
                 runbook.add(OldPrimary, self.restart());
                 runbook.add(OldPrimary, [await_replication()]);
             }
@@ -181,17 +199,8 @@ impl RestartOrder<'_> {
         self.check.replicas > 0 && (self.may_have_fixed_roles() || has_first_node)
     }
 
-    /// Returns the way in which a process starts again, as a phrase that follows "start it".
-    fn how(&self) -> String {
-        let mut how = "with the edited configuration".to_owned();
-        if self.pending.moves_hosts {
-            how += ", on its new host and with its files";
-        }
-        how
-    }
-
     fn restart(&self) -> Vec<RunbookAction> {
-        let mut how = self.how();
+        let mut how = EDITED.to_owned();
         if self.pending.adds_volumes && !self.has_failback() {
             how += ", as a replica of the current primary";
         }
@@ -203,9 +212,9 @@ impl RestartOrder<'_> {
 
     fn add_hand_over(&self, runbook: &mut Runbook) {
         let hand_over = if self.plan.cluster.is_some() {
-            HandOverProcedure::ClusterBeforeStop
+            RoleMove::Cluster
         } else {
-            HandOverProcedure::PauseAndDemote
+            RoleMove::PausedAndDemoted
         };
         hand_over.add_steps(self.plan.sentinel_service(), runbook);
     }
@@ -291,7 +300,7 @@ impl RestartOrder<'_> {
             .insert(0, RunbookAction::SkipIfPrimary { to_step });
 
         // The failover has only ended when the other replicas follow, too.
-        self.check.add_replicas(runbook);
+        self.check.add_links(runbook);
     }
 
     /// The snapshot of a paused primary has all writes, even if the process is then killed. A failover
@@ -322,7 +331,6 @@ impl RestartOrder<'_> {
         }
         let idle = await_reply("INFO persistence", &["rdb_bgsave_in_progress:0"]);
         let pause = run(format!("CLIENT PAUSE {RESTART_MILLIS} WRITE"));
-        let restart = RunbookAction::Restart { how: self.how() };
         runbook.add(Primary, self.pending.guard.clone());
         runbook.add(
             Primary,
@@ -330,13 +338,13 @@ impl RestartOrder<'_> {
                 idle,
                 pause,
                 run("SAVE"),
-                restart,
+                restart_edited(),
                 await_reply("PING", &["PONG"]),
             ],
         );
-        runbook.require("If `SAVE` fails, run `CLIENT UNPAUSE`, and do not stop the primary.");
+        runbook.at_stop("If `SAVE` fails, run `CLIENT UNPAUSE`, and do not stop the primary.");
 
-        self.check.add_replicas(runbook);
+        self.check.add_links(runbook);
         if has_sentinels {
             // Each Sentinel must have had a reply from the new process, which it pings every second.
             let pinged = RunbookAction::Sleep { seconds: 2 };
@@ -350,6 +358,12 @@ impl RestartOrder<'_> {
 fn add_manual_steps(sentences: &[String], runbook: &mut Runbook) {
     for sentence in sentences {
         runbook.add(Configuration, [manual(sentence)]);
+    }
+}
+
+fn restart_edited() -> RunbookAction {
+    RunbookAction::Restart {
+        how: EDITED.to_owned(),
     }
 }
 

@@ -18,7 +18,6 @@ pub struct PendingRollout {
     pub(super) may_restart_nodes: bool,
     /// True if each node gets a volume, and so starts empty.
     pub adds_volumes: bool,
-    pub(super) moves_hosts: bool,
     /// True if a primary refuses writes without replicas.
     pub(super) requires_replicas: bool,
     /// The actions that must come just before each node's restart.
@@ -44,7 +43,6 @@ impl PendingRollout {
         self.restarts_sentinels |= other.restarts_sentinels;
         self.may_restart_nodes |= other.may_restart_nodes;
         self.adds_volumes |= other.adds_volumes;
-        self.moves_hosts |= other.moves_hosts;
         self.requires_replicas |= other.requires_replicas;
         self.replicas = self.replicas.max(other.replicas);
         self.sentinels = self.sentinels.max(other.sentinels);
@@ -77,10 +75,9 @@ impl PendingRollout {
         }
         runbook.price = self
             .add_steps(plan, site, skip_if, &mut runbook)
-            .unwrap_or_else(|| "Writes do not stop.".to_owned());
+            .unwrap_or_else(|| "These steps stop no writes.".to_owned());
 
-        runbook.adapt_rewrites(site);
-        runbook.require_permissions();
+        runbook.complete(site);
         runbook
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -10,6 +11,10 @@ use super::site::{ChangeSite, ModuleArguments};
 
 pub(crate) const MODULE_CAVEAT: &str = "Skip `CONFIG REWRITE` on a node that gets `--loadmodule` as an \
     argument, as in the Redis 8 image. Its next start would load the module twice, and fail.";
+
+const STOP_RULE: &str = "Stop if a process is down, a command fails, or a wait takes over a minute \
+    although no server is loading or resyncing. Unless the step says otherwise, read that process's \
+    log, repair it, and repeat the action.";
 
 /// The instructions for one change.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -39,6 +44,9 @@ pub struct RunbookStep {
     pub on: RunbookTarget,
     /// The actions, in order.
     pub actions: Vec<RunbookAction>,
+    /// The operator's next move if a check fails or a wait does not end, as sentences.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_stop: Option<String>,
 }
 
 /// The place of a step. Roles are the current ones, and the old primary is that of the last hand-over.
@@ -84,11 +92,17 @@ pub enum RunbookAction {
         command: String,
         shows: Vec<String>,
     },
+    /// Runs commands that change nothing, and judges their output as the sentences of `result` say.
+    /// A command in lower case is for a shell.
+    Inspect {
+        commands: Vec<String>,
+        result: String,
+    },
     /// Goes on at the step with this number, from 1, if the process is the primary.
     SkipIfPrimary { to_step: usize },
     /// Goes on at the step with this number if the process is not the primary.
     SkipIfReplica { to_step: usize },
-    /// Waits until a replica has all writes of its paused primary.
+    /// Waits until a replica has all writes that its primary has accepted so far.
     AwaitCatchUp,
     /// Repeats a command until its reply is not the old primary's address.
     AwaitNewPrimary { command: String },
@@ -131,11 +145,32 @@ impl Runbook {
     /// Appends a step that begins only when the last one has ended on all processes.
     pub(super) fn add_step(&mut self, on: RunbookTarget, actions: impl Into<Vec<RunbookAction>>) {
         let actions = actions.into();
-        self.steps.push(RunbookStep { on, actions });
+        self.steps.push(RunbookStep {
+            on,
+            actions,
+            at_stop: None,
+        });
+    }
+
+    /// Says what to do if the last step stops the operator.
+    pub(super) fn at_stop(&mut self, text: &str) {
+        if let Some(last) = self.steps.last_mut() {
+            last.at_stop = Some(text.to_owned());
+        }
+    }
+
+    /// Adapts the finished steps to `site`, and adds the preconditions that follow from them.
+    pub(super) fn complete(&mut self, site: &ChangeSite) {
+        let mut actions = self.steps.iter().flat_map(|step| &step.actions);
+        if actions.any(|action| !action.commands().is_empty()) {
+            self.require(STOP_RULE);
+        }
+        self.adapt_rewrites(site);
+        self.require_permissions();
     }
 
     /// Drops `CONFIG REWRITE` if it cannot succeed or does harm, and otherwise says when to skip it.
-    pub(super) fn adapt_rewrites(&mut self, site: &ChangeSite) {
+    fn adapt_rewrites(&mut self, site: &ChangeSite) {
         let rewrite = run("CONFIG REWRITE");
         let mut actions = self.steps.iter().flat_map(|step| &step.actions);
         if !actions.any(|action| *action == rewrite) {
@@ -163,17 +198,29 @@ impl Runbook {
 
     /// Adds the precondition that the operator may send the commands of the steps. A node rejects the
     /// rules for `SENTINEL`, so the Sentinels have their own list.
-    pub(super) fn require_permissions(&mut self) {
-        let actions = self.steps.iter().flat_map(|step| &step.actions);
-        let rules: BTreeSet<String> = actions.filter_map(RunbookAction::acl_rule).collect();
-        let (of_sentinels, of_nodes): (Vec<_>, Vec<_>) = rules
-            .into_iter()
-            .partition(|rule| rule.starts_with("+sentinel"));
+    fn require_permissions(&mut self) {
+        let mut of_nodes = BTreeSet::new();
+        let mut of_sentinels = BTreeSet::new();
+        for step in &self.steps {
+            for action in &step.actions {
+                let target = if let RunbookAction::Confirm { on, .. } = action {
+                    *on
+                } else {
+                    step.on
+                };
+                let rules = if target.is_sentinel() {
+                    &mut of_sentinels
+                } else {
+                    &mut of_nodes
+                };
+                rules.extend(action.commands().into_iter().filter_map(acl_rule));
+            }
+        }
 
         let mut lists = Vec::new();
         for (rules, processes) in [(of_nodes, "nodes"), (of_sentinels, "Sentinels")] {
             if !rules.is_empty() {
-                lists.push(format!("`{}` on the {processes}", rules.join(" ")));
+                lists.push(format!("`{}` on the {processes}", rules.iter().join(" ")));
             }
         }
         if !lists.is_empty() {
@@ -183,6 +230,13 @@ impl Runbook {
 }
 
 impl RunbookTarget {
+    fn is_sentinel(self) -> bool {
+        matches!(
+            self,
+            Self::EachSentinel | Self::OneSentinel | Self::NewSentinel
+        )
+    }
+
     fn noun(self) -> &'static str {
         match self {
             Self::EachNode => "every node",
@@ -201,25 +255,37 @@ impl RunbookTarget {
 }
 
 impl RunbookAction {
-    fn acl_rule(&self) -> Option<String> {
-        let command = match self {
+    fn commands(&self) -> Vec<&str> {
+        match self {
             Self::Run { command }
             | Self::Await { command, .. }
             | Self::Confirm { command, .. }
-            | Self::AwaitNewPrimary { command } => command.to_ascii_lowercase(),
+            | Self::AwaitNewPrimary { command } => vec![command],
+            Self::Inspect { commands, .. } => commands.iter().map(String::as_str).collect(),
             Self::AwaitCatchUp | Self::SkipIfPrimary { .. } | Self::SkipIfReplica { .. } => {
-                "info".to_owned()
+                vec!["INFO"]
             }
-            Self::Sleep { .. } | Self::Restart { .. } | Self::Manual { .. } => return None,
-        };
-
-        let mut words = command.split(' ');
-        let name = words.next()?;
-        if matches!(name, "client" | "cluster" | "config" | "sentinel") {
-            return Some(format!("+{name}|{}", words.next()?));
+            Self::Sleep { .. } | Self::Restart { .. } | Self::Manual { .. } => Vec::new(),
         }
-        Some(format!("+{name}"))
     }
+}
+
+/// Returns the ACL rule that allows `command`.
+fn acl_rule(command: &str) -> Option<String> {
+    if command.starts_with("valkey-cli --cluster") {
+        return Some("+cluster|nodes".to_owned());
+    }
+
+    let command = command.to_ascii_lowercase();
+    let mut words = command.split(' ');
+    let name = words.next()?;
+    if matches!(
+        name,
+        "acl" | "client" | "cluster" | "config" | "module" | "sentinel"
+    ) {
+        return Some(format!("+{name}|{}", words.next()?));
+    }
+    Some(format!("+{name}"))
 }
 
 /// Formats it as an instruction.
@@ -236,6 +302,9 @@ impl fmt::Display for RunbookAction {
                 shows.join("`, `"),
                 on.noun()
             ),
+            Self::Inspect { commands, result } => {
+                write!(f, "Run `{}`. {result}", commands.join("`, `"))
+            }
             Self::SkipIfPrimary { to_step } => {
                 write!(
                     f,
@@ -249,7 +318,8 @@ impl fmt::Display for RunbookAction {
                 )
             }
             Self::AwaitCatchUp => f.write_str(
-                "Wait until `INFO replication` shows the primary's `master_repl_offset`.",
+                "Wait until `slave_repl_offset` in `INFO replication` has reached the primary's \
+                 `master_repl_offset`, as read just before.",
             ),
             Self::AwaitNewPrimary { command } => {
                 write!(f, "Wait until `{command}` names a new primary.")
@@ -266,6 +336,9 @@ impl fmt::Display for RunbookStep {
         write!(f, "{}:", self.on)?;
         for action in &self.actions {
             write!(f, " {action}")?;
+        }
+        if let Some(text) = &self.at_stop {
+            write!(f, " At a stop: {text}")?;
         }
         Ok(())
     }
@@ -289,6 +362,13 @@ pub(super) fn confirm(on: RunbookTarget, command: &str, shows: &[&str]) -> Runbo
         on,
         command: command.to_owned(),
         shows: shows.iter().map(ToString::to_string).collect(),
+    }
+}
+
+pub(super) fn inspect(commands: &[&str], result: &str) -> RunbookAction {
+    RunbookAction::Inspect {
+        commands: commands.iter().map(ToString::to_string).collect(),
+        result: result.to_owned(),
     }
 }
 

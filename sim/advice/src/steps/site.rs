@@ -29,6 +29,8 @@ pub enum ModuleArguments {
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct PlatformSteps {
+    /// The reason why no steps replace one process at a time. The other fields are then empty.
+    pub obstacle: Option<String>,
     /// The actions that deploy the edits without replacing a process.
     pub deployment: Vec<String>,
     /// The way to replace one process and no other.

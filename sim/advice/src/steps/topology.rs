@@ -71,12 +71,7 @@ impl TopologyChange {
                 add_sentinels(plan, site, runbook);
             }
             Self::PersistentVolume => return add_volumes(site, runbook),
-            Self::SeparateHosts => {
-                pending.restarts_nodes = true;
-                pending.restarts_sentinels = plan.sentinel.is_some();
-                pending.moves_hosts = true;
-                separate_hosts(site, runbook);
-            }
+            Self::SeparateHosts => separate_hosts(runbook),
         }
         pending
     }
@@ -244,9 +239,10 @@ fn add_volumes(site: &ChangeSite, runbook: &mut Runbook) -> PendingRollout {
     pending
 }
 
-fn separate_hosts(site: &ChangeSite, runbook: &mut Runbook) {
-    runbook.require("There is a host for each process, and its files can move there.");
-
-    let edit = site.edit_after("Give each node of a shard, and each Sentinel, a different host.");
+fn separate_hosts(runbook: &mut Runbook) {
+    let edit = manual(
+        "Give each node of a shard, and each Sentinel, a different host. Rebound has no steps for \
+         that move, and any later steps are for the present hosts.",
+    );
     runbook.add(Configuration, [edit]);
 }

@@ -34,9 +34,9 @@ const HALF_DONE_SWAP: &[Symptom] = &[
 const ABORT_PRICE: &str =
     "The failover is abandoned if the replica has not caught up in that time, so check its result.";
 const HAND_OVER_PRICE: &str = "Writes pause until the replica has caught up.";
-const NEEDS_SYNC: Option<&str> = Some(
-    "Each replica shows `master_link_status:up` first. A failover to one that has not finished its \
-     first sync can erase the data.",
+const NEEDS_FIT_REPLICA: Option<&str> = Some(
+    "You first follow \"Prepare a planned failover\" in docs/procedures.md. A failover to a replica \
+     that is empty or unfit can erase the data.",
 );
 
 pub(super) const ROWS: &[Remedy] = &[
@@ -110,7 +110,7 @@ pub(super) const ROWS: &[Remedy] = &[
         },
         sentence: Built(|_| format!("Run {PAUSE} on the primary just before the failover.")),
         price: "Writes block for up to 25s. If the node is then still a primary, they are lost.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         properties: &[RisksData],
         ..ROW
     },
@@ -129,7 +129,7 @@ pub(super) const ROWS: &[Remedy] = &[
             )
         }),
         price: "Writes to the old primary block until then, and clients must resend them.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         properties: &[RisksData],
         ..ROW
     },
@@ -176,7 +176,7 @@ pub(super) const ROWS: &[Remedy] = &[
             "Run SENTINEL FAILOVER, and stop the old primary only after it has become a replica.",
         ),
         price: "The old primary accepts writes until its clients move, and those are lost.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         properties: &[RisksData],
         ..ROW
     },
@@ -212,7 +212,7 @@ pub(super) const ROWS: &[Remedy] = &[
             )
         }),
         price: "Clients must be able to find the new primary.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -277,7 +277,7 @@ pub(super) const ROWS: &[Remedy] = &[
             "Run CLUSTER FAILOVER without FORCE or TAKEOVER, so that the replica catches up first.",
         ),
         price: "It needs a reachable primary and a majority of the primaries.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -290,7 +290,7 @@ pub(super) const ROWS: &[Remedy] = &[
         },
         sentence: Fixed("Stop each primary with SHUTDOWN FAILOVER, which promotes a replica."),
         price: "Without a replica that has caught up, it is an ordinary shutdown.",
-        caution: NEEDS_SYNC,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -308,6 +308,7 @@ pub(super) const ROWS: &[Remedy] = &[
             )
         }),
         price: ABORT_PRICE,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -341,6 +342,7 @@ pub(super) const ROWS: &[Remedy] = &[
         },
         sentence: Built(|plan| role_steps::fail_over_for_replicaof(plan).instructions),
         price: ABORT_PRICE,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -373,6 +375,7 @@ pub(super) const ROWS: &[Remedy] = &[
             "Run FAILOVER without FORCE, so that only a replica with all writes is promoted.",
         ),
         price: ABORT_PRICE,
+        caution: NEEDS_FIT_REPLICA,
         ..ROW
     },
     Remedy {
@@ -410,8 +413,8 @@ pub(super) const ROWS: &[Remedy] = &[
         sentence: Built(|plan| role_steps::abort_failovers(plan).instructions),
         price: "If the target is running after all, it can become a second primary.",
         caution: Some(
-            "The target's process has ended. If it answers `ROLE` with `master`, do not abort: its \
-             writes would be lost.",
+            "You follow \"Stalled failovers\" in docs/procedures.md. If the target is a primary \
+             already, an abort loses its writes.",
         ),
         ..ROW
     },

@@ -193,8 +193,7 @@ fn edit(draft: &mut EditedInputs, change: &Remedy, plan: &Plan) -> Vec<String> {
             workloads::add_process(draft, true)
         }
         PersistentVolume => workloads::add_volumes(draft),
-        SeparateHosts => workloads::spread(draft),
-        SentinelMajority | FirstSentinels => None,
+        SentinelMajority | FirstSentinels | SeparateHosts => None,
     };
     sentences.extend(sentence);
     sentences

@@ -10,9 +10,16 @@ use rebound_sim::scenario::{shell_path, shell_word};
 
 use super::draft::EditedInputs;
 use super::workloads::{OwnerWorkload, STATEFUL_SET};
+use crate::process::ContainerFacts;
 
 /// The API server has filled in `rollingUpdate`, and rejects it beside `OnDelete`.
 const ON_DELETE: &str = "updateStrategy: {type: OnDelete, rollingUpdate: null}";
+
+const DEPLOYMENT: &str = "Deployment";
+
+/// `Recreate` stops all pods together, and the default stops or starts a quarter of them.
+const ONE_BY_ONE: &str =
+    "strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}}";
 
 /// Returns the steps for the workloads that `pending` restarts.
 pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) -> PlatformSteps {
@@ -33,6 +40,13 @@ pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) 
         return site.platform.clone();
     };
     let mut steps = PlatformSteps::default();
+    steps.obstacle = workloads
+        .iter()
+        .find_map(|workload| obstacle(draft, site, *workload));
+    if steps.obstacle.is_some() {
+        return steps;
+    }
+
     if !first.facts.is_pod {
         steps.replacement.push(
             "You restart one container at a time, with `docker compose up -d --no-deps --build \
@@ -45,14 +59,10 @@ pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) 
 
     steps.changes_addresses = true;
     for &workload in &workloads {
-        match &*workload.pod.kind {
-            STATEFUL_SET => hold_stateful_set(workload, &mut steps),
-            "Deployment" => hold_deployment(workload, &mut steps),
-            _ => steps.replacement.push(format!(
-                "You replace the pods of {} one at a time, and apply its edit only then. Rebound \
-                 has no tested commands for that kind.",
-                workload.title()
-            )),
+        if workload.pod.kind == STATEFUL_SET {
+            hold_stateful_set(workload, &mut steps);
+        } else {
+            hold_deployment(workload, &mut steps);
         }
     }
     if pending.adds_volumes {
@@ -62,13 +72,50 @@ pub fn steps(draft: &EditedInputs, site: &ChangeSite, pending: &PendingRollout) 
     let deploy = deploy_phrase(draft, &workloads);
     if !steps.deployment.is_empty() || workloads.iter().all(|own| own.pod.is_updated_on_delete) {
         steps.deployment.push(format!(
-            "Deploy {deploy}. No pod may restart yet. If one does, stop."
+            "Deploy {deploy}. No pod may restart yet. If one does, correct the edits of this \
+             step at once, and begin again at step 1."
         ));
     }
     if !steps.restoration.is_empty() {
         steps.restoration.push(format!("Deploy {deploy}."));
     }
     steps
+}
+
+/// Returns the reason why no steps make `workload` replace one process at a time, the primary last.
+fn obstacle(
+    draft: &EditedInputs,
+    site: &ChangeSite,
+    workload: OwnerWorkload<'_>,
+) -> Option<String> {
+    let is_own = |facts: &ContainerFacts| facts.workload == workload.facts.workload;
+    let pods = draft.inputs.pods.iter().filter(|pod| is_own(&pod.facts));
+    let has_several = pods.count() > 1;
+
+    // The steps fail back to a configured primary before they restart the replicas.
+    let has_sentinels = draft.processes(true).next().is_some();
+    let has_open_roles = has_sentinels && site.configured_primary.is_none();
+    let may_have_primary = draft.processes(false).any(|process| {
+        let may_be_primary = has_open_roles || !process.sets("replicaof");
+        may_be_primary && process.container.as_ref().is_some_and(is_own)
+    });
+
+    let kind = &*workload.pod.kind;
+    let reason = if !workload.facts.is_pod {
+        has_several.then_some("Compose replaces all of its containers together")?
+    } else if kind == DEPLOYMENT && has_several && may_have_primary {
+        "its controller can replace the primary before the replicas"
+    } else if kind == DEPLOYMENT || kind == STATEFUL_SET {
+        return None;
+    } else {
+        "no tested commands make that kind replace one pod at a time"
+    };
+    Some(format!(
+        "Rebound has no steps that deploy the edits to {}, because {reason}. Restarts together can \
+         erase the data or end all writes. Deploy the edits only once you can replace one process at \
+         a time, and move the primary's role as docs/procedures.md describes.",
+        workload.title()
+    ))
 }
 
 /// Returns the start of a command for the namespace of `workload`.
@@ -98,7 +145,8 @@ fn hold_stateful_set(workload: OwnerWorkload<'_>, steps: &mut PlatformSteps) {
     steps.restoration.extend([
         format!(
             "Check that `{kubectl} get statefulset {name} -o 'jsonpath={{.status.updatedReplicas}}'` \
-             prints the number of its pods. Otherwise stop, because a rollout would follow."
+             prints the number of its pods. Otherwise a rollout would follow, so first repeat the \
+             restarts for the pods that you have missed."
         ),
         format!("Restore the former `updateStrategy` of {title}."),
     ]);
@@ -113,6 +161,9 @@ fn hold_deployment(workload: OwnerWorkload<'_>, steps: &mut PlatformSteps) {
     steps.deployment.extend([
         format!("Run `{kubectl} rollout pause {name}`."),
         format!(
+            "Set `{ONE_BY_ONE}` in the `spec` of {title}, so that it replaces one pod at a time."
+        ),
+        format!(
             "Set `minReadySeconds: 30` in the `spec` of {title}, or longer than a full resync \
              takes, so that each new pod joins before the next is replaced."
         ),
@@ -121,6 +172,13 @@ fn hold_deployment(workload: OwnerWorkload<'_>, steps: &mut PlatformSteps) {
         "At the first restart in {title}, you run `{kubectl} rollout resume {name}`. If that \
          replaces no pod, restart each with `{kubectl} delete pod <pod>`."
     ));
+    steps.restoration.extend([
+        format!(
+            "Wait until `{kubectl} rollout status {name}` ends. Until then, another strategy would \
+             apply to the remaining pods."
+        ),
+        format!("Restore the former `strategy` of {title}."),
+    ]);
 }
 
 /// The controller visits the pods by ascending ordinal, and gives up at the first that lacks its

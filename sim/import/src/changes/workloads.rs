@@ -48,16 +48,6 @@ pub fn obstacle(draft: &EditedInputs, change: &Remedy) -> Option<String> {
     let nodes = OwnerWorkload::all(draft, false);
     let is_compose = !nodes.first()?.facts.is_pod;
 
-    if change.topology() == Some(TopologyChange::SeparateHosts) && is_compose {
-        return Some(
-            "Compose runs all services on one host, so no edit of this file spreads them. Rebound \
-             has no tested steps for the move to several hosts. Plan it with \
-             https://valkey.io/topics/sentinel/ or https://valkey.io/topics/cluster-tutorial/. The \
-             later steps are for the present file."
-                .to_owned(),
-        );
-    }
-
     let other = nodes.iter().find(|node| node.pod.kind != STATEFUL_SET)?;
     let needs_claims = change.topology() == Some(TopologyChange::PersistentVolume);
     (needs_claims && !is_compose).then(|| {
@@ -153,42 +143,4 @@ fn describe_volume(node: OwnerWorkload<'_>) -> String {
         )
     };
     format!("{edits}, in place of any mount at {directory}.")
-}
-
-/// Keeps the pods with servers apart, and those with only a Sentinel.
-pub fn spread(draft: &mut EditedInputs) -> Option<String> {
-    let of_nodes = edit_by_hand(draft, false, describe_affinity)?;
-    let shares_pods = draft
-        .containers(true)
-        .all(|own| draft.containers(false).any(|node| node.host == own.host));
-    if shares_pods {
-        return Some(of_nodes);
-    }
-
-    let of_sentinels = edit_by_hand(draft, true, describe_affinity)?;
-    Some(format!("{of_nodes} {of_sentinels}"))
-}
-
-fn describe_affinity(workloads: &[OwnerWorkload<'_>]) -> Vec<String> {
-    let mut terms = Vec::new();
-    for workload in workloads {
-        // A JSON object is also YAML. An empty selector would match every pod of the namespace.
-        let labels = match serde_json::to_string(&workload.pod.selector) {
-            Ok(labels) if !workload.pod.selector.is_empty() => labels,
-            Ok(_) | Err(_) => "<labels>".to_owned(),
-        };
-        terms.push(format!(
-            "{{topologyKey: kubernetes.io/hostname, labelSelector: {{matchLabels: {labels}}}}}"
-        ));
-    }
-
-    let terms = terms.iter().unique().join(", ");
-    let describe = |workload: &OwnerWorkload<'_>| {
-        format!(
-            "Add `affinity: {{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: \
-             [{terms}]}}}}` to the pod template's `spec` of {}.",
-            workload.title()
-        )
-    };
-    workloads.iter().map(describe).collect()
 }

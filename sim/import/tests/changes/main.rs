@@ -1,6 +1,7 @@
 //! The diffs and the steps of recommended changes.
 
 mod diffs;
+mod manual;
 mod real_servers;
 mod rollouts;
 

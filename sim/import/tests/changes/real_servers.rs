@@ -100,7 +100,7 @@ fn case_of(change: &str) -> PlainRunbookCase {
         input("redis-image.yaml")
     } else if change == "first-sentinels" {
         compose[..compose.find("  s1:").unwrap()].to_owned()
-    } else if matches!(change, "separate-hosts" | "persistent-volume") {
+    } else if change == "persistent-volume" {
         deployment("sidecars.yaml")
     } else if change == "sentinel-majority" {
         compose.replace("  s3:", "# s3:")
@@ -285,7 +285,7 @@ fn platform_case(
 #[test]
 #[ignore = "slow: starts the Kubernetes control plane of REBOUND_PLATFORMS"]
 fn each_edit_is_accepted_by_its_platform() {
-    let volumes = ["persistent-volume", "separate-hosts"];
+    let volumes = ["persistent-volume"];
     let timeout = "failover-timeout";
     let cases = [
         PlatformStepsCase {
@@ -297,7 +297,14 @@ fn each_edit_is_accepted_by_its_platform() {
             &[timeout, "readiness-probe", "second-replica"],
             &["readinessProbe", "spec.replicas"],
         ),
-        platform_case("tmpfs.yaml", &volumes, &["a-volume:/data", "one host"]),
+        PlatformStepsCase {
+            control: Some((
+                "RollingUpdate, rollingUpdate: {maxSurge: 0, maxUnavailable: 1}",
+                "Recreate",
+            )),
+            ..platform_case("recreate.yaml", &[timeout], &["rollout resume"])
+        },
+        platform_case("tmpfs.yaml", &volumes, &["a-volume:/data"]),
     ];
     let file = concat!(env!("CARGO_TARGET_TMPDIR"), "/platform-steps.json");
     std::fs::write(file, serde_json::to_string(&cases).unwrap()).unwrap();

@@ -41,6 +41,70 @@ fn pods_restart_once_for_all_changes_and_their_sentinels_are_then_reset() {
 }
 
 #[test]
+fn a_deployment_gets_a_strategy_of_one_pod_at_a_time_until_its_rollout_ends() {
+    let project = OwnerProject::new(&deployment("recreate.yaml"));
+    let text = text_of(&project.combined(&[TIMEOUT]));
+
+    let positions = [
+        "rollout pause",
+        "{maxSurge: 0, maxUnavailable: 1}",
+        "Stop it",
+        "rollout status",
+        "Restore the former `strategy`",
+    ]
+    .map(|part| text.find(part).expect(part));
+    assert!(positions.is_sorted(), "{text}");
+}
+
+#[test]
+fn a_workload_that_no_steps_replace_one_by_one_gets_no_restart() {
+    let unmanaged = deployment("recreate.yaml")
+        .replace("kind: Deployment", "kind: ReplicaSet")
+        .replace("  strategy: {type: Recreate}\n", "");
+    let scaled = "services:
+  a: {image: 'valkey/valkey:9.1', volumes: ['a:/data']}
+  b: {image: 'valkey/valkey:9.1', command: --replicaof a 6379, scale: 2, volumes: [/data]}
+  s:
+    image: valkey/valkey:9.1
+    command: [sh, -c, 'echo sentinel monitor m a 6379 1 > s.conf; valkey-sentinel s.conf']
+volumes: {a: {}}
+";
+    let unordered = deployment("sidecars.yaml").replace("kind: StatefulSet", "kind: Deployment");
+
+    for (input, change, reason) in [
+        (&*unmanaged, TIMEOUT, "that kind"),
+        (scaled, RESYNC, "Compose replaces all"),
+        (&*unordered, TIMEOUT, "the primary before the replicas"),
+    ] {
+        let runbooks = OwnerProject::new(input).combined(&[change]);
+        let text = text_of(&runbooks);
+        assert!(text.contains(reason), "{text}");
+        assert!(!text.contains("Stop it"), "{text}");
+        assert!(runbooks.last().unwrap().price.contains("unknown"));
+    }
+}
+
+#[test]
+fn separate_hosts_get_no_steps_for_the_move() {
+    let loopback = "port 6380\nreplicaof 127.0.0.1 6379\n".to_owned();
+    for input in [loopback, deployment("sidecars.yaml")] {
+        let text = text_of(&OwnerProject::new(&input).combined(&["separate-hosts"]));
+        assert!(text.contains("a different host"), "{text}");
+        assert!(!text.contains("Stop it"), "{text}");
+    }
+}
+
+#[test]
+fn the_servers_are_compared_before_the_first_restart() {
+    let project = OwnerProject::new(&deployment("sidecars.yaml"));
+    let text = text_of(&project.combined(&[TIMEOUT]));
+
+    let positions = ["`replica-priority` is `0`", "in its files", "Stop it"]
+        .map(|part| text.find(part).expect(part));
+    assert!(positions.is_sorted(), "{text}");
+}
+
+#[test]
 fn a_file_gets_no_diff_after_an_edit_by_hand() {
     let project = OwnerProject::new(&deployment("redis-8.yaml"));
     let has_diffs = |changes| {

@@ -1,7 +1,5 @@
 //! Pods and containers, as Kubernetes and Compose both describe them.
 
-use std::collections::BTreeMap;
-
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerFiles, ContainerMount, DEFAULT_DIRECTORY};
 use super::image::ContainerImage;
@@ -16,8 +14,6 @@ pub struct PodSpec {
     pub facts: ContainerFacts,
     /// The kind of its Kubernetes workload, such as `StatefulSet`. Empty in Compose.
     pub kind: String,
-    /// The labels by which that workload selects it.
-    pub selector: BTreeMap<String, String>,
     /// Whether the workload's `updateStrategy` is `OnDelete`.
     pub is_updated_on_delete: bool,
     /// The result of `hostname`.

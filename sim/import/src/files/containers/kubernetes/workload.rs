@@ -236,12 +236,8 @@ impl<'m> KubernetesWorkload<'m> {
         // The controller ignores it for parallel pods (Kubernetes issue 119234).
         let min_ready = if is_parallel { 0 } else { min_ready };
 
-        let selector = self.object.at("spec.selector.matchLabels").fields();
-        let selector = selector.filter_map(|(key, value)| Some((key.into(), value.text()?.into())));
-
         let mut pod = PodSpec {
             kind: kind.to_owned(),
-            selector: selector.collect(),
             is_updated_on_delete: self.object.text_at("spec.updateStrategy.type") == "OnDelete",
             host_name: name.clone(),
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),

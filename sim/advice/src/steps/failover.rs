@@ -1,0 +1,185 @@
+//! The steps of a planned failover.
+//!
+//! `docs/procedures.md` prints these steps too, and a test keeps its tables equal to them.
+
+use itertools::Itertools;
+use rebound_trial::fitness::{PromotionMode, SuccessorSetting};
+
+use super::checks::DeploymentCheck;
+use super::procedure::{AFTER_DEMOTION, COORDINATION_PERMISSIONS, DEMOTE, PAUSE};
+use super::runbook::RunbookTarget::{
+    EachNode, EachReplica, EachSentinel, OldPrimary, OneReplica, OneSentinel, Primary,
+};
+use super::runbook::{
+    Runbook, RunbookAction, await_replication, await_reply, confirm, inspect, manual, run,
+};
+
+/// The commands with which a replica takes the primary's role.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum RoleMove {
+    Coordinated,
+    /// The old primary stays a paused primary, so it must be stopped at once.
+    Paused,
+    PausedAndDemoted,
+    Cluster,
+}
+
+impl RoleMove {
+    pub fn add_steps(self, service: &str, runbook: &mut Runbook) {
+        match self {
+            Self::Coordinated => coordinate(service, runbook),
+            Self::Paused => pause_and_fail_over(service, runbook),
+            Self::PausedAndDemoted => {
+                pause_and_fail_over(service, runbook);
+                runbook.add(OldPrimary, [run(DEMOTE)]);
+                runbook.add(OldPrimary, AFTER_DEMOTION.map(run));
+            }
+            Self::Cluster => fail_over_in_cluster(runbook),
+        }
+    }
+}
+
+/// Adds the checks that the deployment is whole, and that each server is fit to be its primary.
+pub(super) fn prepare(check: DeploymentCheck<'_>, runbook: &mut Runbook) {
+    check.add_all(runbook);
+
+    let mode = if check.plan.cluster.is_some() {
+        PromotionMode::Cluster
+    } else if check.sentinels > 0 {
+        PromotionMode::Sentinel
+    } else {
+        PromotionMode::Manual
+    };
+
+    if check.replicas > 0 {
+        let mut queries = vec!["CONFIG GET <setting>"];
+        queries.extend(SuccessorSetting::of(mode).filter_map(|setting| setting.query));
+        let comparison = inspect(&queries, "Stop if a rule below applies.");
+        runbook.add_step(EachNode, [comparison]);
+        runbook.add(EachNode, unfitness_rules(mode));
+        runbook.at_stop(
+            "Correct the running server first and then its files, without a restart. Or accept \
+             the harm, and go on.",
+        );
+
+        // No command shows a file, and `CONFIG SET` does not change it.
+        let files = manual(
+            "Read those settings in its files and start command. Stop if one differs from the \
+             running value.",
+        );
+        runbook.add_step(EachNode, [files]);
+        runbook.at_stop("Write the running value there, or a restart will undo it.");
+    }
+}
+
+/// Adds the step that makes a Sentinel's failover last. Sentinel edits the new primary's file, but an
+/// argument overrides that.
+pub(super) fn keep_role(runbook: &mut Runbook) {
+    let edit =
+        manual("Remove `replicaof` from its configuration. Stop if it stays in the start command.");
+    runbook.add_step(Primary, [edit]);
+    runbook.at_stop("A restart would undo the failover, so fail back before any restart.");
+}
+
+/// Returns one rule for each harm that a setting can do.
+fn unfitness_rules(mode: PromotionMode) -> Vec<RunbookAction> {
+    let settings = SuccessorSetting::of(mode).collect_vec();
+    let mut rules = Vec::new();
+    for of_harm in settings.chunk_by(|setting, next| setting.harm == next.harm) {
+        let scope = match of_harm[0].modes {
+            [PromotionMode::Sentinel] => "With Sentinel, ",
+            [PromotionMode::Cluster] => "In a cluster, ",
+            [PromotionMode::Manual, PromotionMode::Sentinel] => "Outside a cluster, ",
+            _ => "",
+        };
+        let conditions = of_harm
+            .chunk_by(|setting, next| {
+                setting.unfit == next.unfit && setting.unused_with == next.unused_with
+            })
+            .map(describe_condition)
+            .join("; or ");
+        rules.push(manual(format!("{scope}{conditions}. {}", of_harm[0].harm)));
+    }
+    rules
+}
+
+/// Returns the clause for settings that differ only in their names.
+fn describe_condition(settings: &[&SuccessorSetting]) -> String {
+    let names = settings.iter().map(|setting| setting.name).join("` or `");
+    let mut clause = format!("`{names}` is {}", settings[0].unfit);
+    if let Some((name, value)) = settings[0].unused_with {
+        clause += &format!(" (unless it has `{name} {value}`)");
+    }
+    clause
+}
+
+fn await_new_primary(service: &str) -> RunbookAction {
+    RunbookAction::AwaitNewPrimary {
+        command: format!("SENTINEL GET-MASTER-ADDR-BY-NAME {service}"),
+    }
+}
+
+fn coordinate(service: &str, runbook: &mut Runbook) {
+    runbook.require("The Sentinels run Valkey 9.0 or later.");
+    runbook.require(format!(
+        "If they log in as an ACL user, run `ACL SETUSER <user> {COORDINATION_PERMISSIONS}` on each \
+         node, and save that rule. Without it, Sentinel replies OK but does not fail over."
+    ));
+
+    let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
+    runbook.add_step(OneSentinel, [failover]);
+    runbook.add_step(EachSentinel, [await_new_primary(service)]);
+    runbook.at_stop(
+        "Read the Sentinels' logs. If the target has died, give up its last writes: run `REPLICAOF NO \
+         ONE` and `CLIENT UNPAUSE` on the old primary, and remove `replicaof` from its configuration.",
+    );
+
+    // While the old primary is paused, it applies none of the new one's writes.
+    let follows = await_reply("INFO replication", &["role:slave", "master_link_status:up"]);
+    let is_unpaused = await_reply("INFO clients", &["paused_actions:none"]);
+    runbook.add_step(OldPrimary, [follows, is_unpaused]);
+    runbook.at_stop("Follow \"Reconnect a replica\" in docs/procedures.md.");
+}
+
+fn pause_and_fail_over(service: &str, runbook: &mut Runbook) {
+    const GIVE_UP: &str = "Run `CLIENT UNPAUSE` on the primary, and begin again after a minute.";
+
+    runbook.require(
+        "A script runs the steps from the pause on, because they must end within its 25 s. A node \
+         that restarts during the failover itself can still lose writes.",
+    );
+    runbook.require(
+        "`<run-id>` is the primary's `run_id` before the pause, which a restart would end.",
+    );
+
+    runbook.add_step(Primary, [run(PAUSE)]);
+    runbook.add_step(EachReplica, [RunbookAction::AwaitCatchUp]);
+    runbook.at_stop(GIVE_UP);
+
+    let is_paused = confirm(Primary, "INFO server", &["run_id:<run-id>"]);
+    let failover = run(format!("SENTINEL FAILOVER {service}"));
+    runbook.add_step(OneSentinel, [is_paused, failover]);
+    runbook.at_stop(GIVE_UP);
+
+    runbook.add_step(EachSentinel, [await_new_primary(service)]);
+    runbook.at_stop(
+        "Repeat the pause before it ends, since a late promotion would lose the next writes. \
+         Unpause only once the Sentinel has logged `-failover-abort`.",
+    );
+}
+
+fn fail_over_in_cluster(runbook: &mut Runbook) {
+    let migrations = inspect(
+        &["CLUSTER GETSLOTMIGRATIONS"],
+        "Stop unless each `state` is `success`, `failed` or `cancelled`. Skip this before Valkey 9.0.",
+    );
+    runbook.add_step(Primary, [migrations]);
+    runbook.at_stop("Wait for the migration, during which a failover can crash the primary.");
+
+    let is_promoted = await_reply("INFO replication", &["role:master"]);
+    runbook.add_step(OneReplica, [run("CLUSTER FAILOVER"), is_promoted]);
+    runbook.at_stop("It has timed out. Begin again after a minute.");
+
+    runbook.add_step(OldPrimary, [await_replication()]);
+    runbook.at_stop("Follow \"Reconnect a replica\" in docs/procedures.md.");
+}
