@@ -340,6 +340,7 @@ def promoted_target_dies(trial: Trial) -> None:
     primary.ask("REPLICAOF NO ONE")
     primary.ask("CLIENT UNPAUSE")
     write_setting(primary, "replicaof no one")
+    wait_until(lambda: all("status=ok" in own.ask("INFO sentinel") for own in deployment.sentinels))
     start(replica)
     wait_until(lambda: deployment.primaries() == [primary])
 

@@ -129,9 +129,11 @@ fn coordinate(service: &str, runbook: &mut Runbook) {
     let failover = run(format!("SENTINEL FAILOVER {service} COORDINATED"));
     runbook.add_step(OneSentinel, [failover]);
     runbook.add_step(EachSentinel, [await_new_primary(service)]);
+    // Until their next `INFO`, the Sentinels consider the old primary down, and would replace it.
     runbook.at_stop(
         "Read the Sentinels' logs. If the target has died, give up its last writes: run `REPLICAOF NO \
-         ONE` and `CLIENT UNPAUSE` on the old primary, and remove `replicaof` from its configuration.",
+         ONE` and `CLIENT UNPAUSE` on the old primary, and remove `replicaof` from its configuration. \
+         Start the target only once each Sentinel has `status=ok`.",
     );
 
     // While the old primary is paused, it applies none of the new one's writes.
