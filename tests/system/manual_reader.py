@@ -138,7 +138,9 @@ class Reader:
         lines = self._run(server, f"CONFIG GET {' '.join(names)}").splitlines()
         values = dict(zip(lines[::2], lines[1::2], strict=True))
         for name, command in LISTINGS.items():
-            values[name] = "\n".join(sorted(self._run(server, command).splitlines()))
+            # Redis 7.0 shows this flag only for a user that it has read from a rewritten file.
+            listing = self._run(server, command).replace(" sanitize-payload", "")
+            values[name] = "\n".join(sorted(listing.splitlines()))
         return {name: values[name] for name in names}
 
     def _compare_servers(self, servers: list[PlainProcess], action: str) -> None:
