@@ -25,9 +25,18 @@ pub struct DrillBaseline {
     drills: Vec<DrillOutcome>,
     /// Missing in the output of `init`, and of a release up to `28c4946`.
     defects: Option<Vec<ReportedDefect>>,
+    #[serde(default)]
+    risks: Vec<StoredRisk>,
     /// The model version.
     #[serde(default)]
     pub model: String,
+}
+
+/// The part of a risk that no row and no defect records.
+#[derive(Deserialize)]
+struct StoredRisk {
+    #[serde(default)]
+    is_without_fault: bool,
 }
 
 /// A defect that the files show without any run.
@@ -46,6 +55,11 @@ impl DrillBaseline {
     /// Returns whether it has all that a comparison needs.
     pub fn is_complete(&self) -> bool {
         self.defects.is_some()
+    }
+
+    /// Returns whether it shows that the deployment worked without a fault.
+    pub fn rules_out_standing_harm(&self) -> bool {
+        self.is_complete() && !self.risks.iter().any(|risk| risk.is_without_fault)
     }
 
     /// Returns its row of the same drill, if that has run.
@@ -256,6 +270,7 @@ mod tests {
             kind: *kind,
             text: (*text).to_owned(),
             origins: Vec::new(),
+            setting: None,
         };
         all.iter().map(defect).collect()
     }
@@ -266,6 +281,7 @@ mod tests {
 
         let last = DrillBaseline {
             drills: Vec::new(),
+            risks: Vec::new(),
             model: MODEL.to_owned(),
             defects: Some(label_defects(
                 &defects(&[(Access, "a"), (NoVolume, "b")]),

@@ -16,7 +16,7 @@ use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 use crate::settings::{DrillCommand, RehearsalSettings};
-use crate::{estimate, guess};
+use crate::{estimate, guess, turns};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
 #[derive(Serialize, Deserialize)]
@@ -71,6 +71,48 @@ fn measure(
         }
         (outcome, _) => outcome,
     }
+}
+
+/// Returns the row of a drill that fits, from all the `positions` that can run.
+fn run_drill(
+    drill: FailoverKind,
+    positions: &[(usize, Trial)],
+    installed: Option<&Behaviour>,
+    rehearsal: &Rehearsal<'_>,
+) -> Result<DrillOutcome, Error> {
+    let settings = &rehearsal.settings;
+    let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, settings);
+    if settings.command == DrillCommand::Drill
+        && let Some(row) = estimate::loss_without_volume(positions, run)?
+    {
+        return Ok(row);
+    }
+
+    // One primary may need real servers, which must not cost the figures of the others.
+    let (runnable, blocked): (Vec<_>, Vec<_>) = positions
+        .iter()
+        .cloned()
+        .partition(|(_, trial)| trial.obstacle().is_none());
+    if runnable.is_empty() {
+        return run(positions);
+    }
+
+    let row = run(&runnable)?;
+    let mut row = match settings.command {
+        DrillCommand::Drill => guess::doubt_pass(row, rehearsal, run)?,
+        DrillCommand::Init => guess::discount(row, &runnable, rehearsal, run)?,
+    };
+    turns::add_deciding_primaries(&mut row, rehearsal);
+
+    if let Some((_, trial)) = blocked.first()
+        && let Some(why) = trial.obstacle()
+    {
+        let server = &trial.plan.nodes[0].name;
+        row.doubt(&format!(
+            "It did not run with {server} as the primary. {why}"
+        ));
+    }
+    Ok(row)
 }
 
 fn empty_batch(
@@ -166,21 +208,9 @@ pub fn run(
             {
                 skip(drill, None, "needs --server once for each version")
             }
-            Ok(_) => {
-                let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, settings);
-                if settings.command == DrillCommand::Drill
-                    && let Some(outcome) = estimate::loss_without_volume(&positions[index], run)?
-                {
-                    return Ok(DrillRow { outcome });
-                }
-
-                let row = run(&positions[index])?;
-                let outcome = match settings.command {
-                    DrillCommand::Drill => guess::doubt_pass(row, rehearsal, run)?,
-                    DrillCommand::Init => guess::discount(row, &positions[index], rehearsal, run)?,
-                };
-                DrillRow { outcome }
-            }
+            Ok(_) => DrillRow {
+                outcome: run_drill(drill, &positions[index], installed, rehearsal)?,
+            },
         })
     };
 

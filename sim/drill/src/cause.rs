@@ -21,6 +21,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::harm::{DrillHarm, SECOND};
+use crate::turns::DecidingPrimary;
 
 /// The last part of an outage without a recovery. Its obstacle is the one that would have stayed.
 const FINAL_PART_NS: u64 = 10 * SECOND;
@@ -74,6 +75,20 @@ pub enum RiskCause {
 }
 
 impl RiskCause {
+    pub(crate) fn of_phase(phase: &OutagePhase) -> RiskCause {
+        let setting = if has_own_setting(phase) {
+            phase.setting.clone()
+        } else {
+            None
+        };
+        RiskCause::Obstacle {
+            clause: phase.why.clone(),
+            setting,
+            is_of_client: phase.owner == Some(Owner::Client),
+            client_remedy: phase.remedy,
+        }
+    }
+
     /// Returns whether the deployment cannot fail over in any drill.
     pub(crate) fn rules_out_failover(&self) -> bool {
         matches!(
@@ -133,6 +148,12 @@ pub struct DrillCauses {
     pub lacks_failover: bool,
     /// The nanoseconds for which the fault itself rules out any service.
     pub imposed_outage_ns: u64,
+    /// Present if the servers differ, and the loss depends on which of them is the primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_of_loss: Option<DecidingPrimary>,
+    /// The same for the outage.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_of_outage: Option<DecidingPrimary>,
 }
 
 impl DrillCauses {
@@ -162,6 +183,8 @@ impl DrillCauses {
                 .max(),
             lacks_failover: all().any(|trial| lacks_failover(drill, trial)),
             imposed_outage_ns: imposed.0,
+            primary_of_loss: None,
+            primary_of_outage: None,
         }
     }
 }
@@ -176,6 +199,13 @@ fn has_promotion(trial: &MeasuredTrial) -> bool {
 pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
     let is_expected = trial.intent.moves_primary || drill.properties().fails_back;
     is_expected && trial.runs[0].report.stopped.is_none() && !has_promotion(trial)
+}
+
+/// Returns whether the second failover of a drill was accepted, and then promoted no replica. Where
+/// Sentinel chooses that replica, no step can wait for it.
+pub(crate) fn lacks_second_failover(drill: FailoverKind, run: &TrialRun) -> bool {
+    let has_two = drill.properties().fails_back && run.plan.sentinel.is_some();
+    has_two && run.is_complete() && run.extent.promotions.len() == 1
 }
 
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
@@ -303,18 +333,9 @@ fn of_outage(drill: FailoverKind, trial: &MeasuredTrial, imposed_ns: u64) -> Opt
     };
 
     let phase = main_phase(outage, period).or_else(|| main_phase(outage, 0..u64::MAX))?;
-    let is_of_client = phase.owner == Some(Owner::Client);
-    let setting = if has_own_setting(phase) {
-        phase.setting.clone()
-    } else {
-        None
-    };
-    Some(RiskCause::Obstacle {
-        clause: phase.why.clone(),
-        setting,
-        is_of_client,
-        client_remedy: phase.remedy,
-    })
+
+    // That a client sent nothing is no reason why it was not served.
+    (phase.cause != OutagePhaseCause::Idle).then(|| RiskCause::of_phase(phase))
 }
 
 /// Returns whether a phase's setting is one of the servers or of a proxy. A reader would take a
@@ -358,7 +379,7 @@ fn of_topology(run: &TrialRun) -> Option<RiskCause> {
 }
 
 /// Returns a phase with the obstacle that takes the most of `period`.
-fn main_phase(outage: &ExplainedOutage, period: Range<u64>) -> Option<&OutagePhase> {
+pub(crate) fn main_phase(outage: &ExplainedOutage, period: Range<u64>) -> Option<&OutagePhase> {
     let overlap = |phase: &OutagePhase| {
         let end = period.end.min(phase.since_ns + phase.length_ns);
         end.saturating_sub(period.start.max(phase.since_ns))

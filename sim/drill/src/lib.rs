@@ -3,6 +3,7 @@
 //!
 //! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
 //! 2. `batch` runs a `sample` of each. Its `outcome` has the `harm`, the `cause` and the `evidence`.
+//!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
 //! 3. `risk` joins the drills that have one cause, and ranks them by harm.
 //! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
 //! 5. `sensitivity` varies the assumptions.
@@ -15,6 +16,8 @@ pub mod baseline;
 pub mod batch;
 #[doc(hidden)]
 pub mod cause;
+#[doc(hidden)]
+pub mod control;
 mod estimate;
 #[doc(hidden)]
 pub mod evidence;
@@ -40,3 +43,5 @@ pub mod sample;
 pub mod sensitivity;
 #[doc(hidden)]
 pub mod settings;
+#[doc(hidden)]
+pub mod turns;

@@ -22,7 +22,7 @@ use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::cause::{DrillCauses, lacks_failover};
+use crate::cause::{DrillCauses, lacks_failover, lacks_second_failover};
 use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::harm::{DrillHarm, SECOND};
@@ -368,7 +368,7 @@ impl DrillOutcome {
         };
         let judgement = judge(&facts, &settings.policy(drill));
 
-        DrillOutcome {
+        let mut row = DrillOutcome {
             description: measured.runs[0].plan.written["description"]
                 .as_str()
                 .map(Into::into),
@@ -378,7 +378,11 @@ impl DrillOutcome {
             figures: Some(DrillFigures::new(measured, &judgement)),
             evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, None, "")
+        };
+        if lacks_second_failover(drill, &measured.runs[0]) {
+            row.doubt("The second failover promoted no replica.");
         }
+        row
     }
 
     /// Returns its result, unless the drill does not fit.

@@ -77,16 +77,26 @@ impl Rehearsal<'_> {
         drill: FailoverKind,
         variations: &[Variation],
     ) -> Vec<(usize, Trial)> {
-        let total = self
-            .build(drill, variations)
-            .map_or(0, |(built, _)| built.positions);
-        let wanted = (0..total).filter(|position| {
-            self.settings.pinned != Some(drill) || *position == self.options.position
-        });
+        let Ok((first, _)) = self.build(drill, variations) else {
+            return Vec::new();
+        };
+        let is_pinned = self.settings.pinned == Some(drill);
+        let wanted = if is_pinned {
+            self.options.position..self.options.position + 1
+        } else {
+            0..first.positions
+        };
 
+        // The drill that was built for its number of positions is also the first of them.
+        let mut first = Some(first);
         let build_at = |position| {
-            let variations = [variations, &[Variation::Position(position)]].concat();
-            let (mut built, _) = self.build(drill, &variations).ok()?;
+            let mut built = match first.take() {
+                Some(built) => built,
+                None => {
+                    let variations = [variations, &[Variation::Position(position)]].concat();
+                    self.build(drill, &variations).ok()?.0
+                }
+            };
             if self.options.has_scripts {
                 built.plan = scripts::export(self.deployment, &built).ok()?.plan;
             }

@@ -41,6 +41,7 @@ pub(crate) struct ImportWarning {
     pub defect: Option<DefectKind>,
     /// The names of the processes whose settings show the defect.
     pub subjects: Vec<String>,
+    pub setting: Option<&'static str>,
 }
 
 impl ImportWarning {
@@ -51,6 +52,7 @@ impl ImportWarning {
             concern: Concern::of_caller(),
             defect: None,
             subjects: Vec::new(),
+            setting: None,
         }
     }
 
@@ -64,6 +66,11 @@ impl ImportWarning {
 
     pub fn about(mut self, process: &str) -> ImportWarning {
         self.subjects.push(process.to_owned());
+        self
+    }
+
+    pub fn of_setting(mut self, name: &'static str) -> ImportWarning {
+        self.setting = Some(name);
         self
     }
 

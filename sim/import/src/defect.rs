@@ -13,6 +13,8 @@ pub enum DefectKind {
     FailedOwner,
     /// A server has fewer replicas than it needs to accept writes.
     RefusedWrites,
+    /// A proxy sends connections to replicas too.
+    NoRoleCheck,
     /// A server's data does not outlast its pod or container.
     NoVolume,
     /// A primary saves nothing.
@@ -21,7 +23,7 @@ pub enum DefectKind {
     Access,
     /// A primary has no replica.
     NoReplica,
-    /// No replica of a primary may take over.
+    /// No replica of a primary may take over, now or after a failover.
     NoCandidate,
     /// The Sentinels or the primaries can never elect a successor.
     NoMajority,
@@ -29,6 +31,8 @@ pub enum DefectKind {
     PinnedService,
     /// A server's data outlasts a restart, but not `docker compose down`.
     UnnamedVolume,
+    /// A server lacks a setting that it needs in order to replace its primary.
+    UnfitSuccessor,
 }
 
 /// One defect of a deployment.
@@ -39,6 +43,8 @@ pub struct DeploymentDefect {
     pub text: String,
     /// The origin of the facts about each process that it concerns.
     pub origins: Vec<FactOrigin>,
+    /// The setting that tells it from other defects of its kind, if each has its own harm.
+    pub setting: Option<&'static str>,
 }
 
 /// The source of what is known about a process.

@@ -45,13 +45,18 @@ pub(crate) struct ProxySignature {
 }
 
 /// The drills that depend on an unknown.
-#[derive(Copy, Clone, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Default, PartialEq, Eq, Hash)]
 pub enum UnknownScope {
+    #[default]
     All,
     Restart,
     Shutdown,
     Rollout,
     HostLoss,
+    /// The primary's process ends, and stays down for long enough that something can notice.
+    Crash,
+    /// The primary crashes like that, loses its host, or is cut off.
+    LostPrimary,
 }
 
 impl UnknownScope {
@@ -81,8 +86,26 @@ impl UnknownScope {
             Self::Shutdown => drill.stops().is_replacement(),
             Self::Rollout => drill.is_rolling(),
             Self::HostLoss => drill.stops().is_host_loss(),
+            Self::Crash => matches!(
+                drill.stops(),
+                StoppedProcesses::Primary
+                    | StoppedProcesses::OneForGood
+                    | StoppedProcesses::MostVoters
+            ),
+            Self::LostPrimary => {
+                Self::Crash.includes(drill)
+                    || Self::HostLoss.includes(drill)
+                    || drill == FailoverKind::SplitBrain
+            }
         }
     }
+}
+
+/// Returns whether `loadmodule` names a well-known module that only adds data types and their commands.
+fn is_data_module(directive: &ConfigDirective) -> bool {
+    const FILES: &str = "*bloom.so *json.so *search.so *timeseries.so";
+    let path = directive.arguments.first();
+    path.is_some_and(|path| is_listed(&path.to_ascii_lowercase(), FILES))
 }
 
 /// A mistake that breaks the deployment, and that no run reproduces.
@@ -123,8 +146,10 @@ pub struct ImportNotes {
     settings_of: BTreeSet<bool>,
     /// The messages of the unknowns so far, without their places.
     reported: BTreeSet<(String, BTreeSet<bool>)>,
-    /// The name and the message of each unread service or object.
-    bystanders: Vec<(String, String)>,
+    /// The value of [`ImportUnknown::scope`] for new unknowns that state none.
+    scope: UnknownScope,
+    /// The name, the message and the scope of each unread service or object.
+    bystanders: Vec<(String, String, UnknownScope)>,
     /// The first proxy that was read.
     pub(crate) proxy: Option<ProxySignature>,
     /// The first Kubernetes cluster domain that was accepted.
@@ -198,7 +223,7 @@ impl ImportNotes {
         let text = format!("{place}: {text}");
         if matches!(kind, UnreadKind::Service | UnreadKind::Object) {
             // These wait for `report_bystanders`, which makes one unknown of a long list.
-            self.bystanders.push((name, text));
+            self.bystanders.push((name, text, self.scope));
         } else if kind == UnreadKind::Field {
             self.unknown_within(UnknownScope::of_field(&name), text);
         } else {
@@ -228,21 +253,36 @@ impl ImportNotes {
             .insert((message.to_owned(), self.settings_of.clone()))
     }
 
-    /// Turns the unread services and objects into unknowns. Those of a whole namespace make one.
+    /// Turns the unread services and objects into unknowns. Those of a whole namespace make one for
+    /// each scope.
     pub fn report_bystanders(&mut self) {
         const MAX_NAMED: usize = 8;
-        let (names, texts): (Vec<_>, Vec<_>) = self.bystanders.drain(..).unzip();
-        if names.len() <= MAX_NAMED {
-            for text in texts {
-                self.unknown(text);
+        let bystanders = std::mem::take(&mut self.bystanders);
+
+        for scope in bystanders.iter().map(|(_, _, scope)| *scope).unique() {
+            let alike = bystanders.iter().filter(|(_, _, own)| *own == scope);
+            let alike = alike.collect_vec();
+            if alike.len() <= MAX_NAMED {
+                for (_, text, _) in alike {
+                    self.unknown_within(scope, text);
+                }
+                continue;
             }
-            return;
+
+            let (example, _, _) = alike[0];
+            let text = format!(
+                "{} other services and objects, such as {example}, are not simulated (--ignore 'NAME*').",
+                alike.len()
+            );
+            self.unknown_within(scope, text);
         }
-        self.unknown(format!(
-            "{} other services and objects, such as {}, are not simulated (--ignore 'NAME*').",
-            names.len(),
-            names[0]
-        ));
+    }
+
+    /// Limits the unknowns that `report` adds to the drills of `scope`.
+    pub(crate) fn within(&mut self, scope: UnknownScope, report: impl FnOnce(&mut Self)) {
+        self.scope = scope;
+        report(self);
+        self.scope = UnknownScope::All;
     }
 
     /// Marks the unknowns that `report` adds as concerning only the settings of some processes.
@@ -323,7 +363,7 @@ impl ImportNotes {
 
     #[track_caller]
     pub fn unknown(&mut self, text: impl Into<String>) {
-        self.unknown_within(UnknownScope::All, text);
+        self.unknown_within(self.scope, text);
     }
 
     /// Notes an unknown with which the report begins.
@@ -382,7 +422,7 @@ impl ImportNotes {
         self.unknowns.push(ImportUnknown {
             text,
             script: Some(script),
-            scope: UnknownScope::All,
+            scope: self.scope,
             settings_of: self.settings_of.clone(),
             is_missing_file: false,
         });
@@ -411,6 +451,7 @@ impl ImportNotes {
                 kind,
                 text,
                 origins,
+                setting: warning.setting,
             });
         }
         self.concerns.push(warning.concern);
@@ -491,10 +532,11 @@ impl ImportNotes {
         directive: &ConfigDirective,
         (treatment, reason): (SettingTreatment, Option<&'static str>),
     ) {
-        let runs_code = matches!(
-            &*directive.name,
-            "loadmodule" | "sentinel client-reconfig-script" | "sentinel notification-script"
-        );
+        let runs_code = match &*directive.name {
+            "loadmodule" => !is_data_module(directive),
+            "sentinel client-reconfig-script" | "sentinel notification-script" => true,
+            _ => false,
+        };
         if treatment == SettingTreatment::Unknown
             || (treatment == SettingTreatment::Unsupported && runs_code)
         {

@@ -47,6 +47,18 @@ pub fn once<'a>(
     }
 }
 
+/// Returns a step that is skipped unless the node already has a state.
+pub(crate) fn if_now(node: &str, is: AwaitedState, action: ActionSpec) -> StepSpec {
+    StepSpec {
+        wait_for: Some(WaitSpec {
+            node: Some(node.to_owned()),
+            is,
+            within: Some(Duration::millis(1)),
+        }),
+        ..optional(then(action))
+    }
+}
+
 pub fn optional(mut step: StepSpec) -> StepSpec {
     step.may_fail = true;
     step

@@ -41,6 +41,15 @@ impl InitReport {
             });
         }
 
+        if let Some(risk) = self.standing_failure() {
+            let place = ci_report.default_location.clone();
+            let text = format!("{} {}", risk.title, risk.why);
+            ci_report.cases.push(CiCase {
+                status: CiCaseStatus::Failed,
+                ..CiCase::broken(CiAssertionKind::Verdict, place, text)
+            });
+        }
+
         for defect in self.new_defects() {
             let place = ci_report.default_location.clone();
             ci_report.cases.push(CiCase {

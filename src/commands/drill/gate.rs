@@ -44,6 +44,10 @@ fn is_undecided(row: &DrillOutcome) -> bool {
 impl InitReport {
     /// Returns the verdict that gives the exit code.
     pub(super) fn verdict(&self) -> Verdict {
+        if self.standing_failure().is_some() {
+            return Verdict::Flagged;
+        }
+
         let own = outcome::verdict(&self.drills, &self.settings);
         if !self.since.is_given() {
             return own;
@@ -63,6 +67,25 @@ impl InitReport {
         } else {
             Verdict::Clean
         }
+    }
+
+    /// Returns the risk of a harm without any fault, if that fails the command.
+    ///
+    /// No limit tolerates it, and a client that retries can hide it from every row. Like any failure,
+    /// it passes if a baseline knows it, or if the user has accepted the rows that show it.
+    pub(super) fn standing_failure(&self) -> Option<&DrillRisk> {
+        let risk = self.risks.iter().find(|risk| risk.is_without_fault)?;
+
+        let results = self.rows_of(risk).map(DrillOutcome::result).dedup();
+        let is_accepted = results.eq([Some(TrialResult::Accepted)]);
+        let status = if self.worked_without_fault {
+            Regressed
+        } else {
+            Ongoing
+        };
+        let is_known = self.since.is_given() && !self.since.fails([status]);
+
+        (!is_accepted && !is_known).then_some(risk)
     }
 
     /// Returns the defects of the files that the baseline lacks.
@@ -134,7 +157,7 @@ impl InitReport {
     fn rows_of<'a>(&'a self, risk: &'a DrillRisk) -> impl Iterator<Item = &'a DrillOutcome> {
         self.drills
             .iter()
-            .filter(|row| risk.drills.contains(&row.drill))
+            .filter(|row| risk.is_shown_in(&row.drill))
     }
 
     /// Returns whether a risk makes the exit code 1.
@@ -151,6 +174,7 @@ impl InitReport {
 
         self.rows_of(risk)
             .any(|row| self.fails_for(row, is_relevant))
+            || (risk.is_without_fault && self.standing_failure().is_some())
             || (is_new_defect && self.since.fails([Regressed]))
     }
 
@@ -166,7 +190,7 @@ impl InitReport {
             .iter()
             .any(|row| row.figures.is_none() && row.is_open());
         let passes = |risk: &DrillRisk| {
-            let may_block = risk.drills.is_empty() && has_unrun_drill;
+            let may_block = self.rows_of(risk).next().is_none() && has_unrun_drill;
             !may_block && !self.is_failure(risk) && !self.rows_of(risk).any(is_undecided)
         };
         let numbers = (1..).zip(&self.risks).filter(|(_, risk)| passes(risk));

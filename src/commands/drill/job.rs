@@ -9,7 +9,7 @@ use rebound_drill::fixes::ReportSearch;
 use rebound_drill::preparation::{DrillPreparation, DrillSelection};
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::{DrillCommand, RehearsalSettings};
-use rebound_drill::{batch, risk, sensitivity};
+use rebound_drill::{batch, control, risk, sensitivity};
 use rebound_import::options::ImportOptions;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::judge::AcceptedFailure;
@@ -218,12 +218,26 @@ impl DrillJob<'_> {
             }
         }
 
+        let mut standing_harm = None;
+        if ended.is_ok() {
+            ended = control::find_standing_harm(rehearsal, &prepared.drills)
+                .map(|harm| standing_harm = harm);
+        }
+
         if self.command == DrillCommand::Drill {
             report.defects = Some(label_defects(&prepared.notes.defects, earlier.last()));
         }
         report.accepted = self.accepted.to_vec();
         report.since = self.since.clone();
-        report.risks = risk::rank(&drills, &prepared.notes, &prepared.plan);
+        report.worked_without_fault = earlier
+            .last()
+            .is_some_and(DrillBaseline::rules_out_standing_harm);
+        report.risks = risk::rank(
+            &drills,
+            standing_harm.as_ref(),
+            &prepared.notes,
+            &prepared.plan,
+        );
         report.drills = drills;
         print_now(&report.opening_text(out), out)?;
 

@@ -25,7 +25,7 @@ impl InitReport {
 
         let has_risk = |row: &TrialRow| {
             let mut risks = self.risks.iter();
-            risks.any(|risk| risk.drills.contains(&row.name))
+            risks.any(|risk| risk.is_shown_in(&row.name))
         };
 
         let parts = [

@@ -104,6 +104,9 @@ pub struct InitReport {
     pub(super) accepted: Vec<AcceptedFailure>,
     #[serde(skip)]
     pub(super) since: BaselineArguments,
+    /// True if the latest result of `--since` had no harm without a fault.
+    #[serde(skip)]
+    pub(super) worked_without_fault: bool,
     /// The instructions for running the exported scripts.
     #[serde(skip)]
     pub(super) script_instructions: Option<String>,
@@ -153,6 +156,7 @@ impl InitReport {
             settings: rehearsal.settings,
             accepted: Vec::new(),
             since: BaselineArguments::default(),
+            worked_without_fault: false,
             script_instructions: None,
         }
     }
@@ -179,6 +183,7 @@ impl InitReport {
     pub(super) fn is_only_flagged(&self) -> bool {
         self.settings.command == DrillCommand::Init
             && self.verdict() == Verdict::Flagged
+            && self.standing_failure().is_none()
             && self
                 .drills
                 .iter()

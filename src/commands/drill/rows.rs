@@ -41,7 +41,7 @@ impl InitReport {
     pub(super) fn risks_of(&self, drill: &DrillOutcome) -> Vec<(usize, &DrillRisk)> {
         (1..)
             .zip(&self.risks)
-            .filter(|(_, risk)| risk.drills.contains(&drill.drill))
+            .filter(|(_, risk)| risk.is_shown_in(&drill.drill))
             .collect()
     }
 

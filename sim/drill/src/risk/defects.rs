@@ -4,15 +4,17 @@ use itertools::Itertools;
 use rebound_import::defect::{DefectKind, DeploymentDefect, FactOrigin};
 
 use rebound_sim::scenario::Plan;
+use rebound_trial::fitness::{SUCCESSOR_SETTINGS, UnfitValue};
 
 use super::{DrillRisk, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
 
 /// Returns the risk of a defect that no drill has shown.
-pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
+pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
     let (kind, title) = match defect.kind {
         DefectKind::FailedOwner => (RiskKind::NoRecovery, "Slots belong to a failed node."),
         DefectKind::RefusedWrites => (RiskKind::NoRecovery, "A primary refuses all writes."),
+        DefectKind::NoRoleCheck => (RiskKind::NoRecovery, "A proxy sends writes to replicas."),
         DefectKind::NoVolume => (
             RiskKind::OldDataLost,
             "A primary loses its data when it is replaced.",
@@ -33,25 +35,35 @@ pub(super) fn risk_of(defect: &DeploymentDefect) -> DrillRisk {
             RiskKind::OldDataLost,
             "`docker compose down` loses a primary's data.",
         ),
+        DefectKind::UnfitSuccessor if matches!(defect.setting, Some("appendonly" | "save")) => (
+            RiskKind::OldDataLost,
+            "After a failover, a restart can erase data.",
+        ),
+        DefectKind::UnfitSuccessor => (
+            RiskKind::Misconfigured,
+            "A server is not fit for its role after a failover.",
+        ),
     };
 
+    // Without Sentinel or a cluster, a replica may never be meant to take over.
+    let is_manual = plan.sentinel.is_none() && plan.cluster.is_none();
+    let cause = RiskCause::Mistake {
+        text: defect.text.clone(),
+    };
     DrillRisk {
-        kind,
-        cause: Some(RiskCause::Mistake {
-            text: defect.text.clone(),
-        }),
         defect: Some(defect.kind),
-        drills: Vec::new(),
-        title: title.to_owned(),
-        why: describe(defect),
-        fix: None,
-        lacks_fix: false,
-        is_rare: false,
+        is_rare: is_manual && defect.kind == DefectKind::UnfitSuccessor,
+        ..DrillRisk::new(kind, Some(cause), title.to_owned(), describe(defect))
     }
 }
 
 /// Returns a defect's evidence and fix, with the places that show it and the assumptions behind it.
 pub(super) fn describe(defect: &DeploymentDefect) -> String {
+    defect.text.clone() + &describe_origins(defect)
+}
+
+/// Returns only the places and the assumptions, as sentences that each follow a space.
+pub(super) fn describe_origins(defect: &DeploymentDefect) -> String {
     let mut places = Vec::new();
     let mut assumed = Vec::new();
     for origin in defect.origins.iter().unique() {
@@ -61,7 +73,7 @@ pub(super) fn describe(defect: &DeploymentDefect) -> String {
         }
     }
 
-    let mut text = defect.text.clone();
+    let mut text = String::new();
     if !places.is_empty() {
         text += &format!(" See {}.", places.join(" and "));
     }
@@ -75,14 +87,20 @@ pub(super) fn describe(defect: &DeploymentDefect) -> String {
 }
 
 /// Returns whether a drill's `risk` has this defect as its cause, so that one risk stands for both.
-pub(super) fn is_shown_by(defect: DefectKind, risk: &DrillRisk, plan: &Plan) -> bool {
+pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Plan) -> bool {
     let Some(cause) = &risk.cause else {
         return false;
     };
 
-    let restarts_from =
-        |wanted| matches!(cause, RiskCause::Restart { source, .. } if *source == wanted);
-    match defect {
+    // The defects of these kinds are about the first primary.
+    let is_of_successor = risk
+        .primary
+        .as_ref()
+        .is_some_and(|primary| primary.is_successor);
+    let restarts_from = |wanted| {
+        !is_of_successor && matches!(cause, RiskCause::Restart { source, .. } if *source == wanted)
+    };
+    match defect.kind {
         DefectKind::NoVolume => restarts_from(RestartSource::NoVolume),
         DefectKind::NothingSaved => restarts_from(RestartSource::NothingSaved),
         DefectKind::NoReplica => *cause == RiskCause::NoReplica,
@@ -101,10 +119,23 @@ pub(super) fn is_shown_by(defect: DefectKind, risk: &DrillRisk, plan: &Plan) -> 
             );
             is_stale && risk.kind == RiskKind::NoRecovery && plan.sentinel.is_none()
         }
+        DefectKind::NoCandidate => {
+            let RiskCause::Obstacle { setting, .. } = cause else {
+                return false;
+            };
+            SUCCESSOR_SETTINGS.iter().any(|listed| {
+                matches!(listed.unfit, UnfitValue::Barred(_))
+                    && setting.as_deref() == Some(listed.name)
+            })
+        }
+        DefectKind::UnfitSuccessor => risk.primary.as_ref().is_some_and(|primary| {
+            let mut settings = primary.settings.iter();
+            primary.is_successor && settings.any(|name| Some(name.as_str()) == defect.setting)
+        }),
         DefectKind::FailedOwner
         | DefectKind::RefusedWrites
+        | DefectKind::NoRoleCheck
         | DefectKind::Access
-        | DefectKind::NoCandidate
         | DefectKind::UnnamedVolume => false,
     }
 }

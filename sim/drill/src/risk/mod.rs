@@ -2,6 +2,7 @@
 
 mod assumptions;
 mod defects;
+mod standing;
 mod words;
 
 use std::cmp::Reverse;
@@ -18,14 +19,17 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::cause::{DrillCauses, RiskCause};
+use crate::control::StandingHarm;
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
+use crate::turns::DecidingPrimary;
+pub use standing::ExplainedRisk;
 
 /// A kind of harm, the worst first.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RiskKind {
-    /// A mistake breaks the deployment in a way that no run reproduces.
+    /// A mistake breaks the deployment in a way that no drill measures.
     Misconfigured,
     /// Writes from long before the fault are lost.
     OldDataLost,
@@ -60,6 +64,15 @@ pub struct DrillRisk {
     /// The drills that show it. The sentences describe the first.
     #[serde(serialize_with = "crate::released_names::write_all")]
     pub drills: Vec<String>,
+    /// Present if it depends on which server is the primary.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary: Option<DecidingPrimary>,
+    /// True if a run without any fault shows it. It then fails the command by itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_without_fault: bool,
+    /// The risks that such a cause explains. `drills` has only the one with which a fix is measured.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub explains: Vec<ExplainedRisk>,
     /// The harm, as a sentence.
     pub title: String,
     /// The cause, as sentences.
@@ -77,6 +90,8 @@ pub struct DrillRisk {
 /// A group of risks, the most urgent first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum RiskTier {
+    /// The clients suffer without any fault.
+    Standing,
     Misconfigured,
     /// The deployment cannot serve, keep its data or fail over.
     Defect(DefectKind),
@@ -84,8 +99,12 @@ enum RiskTier {
     OldDataLost,
     /// This defect stops only writes, and only after a failover.
     PinnedService,
+    /// This one too does harm only after a failover.
+    UnfitSuccessor,
     /// A sound deployment can have these too.
     Other(RiskKind),
+    /// It takes several failures at once.
+    Rare(RiskKind),
 }
 
 /// One harm of one drill.
@@ -115,8 +134,17 @@ impl RiskExample<'_> {
             | RiskKind::RepeatedFailovers => 0,
         };
 
-        // Several failures at once are rare, so their outage must not displace that of every crash.
-        (self.kind, self.is_rare(), Reverse(amount))
+        // Several failures at once are rare, so their harm must not displace that of a single one.
+        (self.is_rare(), self.kind, Reverse(amount))
+    }
+
+    fn deciding_primary(&self) -> Option<&DecidingPrimary> {
+        let causes = &self.row.causes;
+        if self.kind.is_loss() {
+            causes.primary_of_loss.as_ref()
+        } else {
+            causes.primary_of_outage.as_ref()
+        }
     }
 
     fn is_rare(&self) -> bool {
@@ -219,7 +247,12 @@ fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
 }
 
 /// Returns the risks of the deployment of `plan`, without their fixes.
-pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<DrillRisk> {
+pub fn rank(
+    rows: &[DrillOutcome],
+    standing_harm: Option<&StandingHarm>,
+    notes: &ImportNotes,
+    plan: &Plan,
+) -> Vec<DrillRisk> {
     let mut all = rows.iter().flat_map(examples).collect_vec();
     all.sort_by_key(RiskExample::rank);
 
@@ -248,40 +281,41 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
         .iter()
         .take(1)
         .map(|problem| &problem.warning);
-    let mistakes = mistakes.map(|text| DrillRisk {
-        kind: RiskKind::Misconfigured,
-        cause: Some(RiskCause::Mistake { text: text.clone() }),
-        defect: None,
-        drills: Vec::new(),
-        title: words::MISCONFIGURED.to_owned(),
-        why: text.clone(),
-        fix: None,
-        lacks_fix: false,
-        is_rare: false,
+    let mistakes = mistakes.map(|text| {
+        let cause = RiskCause::Mistake { text: text.clone() };
+        let title = words::MISCONFIGURED.to_owned();
+        DrillRisk::new(RiskKind::Misconfigured, Some(cause), title, text.clone())
     });
-    let measured = groups.iter().map(|group| DrillRisk {
-        kind: group[0].kind,
-        cause: group[0].cause.clone(),
-        defect: None,
-        drills: group
-            .iter()
-            .map(|example| example.row.drill.clone())
-            .unique()
-            .collect(),
-        title: group[0].title(),
-        why: group[0].why(plan),
-        fix: None,
-        lacks_fix: false,
-        is_rare: group[0].is_rare(),
+    let measured = groups.iter().map(|group| {
+        let first = &group[0];
+        let drills = group.iter().map(|example| example.row.drill.clone());
+        DrillRisk {
+            drills: drills.unique().collect(),
+            primary: first.deciding_primary().cloned(),
+            is_rare: first.is_rare(),
+            ..DrillRisk::new(
+                first.kind,
+                first.cause.clone(),
+                first.title(plan),
+                first.why(plan),
+            )
+        }
     });
 
     let mut risks = mistakes.chain(measured).collect_vec();
+    if let Some(harm) = standing_harm {
+        standing::gather(&mut risks, harm, &notes.defects);
+    }
     add_defects(&mut risks, &notes.defects, plan);
-    for risk in risks
-        .iter_mut()
-        .filter(|risk| risk.defect != Some(DefectKind::PinnedService))
-    {
-        assumptions::state_basis(risk, &notes.assumptions);
+    for risk in &mut risks {
+        // The client is not to blame for these, so its library is no basis of theirs.
+        let is_about_route = matches!(
+            risk.defect,
+            Some(DefectKind::PinnedService | DefectKind::NoRoleCheck)
+        );
+        if !is_about_route {
+            assumptions::state_basis(risk, &notes.assumptions);
+        }
     }
     risks.sort_by_key(DrillRisk::tier);
     risks
@@ -289,36 +323,76 @@ pub fn rank(rows: &[DrillOutcome], notes: &ImportNotes, plan: &Plan) -> Vec<Dril
 
 /// Adds the first defect of each kind, to the risk that shows it or else as a risk of its own.
 fn add_defects(risks: &mut Vec<DrillRisk>, all: &[DeploymentDefect], plan: &Plan) {
-    for defect in all.iter().unique_by(|defect| defect.kind) {
+    for defect in all.iter().unique_by(|defect| (defect.kind, defect.setting)) {
+        let has_defect =
+            |risk: &DrillRisk| risk.is_without_fault && risk.defect == Some(defect.kind);
+        if risks.iter().any(has_defect) {
+            continue;
+        }
+
         let mut others = risks.iter_mut();
-        let Some(risk) = others.find(|risk| defects::is_shown_by(defect.kind, risk, plan)) else {
-            risks.push(defects::risk_of(defect));
+        let Some(risk) = others.find(|risk| defects::is_shown_by(defect, risk, plan)) else {
+            risks.push(defects::risk_of(defect, plan));
             continue;
         };
 
-        // The run's own words would blame the client for a Service, or repeat the quorum.
+        // The run's own words would blame the client for a Service, or repeat the defect.
         let replaces_cause = matches!(
             defect.kind,
-            DefectKind::PinnedService | DefectKind::NoMajority
+            DefectKind::PinnedService | DefectKind::NoMajority | DefectKind::NoCandidate
         );
         let text = defects::describe(defect);
         risk.defect = Some(defect.kind);
-        risk.why = if replaces_cause {
-            text
+        if replaces_cause {
+            risk.why = text;
+        } else if defect.kind == DefectKind::UnfitSuccessor {
+            // The risk has named the server, the setting and the harm.
+            risk.why += &defects::describe_origins(defect);
         } else {
-            format!("{} {text}", risk.why)
-        };
+            risk.why += &format!(" {text}");
+        }
     }
 }
 
 impl DrillRisk {
+    /// Returns a risk that belongs to no drill and no defect.
+    fn new(kind: RiskKind, cause: Option<RiskCause>, title: String, why: String) -> DrillRisk {
+        DrillRisk {
+            kind,
+            cause,
+            defect: None,
+            drills: Vec::new(),
+            primary: None,
+            is_without_fault: false,
+            explains: Vec::new(),
+            title,
+            why,
+            fix: None,
+            lacks_fix: false,
+            is_rare: false,
+        }
+    }
+
+    /// Returns whether the drill with this name shows it, or a risk that it explains.
+    pub fn is_shown_in(&self, drill: &str) -> bool {
+        let explained = self.explains.iter().flat_map(|risk| &risk.drills);
+        let mut drills = self.drills.iter().chain(explained);
+        drills.any(|own| own == drill)
+    }
+
     fn tier(&self) -> RiskTier {
+        if self.is_without_fault {
+            return RiskTier::Standing;
+        }
+
         match (self.kind, self.defect) {
-            (RiskKind::Misconfigured, _) => RiskTier::Misconfigured,
+            (kind, None | Some(DefectKind::UnfitSuccessor)) if self.is_rare => RiskTier::Rare(kind),
+            (RiskKind::OldDataLost, None | Some(DefectKind::UnfitSuccessor))
+            | (_, Some(DefectKind::UnnamedVolume)) => RiskTier::OldDataLost,
+            (_, Some(DefectKind::UnfitSuccessor)) => RiskTier::UnfitSuccessor,
             (_, Some(DefectKind::PinnedService)) => RiskTier::PinnedService,
-            (_, Some(DefectKind::UnnamedVolume)) => RiskTier::OldDataLost,
             (_, Some(defect)) => RiskTier::Defect(defect),
-            (RiskKind::OldDataLost, None) if !self.is_rare => RiskTier::OldDataLost,
+            (RiskKind::Misconfigured, None) => RiskTier::Misconfigured,
             (kind, None) => RiskTier::Other(kind),
         }
     }
@@ -359,18 +433,12 @@ mod tests {
     }
 
     #[test]
-    fn a_defect_precedes_a_common_risk_but_a_pinned_service_no_loss_of_all_data() {
+    fn defects_precede_common_risks_and_several_failures_at_once_come_last() {
         let tier = |kind, defect, is_rare| {
             let risk = DrillRisk {
-                kind,
-                cause: None,
                 defect,
-                drills: Vec::new(),
-                title: String::new(),
-                why: String::new(),
-                fix: None,
-                lacks_fix: false,
                 is_rare,
+                ..DrillRisk::new(kind, None, String::new(), String::new())
             };
             risk.tier()
         };
@@ -379,8 +447,10 @@ mod tests {
             tier(NoFailover, Some(DefectKind::Access), false),
             tier(OldDataLost, None, false),
             tier(NoRecovery, Some(DefectKind::PinnedService), false),
-            tier(OldDataLost, None, true),
+            tier(Misconfigured, Some(DefectKind::UnfitSuccessor), false),
             tier(RecentWritesLost, None, false),
+            tier(LongOutage, None, false),
+            tier(OldDataLost, None, true),
         ];
         assert!(ranking.is_sorted_by(|earlier, later| earlier < later));
     }

@@ -14,11 +14,18 @@ use crate::harm::SECOND;
 pub(super) const MISCONFIGURED: &str = "As given, the configuration does not work.";
 
 impl RiskExample<'_> {
-    pub(super) fn title(&self) -> String {
+    pub(super) fn title(&self, plan: &Plan) -> String {
         let subject = self.row.failover.properties().subject;
         let predicate = match self.kind {
             RiskKind::Misconfigured => return MISCONFIGURED.to_owned(),
             RiskKind::OldDataLost => self.old_data().to_owned(),
+            // A figure would describe a path that no input shows.
+            RiskKind::RecentWritesLost if self.has_guessed_path(plan) => {
+                "can lose writes".to_owned()
+            }
+            RiskKind::NoRecovery | RiskKind::LongOutage if self.has_guessed_path(plan) => {
+                format!("can stop {}", self.stopped_requests())
+            }
             RiskKind::RecentWritesLost => self.harm.describe_loss(),
             RiskKind::NoRecovery | RiskKind::LongOutage => self.outage(),
             RiskKind::NoFailover => "promotes no replica".to_owned(),
@@ -38,14 +45,25 @@ impl RiskExample<'_> {
         }
     }
 
-    fn outage(&self) -> String {
+    /// Returns whether the clients follow a name that the drill has invented for a hand-over.
+    fn has_guessed_path(&self, plan: &Plan) -> bool {
+        let evidence = self.row.evidence.iter();
+        let mut runs = evidence.filter_map(|evidence| evidence.run.as_ref());
+        let has_assumed_name = runs.any(|run| run.plan.written["names"][0]["name"] == SERVICE);
+        has_assumed_name && Platform::of(plan).is_none()
+    }
+
+    fn stopped_requests(&self) -> &'static str {
         let [_, reads] = self.harm.measured.outages();
-        let object = if reads == OutageLength::Ns(0) {
+        if reads == OutageLength::Ns(0) {
             "writes"
         } else {
             "the service"
-        };
+        }
+    }
 
+    fn outage(&self) -> String {
+        let object = self.stopped_requests();
         match self.harm.outage() {
             length @ (OutageLength::Ns(_) | OutageLength::AtLeastNs(_)) => {
                 format!("stops {object} for {length}")
@@ -80,14 +98,19 @@ impl RiskExample<'_> {
         }
 
         // The harm of such a hand-over depends on how the clients find the new primary.
-        let mut runs = self
-            .row
-            .evidence
-            .iter()
-            .filter_map(|evidence| evidence.run.as_ref());
-        let has_assumed_name = runs.any(|run| run.plan.written["names"][0]["name"] == SERVICE);
-        if has_assumed_name && Platform::of(plan).is_none() {
+        if self.has_guessed_path(plan) {
             text = format!("{text} {MOVED_NAME}");
+        }
+
+        // Every seed shows the harm with that primary, so a share of all runs would mislead.
+        if let Some(primary) = self.deciding_primary() {
+            let server = &primary.server;
+            let time = if primary.is_successor {
+                format!("once a failover has made {server} the primary")
+            } else {
+                format!("while {server} is the primary")
+            };
+            return format!("{text} This happens {time}. {}", primary.difference);
         }
 
         let runs = &self.row.sample.runs;

@@ -348,8 +348,8 @@ impl WantedSetting {
         edits
     }
 
-    /// Returns the variable of Bitnami's images that sets it, and that variable's value. The image
-    /// for clusters has none for further options.
+    /// Returns the variable of Bitnami's images that sets it, and that variable's value. Older images
+    /// for clusters ignore the one for further options, so only a deployment that has it gets it.
     fn variable(&self, spec: &ContainerSpec) -> Option<(String, String)> {
         let product = spec.image.product();
         let (suffix, value) = if self.is_for_sentinels() {
@@ -360,7 +360,12 @@ impl WantedSetting {
             (suffix, self.value.clone())
         } else if self.name == "appendonly" {
             ("aof-enabled".to_owned(), self.value.clone())
-        } else if spec.image.name.contains("cluster") {
+        } else if spec.image.name.contains("cluster")
+            && !spec
+                .variables
+                .exported()
+                .any(|(name, _)| name.ends_with("_EXTRA_FLAGS"))
+        {
             return None;
         } else {
             ("extra-flags".to_owned(), format!("--{}", self.line()))

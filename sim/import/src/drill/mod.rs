@@ -34,6 +34,7 @@ pub use error::DrillError;
 pub use guess::{guessed_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
+pub use servers::{ServerTraits, TraitDifference, TraitName};
 use steps::{DrillParameters, DrillTimeline, seconds};
 pub use steps::{SERVICE, START};
 
@@ -56,6 +57,8 @@ pub struct ImportedDrill {
     pub intent: FailoverIntent,
     /// The number of ways in which it can meet the deployment, such as the pods that may be the primary.
     pub positions: usize,
+    /// The server that its fault strikes in this position.
+    pub primary: ServerTraits,
     /// The container of each server and Sentinel that has one, with its name in the scenario.
     pub containers: Vec<(String, ContainerFacts)>,
 }
@@ -70,7 +73,7 @@ pub fn build(
     let mode = deployment.mode(options, notes)?;
     steps::check_platform(deployment.platform, mode, drill)?;
     let mut servers = DrillServers::new(deployment, mode, options, notes)?;
-    // A position is a choice of the shard that fails, or of the pod that is the primary.
+    // A position is a choice of the shard that fails, or of the server that is the primary.
     let mut positions = servers.arrange(deployment, drill, options, notes);
 
     let mut sections = servers.sections(deployment, drill, options, notes)?;
@@ -140,7 +143,8 @@ pub fn build(
     add_caveats(&mut scenario, drill, notes);
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
-        let warnings = warnings::of_plan(&plan, parameters.sentinels_down);
+        let mut warnings = warnings::of_plan(&plan, parameters.sentinels_down);
+        warnings.append(&mut servers.unfit_successors);
         notes.prepend_warnings(warnings, |name| servers.origin_of(name));
     }
 
@@ -156,6 +160,7 @@ pub fn build(
         plan: validate(&scenario)?,
         intent,
         positions,
+        primary: servers.primary,
         containers,
     })
 }

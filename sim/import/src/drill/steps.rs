@@ -159,7 +159,7 @@ pub fn timeline(
         drill
     };
     let script = site
-        .script(kind)
+        .script_as_configured(kind)
         .map_err(|why| DrillError::DoesNotFit(drill, why))?;
 
     let at = |second, action| StepSpec {

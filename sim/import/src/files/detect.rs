@@ -3,7 +3,7 @@
 use rebound_sim::scenario::shell_path;
 
 use super::{
-    ClientList, ClusterNodesEntry, ImportedProxy, InfoOutput, cluster_nodes, elasticache, reply,
+    ClientList, ClusterNodesEntry, InfoOutput, ProxyFile, cluster_nodes, elasticache, reply,
 };
 use crate::catalog::is_known;
 use crate::directive::{self, ConfigDirective, is_name};
@@ -27,7 +27,7 @@ pub enum InitInputContent {
     /// Replies to `CONFIG GET` or `SENTINEL`.
     Pairs(Vec<ConfigDirective>),
     Clients(ClientList),
-    Proxy(ImportedProxy),
+    Proxy(ProxyFile),
     ParameterGroup(Vec<ConfigDirective>),
     ClusterNodes(Vec<ClusterNodesEntry>),
     Info(InfoOutput),
@@ -42,7 +42,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
     if let Some(clients) = ClientList::parse(lines) {
         return Ok(InitInputContent::Clients(clients));
     }
-    if let Some(proxy) = ImportedProxy::parse(lines, notes) {
+    if let Some(proxy) = ProxyFile::parse(lines, notes) {
         return Ok(InitInputContent::Proxy(proxy));
     }
 

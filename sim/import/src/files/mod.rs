@@ -28,7 +28,7 @@ pub use concatenation::is_error_reply;
 use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
 pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
-pub use haproxy::ImportedProxy;
+pub use haproxy::{ImportedProxy, ProxyFile};
 pub use info::InfoOutput;
 pub use reply::parse_pairs;
 pub use sentinel_reply::SentinelReplyEntry;
@@ -95,7 +95,8 @@ impl InitInputs {
         let mut files = Vec::new();
         for text in texts.iter().filter(|text| !text.is_used.get()) {
             let read = if text.is_embedded {
-                inputs.proxy = inputs.proxy.or(ImportedProxy::parse(&text.lines, notes));
+                let file = ProxyFile::parse(&text.lines, notes);
+                inputs.proxy = inputs.proxy.or(file.and_then(|file| file.route));
                 inputs.read_embedded(text, notes).into_iter().collect()
             } else {
                 inputs.add(text, notes)
@@ -233,8 +234,8 @@ impl InitInputs {
                 self.client_lists.push(list);
                 (InitInputFormat::ClientList, None)
             }
-            InitInputContent::Proxy(proxy) => {
-                self.proxy = Some(proxy);
+            InitInputContent::Proxy(file) => {
+                self.proxy = file.route.or(self.proxy.take());
                 (InitInputFormat::Haproxy, None)
             }
             InitInputContent::ClusterNodes(nodes) => {

@@ -3,12 +3,13 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{InSync, Primary, Ready, Replica};
 use rebound_scenario::scenario::steps::{ActionSpec, StepSpec};
+use rebound_server::sentinel::FailoverMode;
 use rebound_server::valkey::NodeId;
 
-use super::{FailoverScript, LONG_FAULT, ScriptOrMisfit, in_seconds};
+use super::{FailoverKind, FailoverScript, LONG_FAULT, ScriptOrMisfit, in_seconds};
 use crate::rollout::Rollout;
 use crate::site::{DEMOTION_TIME, FailoverSite, RestartPolicy};
-use crate::steps::{after, close, command, cut, first, once, optional, then};
+use crate::steps::{after, close, command, cut, first, if_now, once, optional, terminate, then};
 
 /// The time for an election or a hand-over, with some to spare.
 const PROMOTION_TIME: Duration = Duration::secs(5);
@@ -146,7 +147,7 @@ impl FailoverSite<'_> {
         back[0].after = Some(FAILBACK_PAUSE);
 
         let mut steps = away.steps;
-        if self.plan.sentinel.is_some() && self.plan.nodes.len() > 2 {
+        if self.lets_sentinel_choose() {
             // Sentinel chooses the replica itself, and prefers the lowest priority.
             steps.push(then(command(successor, "CONFIG SET replica-priority 2")));
             steps.push(once(
@@ -169,6 +170,60 @@ impl FailoverSite<'_> {
             duration: self.fault_length + self.rejoin_time() + FAILBACK_PAUSE + PROMOTION_TIME,
             ..FailoverScript::new(description, steps)
         })
+    }
+
+    /// Returns the script of a drill, which unlike a program's test must leave every setting alone.
+    ///
+    /// # Errors
+    /// If the failover does not fit the deployment.
+    #[doc(hidden)]
+    pub fn script_as_configured(&self, kind: FailoverKind) -> ScriptOrMisfit {
+        if kind.properties().fails_back && self.lets_sentinel_choose() {
+            Ok(self.second_failover())
+        } else {
+            self.script(kind)
+        }
+    }
+
+    /// Returns whether Sentinel has several replicas, of which no command can name one.
+    fn lets_sentinel_choose(&self) -> bool {
+        self.plan.sentinel.is_some() && self.plan.nodes.len() > 2
+    }
+
+    /// Returns a crash, and a planned failover to the replica that Sentinel then prefers.
+    fn second_failover(&self) -> FailoverScript {
+        /// The time in which a server stops accepting writes after SIGTERM. Its cron acts on the signal.
+        const SIGNAL_TIME: Duration = Duration::millis(500);
+
+        let away = self.crash_for(self.fault_length);
+        let by_sentinel = |failover| ActionSpec::Sentinel { failover };
+
+        let mut steps = away.steps;
+        steps.push(once(self.primary, Replica, None));
+        steps.push(once(self.primary, InSync, None));
+        if self.coordinates() {
+            steps.push(after(
+                FAILBACK_PAUSE,
+                by_sentinel(FailoverMode::Coordinated),
+            ));
+        } else {
+            // A classic failover leaves a running primary writable, so that one shuts down first.
+            steps.push(after(FAILBACK_PAUSE, None));
+            let others = self.plan.nodes.iter().map(|node| node.name.as_str());
+            for name in others.filter(|name| *name != self.primary) {
+                steps.push(if_now(name, Primary, terminate(name, None)));
+            }
+            steps.push(after(SIGNAL_TIME, by_sentinel(FailoverMode::Classic)));
+        }
+
+        let description = format!(
+            "{} After its resync, a planned failover promotes the replica that Sentinel chooses.",
+            away.description
+        );
+        FailoverScript {
+            duration: self.fault_length + self.rejoin_time() + FAILBACK_PAUSE + PROMOTION_TIME,
+            ..FailoverScript::new(description, steps)
+        }
     }
 
     /// Returns the time in which a restarted primary becomes a replica that is in sync.

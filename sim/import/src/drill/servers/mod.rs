@@ -11,6 +11,8 @@ mod restarts;
 mod roles;
 mod sections;
 mod services;
+mod successors;
+mod traits;
 
 use std::collections::BTreeMap;
 
@@ -35,6 +37,7 @@ use sections::{
     ClusterSection, DnsSection, NodeEntry, ProcessLocation, SentinelEntry, SentinelSection,
     take_shared_settings,
 };
+pub use traits::{ServerTraits, TraitDifference, TraitName};
 
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
@@ -54,6 +57,10 @@ pub struct DrillServers {
     placement: Option<HostPlacement>,
     /// True if the clients write through a Service that stays with the first primary.
     pub has_pinned_service: bool,
+    /// The server that the drill's fault strikes, once the nodes are arranged.
+    pub primary: ServerTraits,
+    /// The settings that make a server unfit to take over, once the nodes are arranged.
+    pub unfit_successors: Vec<ImportWarning>,
 }
 
 impl DrillServers {
@@ -73,6 +80,8 @@ impl DrillServers {
             mode,
             placement: options.placement,
             has_pinned_service: false,
+            primary: ServerTraits::default(),
+            unfit_successors: Vec::new(),
         };
         servers.has_pinned_service = servers.check_pinned_service(deployment, notes);
 

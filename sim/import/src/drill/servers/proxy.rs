@@ -3,13 +3,14 @@
 use std::net::{IpAddr, SocketAddr};
 
 use itertools::Itertools;
-use rebound_sim::scenario::quote_config_word;
+use rebound_sim::scenario::{quote_config_word, shell_word};
 use serde_json::Value;
 
 use super::DrillServers;
 use super::hidden_access::entries;
 use super::machines::host_in;
 use super::sections::ProxyEntry;
+use crate::defect::DefectKind;
 use crate::deployment::ImportedDeployment;
 use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::{ImportedNode, check_cluster_domain, find_by_name};
@@ -221,10 +222,22 @@ fn check_health_check(
 ) {
     let place = &proxy.place;
     if target_count > 1 && !proxy.check.is_some_and(|check| check.only_primary) {
-        notes.warn(format!(
-            "{place}: the proxy can send writes to a replica. Give it `option tcp-check`, a rule \
-             that expects role:master, and `check` for each server."
-        ));
+        let fix = "Give it `option tcp-check`, a rule that expects role:master, and `check` for each \
+                   server.";
+        // A proxy that prefers its first server errs only once that one is a replica.
+        if proxy.check.is_some_and(|check| check.only_first) {
+            notes.warn(format!(
+                "{place}: the proxy can send writes to a replica. {fix}"
+            ));
+        } else {
+            let text = format!(
+                "The proxy has no role check, so it sends {} of {target_count} connections to a \
+                 replica. {fix} If no client writes through it, pass --ignore {}.",
+                target_count - 1,
+                shell_word(&proxy.name)
+            );
+            notes.defect(DefectKind::NoRoleCheck, place, text);
+        }
     }
 
     if proxy.lacks_login
@@ -330,6 +343,7 @@ impl DrillServers {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::files::ProxyFile;
     use crate::process::ContainerFacts;
     use crate::source::InputPlace;
 
@@ -389,7 +403,7 @@ mod tests {
             let text = format!("listen valkey\nbind :6379\n{line}:6379");
             let lines = InputPlace::default().with_lines(&text);
             let mut notes = ImportNotes::default();
-            let proxy = ImportedProxy::parse(&lines, &mut notes).unwrap();
+            let proxy = ProxyFile::parse(&lines, &mut notes).unwrap().route.unwrap();
             check_containers(&proxy, &pods.each_ref(), &mut notes);
             assert_eq!(notes.unknowns.len(), unknowns, "{line}");
         }

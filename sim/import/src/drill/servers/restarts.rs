@@ -286,6 +286,7 @@ pub(super) fn check_unnamed_volume(node: &ImportedNode, notes: &mut ImportNotes)
         notes.defects.push(DeploymentDefect {
             kind: DefectKind::UnnamedVolume,
             origins: vec![FactOrigin::Read(facts.place.to_string())],
+            setting: None,
             text,
         });
     }

@@ -8,12 +8,59 @@ use crate::deployment::topology::ImportedNode;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 use crate::process::ContainerFacts;
+use crate::source::InputPlace;
 
 fn pod_of(node: &ImportedNode) -> Option<&ContainerFacts> {
     node.settings
         .container
         .as_ref()
         .filter(|facts| facts.is_pod)
+}
+
+/// A Service's name and its definition.
+type PodService = (String, InputPlace);
+
+/// Returns the Services that select `pod` and none of the `others`.
+fn own_services<'p>(pod: &'p ContainerFacts, others: &[&ContainerFacts]) -> Vec<&'p PodService> {
+    let services = pod.service_places.iter();
+    services
+        .filter(|(name, _)| others.iter().all(|other| !other.aliases.contains(name)))
+        .collect()
+}
+
+/// Removes the primary's counterpart of a Service that each other pod of its workload has too.
+fn drop_address_service(
+    pinned: &mut Vec<&PodService>,
+    primary: &ContainerFacts,
+    replicas: &[&ContainerFacts],
+) {
+    let mut counterparts = Vec::new();
+    for replica in replicas {
+        if replica.workload != primary.workload {
+            continue;
+        }
+        let others = replicas
+            .iter()
+            .copied()
+            .filter(|other| other.host != replica.host);
+        let others: Vec<&ContainerFacts> = others.chain([primary]).collect();
+        let own = own_services(replica, &others);
+        if own.is_empty() {
+            return;
+        }
+        counterparts.extend(own.iter().map(|(name, _)| without_digits(name)));
+    }
+
+    // Such Services usually differ only in an ordinal. If not, the first stands for the address.
+    let before = pinned.len();
+    pinned.retain(|(name, _)| !counterparts.contains(&without_digits(name)));
+    if pinned.len() == before && before > 0 && !counterparts.is_empty() {
+        pinned.remove(0);
+    }
+}
+
+fn without_digits(name: &str) -> String {
+    name.replace(|letter: char| letter.is_ascii_digit(), "")
 }
 
 impl DrillServers {
@@ -32,16 +79,17 @@ impl DrillServers {
         };
         let replicas: Vec<&ContainerFacts> = self.nodes[1..].iter().filter_map(pod_of).collect();
 
-        // A Service for each pod gives Sentinel fixed addresses, and is not meant for writes.
-        let has_sentinels = self.mode == DeploymentMode::Sentinel;
-        let shares_workload = replicas.iter().any(|pod| pod.workload == primary.workload);
-        if replicas.is_empty() || (has_sentinels && shares_workload) {
+        if replicas.is_empty() {
             return false;
         }
 
-        let mut services = primary.service_places.iter();
-        let is_pinned = |name: &String| replicas.iter().all(|pod| !pod.aliases.contains(name));
-        let Some((service, place)) = services.find(|(name, _)| is_pinned(name)) else {
+        // A Service for each pod gives Sentinel fixed addresses, and is not meant for writes.
+        let has_sentinels = self.mode == DeploymentMode::Sentinel;
+        let mut pinned = own_services(primary, &replicas);
+        if has_sentinels {
+            drop_address_service(&mut pinned, primary, &replicas);
+        }
+        let Some((service, place)) = pinned.first() else {
             return false;
         };
         if notes.is_ignored(&format!("Service/{service}")) {

@@ -155,13 +155,11 @@ fn of_shards(plan: &Plan) -> Vec<ImportWarning> {
     for check in [of_candidates, of_min_replicas, of_persistence] {
         let first = shards.iter().find_map(|(primary, replicas)| {
             let warning = check(plan, primary, replicas)?;
-            let is_about_replicas = warning.defect == Some(DefectKind::NoCandidate);
-            let subject = if is_about_replicas {
-                replicas[0]
+            if warning.subjects.is_empty() {
+                Some(warning.about(&primary.name))
             } else {
-                primary
-            };
-            Some(warning.about(&subject.name))
+                Some(warning)
+            }
         });
         warnings.extend(first);
     }
@@ -173,39 +171,51 @@ fn fails_over(plan: &Plan) -> bool {
     Platform::of(plan).is_some() || plan.cluster.is_some() || plan.sentinel.is_some()
 }
 
-/// Reports a primary that none of its replicas can replace.
+/// Reports a primary that none of its replicas can replace, or whose successor nothing can.
 fn of_candidates(plan: &Plan, primary: &NodePlan, replicas: &[&NodePlan]) -> Option<ImportWarning> {
     let name = &primary.name;
-    let never_stands = |replica: &&NodePlan| {
-        replica.config.cluster_replica_no_failover
-            && !replica.config.cluster_replica_no_failover_if_empty
-    };
-    let has_no_priority = |replica: &&NodePlan| replica.config.replica_priority == 0;
-
     if fails_over(plan) && replicas.is_empty() {
-        Some(ImportWarning::of_defect(
+        return Some(ImportWarning::of_defect(
             DefectKind::NoReplica,
             format!("{name} has no replica, so nothing can replace it. Add one."),
-        ))
-    } else if plan.cluster.is_some() && replicas.iter().all(never_stands) {
-        Some(ImportWarning::of_defect(
-            DefectKind::NoCandidate,
-            format!(
-                "Every replica of {name} has cluster-replica-no-failover, so none takes over. Set it \
-                 to no."
-            ),
-        ))
-    } else if plan.sentinel.is_some() && replicas.iter().all(has_no_priority) {
-        Some(ImportWarning::of_defect(
-            DefectKind::NoCandidate,
-            format!(
-                "Every replica of {name} has replica-priority 0, so Sentinel promotes none. Set it to \
-                 100 on one."
-            ),
-        ))
-    } else {
-        None
+        ));
     }
+
+    let (bar, consequence, cure) = if plan.cluster.is_some() {
+        ("cluster-replica-no-failover", "none takes over", "no")
+    } else if plan.sentinel.is_some() {
+        ("replica-priority 0", "Sentinel promotes none", "100")
+    } else {
+        return None;
+    };
+    let is_barred = |node: &NodePlan| {
+        let config = &node.config;
+        if plan.cluster.is_some() {
+            config.cluster_replica_no_failover && !config.cluster_replica_no_failover_if_empty
+        } else {
+            config.replica_priority == 0
+        }
+    };
+
+    let candidates = replicas.iter().filter(|replica| !is_barred(replica));
+    let (text, subject) = match candidates.collect_vec()[..] {
+        [] => (
+            format!(
+                "Every replica of {name} has {bar}, so {consequence}. Set it to {cure} on one."
+            ),
+            replicas[0],
+        ),
+        [successor] if is_barred(primary) => (
+            format!(
+                "Once {} has replaced {name}, every replica has {bar}, so {consequence}. Set it to \
+                 {cure} on {name}.",
+                successor.name
+            ),
+            primary,
+        ),
+        _ => return None,
+    };
+    Some(ImportWarning::of_defect(DefectKind::NoCandidate, text).about(&subject.name))
 }
 
 /// Reports a `min-replicas-to-write` that the primary or its successor cannot meet.

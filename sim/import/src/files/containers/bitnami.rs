@@ -175,11 +175,10 @@ impl BitnamiSetup<'_> {
             );
         }
 
-        // The `run.sh` of the cluster's image does not read this variable.
-        if !is_cluster {
-            let flags = self.get("EXTRA_FLAGS", "");
-            self.arguments.extend(split_words(&flags));
-        }
+        // The `run.sh` of the cluster's images has read this variable since April 2025
+        // (bitnami/containers, PRs 78628 and 80655). The flags follow the configuration file.
+        let flags = self.get("EXTRA_FLAGS", "");
+        self.arguments.extend(split_words(&flags));
     }
 
     /// `redis_configure_default` (libredis.sh)

@@ -13,7 +13,8 @@ const BASE_IMAGES: &str = "alpine bash bitnami-shell busybox debian minideb os-s
 /// They only read from a server, or are other products that never manage one.
 const HARMLESS_IMAGES: &str = "*exporter* *insight* *commander* *redis-ui redis-stat *redisadmin \
     adminer alertmanager elasticsearch grafana *kafka* kibana mailhog mariadb memcached minio \
-    mongo* mysql* pgadmin* phpmyadmin postgres* prometheus rabbitmq *zookeeper";
+    mongo* mysql* pgadmin* phpmyadmin postgres* prometheus rabbitmq *zookeeper cadvisor filebeat \
+    fluent-bit fluentd jaeger* loki opentelemetry-collector* promtail";
 
 /// An image. Its reference is empty if it is built from a Dockerfile that is not known.
 #[derive(Clone, Default)]

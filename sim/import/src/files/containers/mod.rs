@@ -24,7 +24,7 @@ mod startup;
 use itertools::Itertools;
 
 use crate::files::ImportedProxy;
-use crate::notes::ImportNotes;
+use crate::notes::{ImportNotes, UnknownScope};
 use crate::process::ProcessConfig;
 use crate::source::InputText;
 pub use files::{ContainerEntry, ContainerMount, path_below};
@@ -67,10 +67,13 @@ impl ServerPods {
             ))
         });
         for (place, file) in shared.duplicates_by(|(_, file)| *file) {
-            notes.unknown(format!(
-                "{place}: several processes write {file}, but the drill gives each its own. \
+            notes.unknown_within(
+                UnknownScope::Restart,
+                format!(
+                    "{place}: several processes write {file}, but the drill gives each its own. \
                  Mount a directory for each."
-            ));
+                ),
+            );
         }
         found.warn_of_saved_modules(notes);
         found

@@ -7,15 +7,15 @@ use std::mem::take;
 use itertools::Itertools;
 
 use super::ServerPods;
-use super::application::is_application;
+use super::application::{influence, sidecar_influence};
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
 use super::launch::ContainerLaunch;
 use super::requests::{CliRequest, may_reach};
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
-use crate::files::ImportedProxy;
-use crate::notes::{ImportNotes, RUN_SCRIPTS, UnreadKind};
+use crate::files::ProxyFile;
+use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::process::{DataStorage, ProcessConfig, SecondStart};
 use crate::report::SettingSource;
 use crate::source::InputLine;
@@ -78,16 +78,21 @@ impl ServerPods {
 
         for (spec, start) in pod.containers.iter().zip(&first) {
             let change = self.note_requests(&start.outcome, &pod);
-            if let Some(proxy) = read_proxy(spec, &start.files, notes) {
-                self.proxy = Some(proxy);
+            if let Some(file) = read_proxy(spec, &start.files, notes) {
+                self.proxy = file.route.or(self.proxy.take());
             } else if has_servers {
                 report_scripts(&pod, spec, start, &first, change, notes);
             } else if change.is_some() || !is_understood(spec, &start.outcome) {
                 let name = &pod.facts.workload;
-                if is_application(name, spec, &start.outcome, &start.files) {
-                    notes.assume(format!("{name} is at most a client of the servers."));
-                } else {
-                    notes.unread(UnreadKind::Service, &spec.place, name);
+                let scope = match change {
+                    Some(_) => Some(UnknownScope::All),
+                    None => influence(name, spec, &start.outcome, &start.files),
+                };
+                match scope {
+                    Some(scope) => notes.within(scope, |notes| {
+                        notes.unread(UnreadKind::Service, &spec.place, name);
+                    }),
+                    None => notes.assume(format!("{name} is at most a client of the servers.")),
                 }
             }
         }
@@ -203,7 +208,7 @@ fn read_proxy(
     spec: &ContainerSpec,
     files: &ContainerFiles<'_>,
     notes: &mut ImportNotes,
-) -> Option<ImportedProxy> {
+) -> Option<ProxyFile> {
     let command = spec
         .image
         .name
@@ -219,7 +224,7 @@ fn read_proxy(
         "/etc/haproxy/haproxy.cfg",
         "/bitnami/haproxy/conf/haproxy.cfg",
     ]);
-    ImportedProxy::parse(
+    ProxyFile::parse(
         &paths.find_map(|path| files.read_or_find(path))?.lines(),
         notes,
     )
@@ -255,7 +260,9 @@ fn report_scripts(
                  it cannot affect a failover.",
                 spec.name
             );
-            notes.unknown_in_script_at("start", &spec.place, message);
+            notes.within(sidecar_influence(spec, &start.outcome), |notes| {
+                notes.unknown_in_script_at("start", &spec.place, message);
+            });
         }
         if !spec.pre_stop.is_empty() {
             notes.unread(UnreadKind::Field, &spec.pre_stop[0].place, "preStop");

@@ -1,16 +1,15 @@
 //! Reads the backend through which HAProxy sends clients to the primary.
 
+mod route;
 mod settings;
-
-use std::cmp::Reverse;
 
 use itertools::Itertools;
 use rebound_sim::scenario::ProxyHealthCheck;
 
 use crate::directive::is_name;
 use crate::notes::{ImportNotes, ProxySignature, UnknownScope, UnreadKind};
-use crate::report::InitInputFormat;
 use crate::source::{InputLine, InputPlace, is_listed};
+pub use route::ProxyFile;
 use settings::ProxySettings;
 
 pub const SECTIONS: &str =
@@ -22,6 +21,8 @@ const HARMLESS_GLOBALS: &str = "ca-base chroot cpu-map crt-base daemon descripti
 /// A TCP proxy in front of the servers.
 #[derive(Clone)]
 pub struct ImportedProxy {
+    /// The name of its backend.
+    pub name: String,
     pub place: InputPlace,
     /// The host and port of each server. The host is empty for those of a `server-template`.
     pub servers: Vec<(String, String)>,
@@ -70,30 +71,22 @@ fn starts_with(line: &InputLine, keywords: &str) -> bool {
         .is_some_and(|word| is_listed(word, keywords))
 }
 
+fn name_of(section: &[InputLine]) -> String {
+    words(&section[0]).get(1).cloned().unwrap_or_default()
+}
+
+/// Returns the indices of the sections that begin with one of the words in `kinds`.
+fn sections_of_kind(sections: &[&[InputLine]], kinds: &str) -> impl Iterator<Item = usize> {
+    sections
+        .iter()
+        .positions(move |section| starts_with(&section[0], kinds))
+}
+
 /// Returns whether a line with one of the `keywords` has `text`, which is in lower case.
 fn mentions(lines: &[InputLine], keywords: &str, text: &str) -> bool {
     lines.iter().any(|line| {
         starts_with(line, keywords) && words(line).join(" ").to_ascii_lowercase().contains(text)
     })
-}
-
-/// Returns how likely a section is to carry the writes, or `None` if it has no servers of ours.
-fn rank(section: &[InputLine]) -> Option<u8> {
-    let checks = |text| mentions(section, "tcp-check option", text);
-    let wants_primary =
-        checks("role:master") || checks("string master") || checks("! string role:slave");
-    let is_ours = checks("pong")
-        || checks("role:")
-        || checks("redis-check")
-        || ["redis", "valkey", ":6379"]
-            .iter()
-            .any(|text| mentions(section, "listen backend server*", text));
-    let is_other = checks("sentinel")
-        || checks("role:slave")
-        || mentions(section, "server*", ":26379")
-        || mentions(section, "mode", "http");
-    (mentions(section, "server*", "") && (wants_primary || is_ours && !is_other))
-        .then(|| u8::from(wants_primary))
 }
 
 /// Returns the lines of the section at `index`, after those that it inherits from `defaults`.
@@ -151,76 +144,34 @@ impl ImportedProxy {
         }
     }
 
-    /// Parses `haproxy.cfg`. Returns `None` if the text is something else, or serves other programs.
-    pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<ImportedProxy> {
-        let sections: Vec<&[InputLine]> = lines
-            .chunk_by(|_, next| !starts_with(next, SECTIONS))
-            .collect();
-        let of_kind = |kinds| {
-            sections
-                .iter()
-                .positions(move |section| starts_with(&section[0], kinds))
-        };
-        let name_of = |index: usize| {
-            words(&sections[index][0])
-                .get(1)
-                .cloned()
-                .unwrap_or_default()
-        };
-
-        // The drill has one backend: that with the highest rank among those that are not ignored.
-        let mut backends = of_kind("listen backend")
-            .filter(|index| rank(sections[*index]).is_some())
-            .collect_vec();
-        backends.sort_by_key(|index| {
-            (
-                notes.is_ignored(&name_of(*index)),
-                Reverse(rank(sections[*index])),
-            )
-        });
-        let (&index, others) = backends.split_first()?;
-        let name = name_of(index);
+    /// Reads the backend at `index`, and the `frontends` that lead to it.
+    fn read_route(
+        sections: &[&[InputLine]],
+        index: usize,
+        frontends: &[usize],
+        notes: &mut ImportNotes,
+    ) -> ImportedProxy {
+        let of_kind = |kinds| sections_of_kind(sections, kinds);
+        let name = name_of(sections[index]);
         let place = &sections[index][0].place;
-        notes.input(&place.file, InitInputFormat::Haproxy);
-        // The clients may write through any of them.
-        for &other in others {
-            notes.unread(
-                UnreadKind::Backend,
-                &sections[other][0].place,
-                &name_of(other),
-            );
-        }
 
         // A condition can hide whole sections, and a backend's own rules replace inherited ones.
         let defaults = of_kind("defaults").flat_map(|index| sections[index]);
-        let conditions = lines.iter().filter(|line| starts_with(line, ".if"));
+        let lines = sections.iter().copied().flatten();
+        let conditions = lines.filter(|line| starts_with(line, ".if"));
         for line in conditions.chain(defaults.filter(|line| starts_with(line, "tcp-check"))) {
             notes.unread(UnreadKind::Directive, &line.place, &words(line)[0]);
         }
 
-        let leads_here =
-            |line: &&InputLine| starts_with(line, "*_backend") && words(line).get(1) == Some(&name);
-        let frontends = of_kind("listen frontend")
-            .map(|section| (section, with_defaults(&sections, section)))
-            .filter(|(section, lines)| *section == index || lines.iter().any(leads_here))
-            .map(|(_, lines)| read(lines, &name, notes))
+        let frontends = frontends
+            .iter()
+            .map(|frontend| read(with_defaults(sections, *frontend), &name, notes))
             .collect_vec();
-        if frontends.is_empty() && of_kind("frontend").next().is_some() {
-            notes.unknown(format!(
-                "{place}: no frontend leads here. Add default_backend."
-            ));
-        } else if !frontends.iter().any(|frontend| frontend.has_bind) && !notes.is_ignored("bind") {
-            // The drill's proxy always accepts connections.
-            notes.unknown(format!(
-                "{place}: the proxy has no bind, so no client can connect. Add one, or pass \
-                 --ignore bind if another file has the frontend."
-            ));
-        }
 
         let global = of_kind("global").flat_map(|index| &sections[index][1..]);
         let global = global.filter(|line| !starts_with(line, HARMLESS_GLOBALS));
         let global = read(global.collect(), &name, notes);
-        let backend = read(with_defaults(&sections, index), &name, notes);
+        let backend = read(with_defaults(sections, index), &name, notes);
         // HAProxy then uses the port to which the client connected, and has none for a check.
         if backend.lacks_port {
             notes.unknown(format!(
@@ -235,19 +186,21 @@ impl ImportedProxy {
             );
         }
 
-        let proxy = ImportedProxy::from_settings(place, &global, &frontends, &backend, notes);
+        let proxy =
+            ImportedProxy::from_settings(sections[index], &global, &frontends, &backend, notes);
         proxy.check_agreement(notes);
-        Some(proxy)
+        proxy
     }
 
     /// Combines the settings of the sections through which a client reaches the servers.
     fn from_settings(
-        place: &InputPlace,
+        section: &[InputLine],
         global: &ProxySettings,
         frontends: &[ProxySettings],
         backend: &ProxySettings,
         notes: &mut ImportNotes,
     ) -> ImportedProxy {
+        let place = &section[0].place;
         let sections = frontends.iter().chain([global, backend]);
         let limits = sections.flat_map(|settings| &settings.connection_limits);
 
@@ -264,6 +217,7 @@ impl ImportedProxy {
         let starts_without_login = requests.first().is_some_and(|first| !is_login(first));
 
         ImportedProxy {
+            name: name_of(section),
             place: place.clone(),
             servers: backend
                 .servers
@@ -410,7 +364,7 @@ mod tests {
             ("listen valkey\nbind :6379\nserver a a:${PORT}", 0),
         ] {
             let mut notes = ImportNotes::default();
-            ImportedProxy::parse(&InputPlace::default().with_lines(text), &mut notes).unwrap();
+            ProxyFile::parse(&InputPlace::default().with_lines(text), &mut notes).unwrap();
             assert_eq!(notes.unknowns.len(), unknowns, "{text}");
         }
     }

@@ -33,7 +33,6 @@ pub struct ProxySettings {
     pub templates: Vec<(String, String)>,
     /// Whether the address of a `server` has no valid port.
     pub lacks_port: bool,
-    pub has_bind: bool,
     /// `default-server` applies only to the servers that follow it.
     server_defaults: ProxyServerOptions,
     pub check_timeout: Option<Duration>,
@@ -76,7 +75,6 @@ impl ProxySettings {
     /// Applies a line, or returns the keyword that is not understood.
     pub fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
         let keyword = words[0];
-        self.has_bind |= keyword == "bind";
 
         match *words {
             ["server", _, address, ref options @ ..] => self.add_server(address, options)?,

@@ -69,9 +69,11 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     pub fn label<'a>(&'a self, key: &str, pod: &'a str) -> Option<&'a str> {
+        // Only the controller of a StatefulSet adds these labels.
+        let is_stateful = self.object.text_at("kind") == "StatefulSet";
         match key {
-            "statefulset.kubernetes.io/pod-name" => Some(pod),
-            "apps.kubernetes.io/pod-index" => pod.rsplit('-').next(),
+            "statefulset.kubernetes.io/pod-name" if is_stateful => Some(pod),
+            "apps.kubernetes.io/pod-index" if is_stateful => pod.rsplit('-').next(),
             _ => self.template.at("metadata.labels").child(key).text(),
         }
     }

@@ -1,0 +1,304 @@
+//! The traits in which the servers of a deployment differ, and which make each take a turn as the primary.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use rebound_sim::scenario::{is_access_setting, validate_document};
+use rebound_trial::fitness::SUCCESSOR_SETTINGS;
+use serde_json::{Map, Value, json};
+
+use super::DrillServers;
+use super::successors::{quote_setting, setting_text};
+use crate::deployment::topology::ImportedNode;
+use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
+use crate::process::{DataStorage, RestartPolicy};
+
+/// A property that can change a drill.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum TraitName {
+    Storage,
+    RestartRole,
+    /// A setting, by its name in a scenario.
+    Setting(String),
+    RestartPolicy,
+    Version,
+    Sentinels,
+}
+
+/// The value that one server has of such a property.
+#[derive(Clone)]
+struct TraitValue {
+    /// A text that is equal for values with the same effect. It can hold a password.
+    identity: String,
+    /// The object of "has" in a sentence. A secret has none.
+    phrase: Option<String>,
+}
+
+impl TraitValue {
+    fn of_phrase(phrase: impl Into<String>) -> TraitValue {
+        let phrase = phrase.into();
+        TraitValue {
+            identity: phrase.clone(),
+            phrase: Some(phrase),
+        }
+    }
+}
+
+/// A server, with the properties in which some other server differs from it.
+#[derive(Clone, Default)]
+pub struct ServerTraits {
+    pub server: String,
+    /// True if the inputs show it as a replica.
+    pub is_successor: bool,
+    values: BTreeMap<TraitName, TraitValue>,
+}
+
+/// One property in which two servers differ.
+pub struct TraitDifference {
+    pub name: TraitName,
+    /// The two values, each as the object of "has". Secrets have none.
+    pub phrases: Option<[String; 2]>,
+}
+
+impl ServerTraits {
+    /// Returns a key that is equal for servers that would give the same runs.
+    pub(super) fn identity(&self) -> Vec<&str> {
+        let values = self.values.values();
+        values.map(|value| value.identity.as_str()).collect()
+    }
+
+    /// Returns the properties in which it differs from another server of the same deployment.
+    pub fn differences(&self, other: &ServerTraits) -> Vec<TraitDifference> {
+        let mut differences = Vec::new();
+        for (name, own) in &self.values {
+            if let Some(theirs) = other.values.get(name)
+                && own.identity != theirs.identity
+            {
+                let phrases = own.phrase.clone().zip(theirs.phrase.clone());
+                differences.push(TraitDifference {
+                    name: name.clone(),
+                    phrases: phrases.map(Into::into),
+                });
+            }
+        }
+        differences
+    }
+
+    /// Forgets the settings that `--set` makes equal on all servers.
+    pub(super) fn without_overridden(mut self, options: &ImportOptions) -> ServerTraits {
+        for entry in &options.overrides {
+            self.values.remove(&TraitName::Setting(entry.name()));
+        }
+        self
+    }
+}
+
+/// The values of one property, in the order of the nodes.
+type TraitColumn = (TraitName, Vec<TraitValue>);
+
+impl DrillServers {
+    /// Returns the traits of each node in `drill`. Equal servers have none.
+    ///
+    /// A `--set` for all servers does not count, so that a change which is being tried leaves each
+    /// position with its primary.
+    pub(super) fn traits(&self, drill: FailoverKind, options: &ImportOptions) -> Vec<ServerTraits> {
+        let mut columns = self.modelled_settings(options);
+        columns.extend(self.other_settings());
+        columns.extend(self.container_traits());
+        columns.extend(self.sentinel_traits(drill));
+        columns.retain(|(_, values)| !values.iter().map(|value| &value.identity).all_equal());
+
+        let traits_of = |(index, node): (usize, &ImportedNode)| ServerTraits {
+            server: node.name.clone(),
+            is_successor: node.replica_of.is_some(),
+            values: columns
+                .iter()
+                .map(|(name, values)| (name.clone(), values[index].clone()))
+                .collect(),
+        };
+        self.nodes.iter().enumerate().map(traits_of).collect()
+    }
+
+    fn column(&self, name: TraitName, value: impl Fn(&ImportedNode) -> TraitValue) -> TraitColumn {
+        (name, self.nodes.iter().map(value).collect())
+    }
+
+    fn modelled_settings(&self, options: &ImportOptions) -> Vec<TraitColumn> {
+        let configs = self
+            .nodes
+            .iter()
+            .map(|node| with_own_overrides(node, options))
+            .collect_vec();
+
+        let mut columns = Vec::new();
+        for name in configs.iter().flat_map(Map::keys).unique() {
+            let written = configs.iter().map(|config| config.get(name)).collect_vec();
+            if written.iter().all_equal() {
+                continue;
+            }
+
+            // A large cluster has only a few distinct values, and each takes a validation.
+            let distinct = written.iter().unique().map(|value| {
+                let resolved = TraitValue {
+                    identity: effect_of(name, *value),
+                    phrase: Some(describe_setting(name, *value)),
+                };
+                (*value, resolved)
+            });
+            let distinct = distinct.collect_vec();
+            let resolve = |value: &Option<&Value>| {
+                let (_, resolved) = distinct.iter().find(|(own, _)| own == value)?;
+                Some(resolved.clone())
+            };
+            let values = written.iter().filter_map(resolve).collect();
+            columns.push((TraitName::Setting(name.clone()), values));
+        }
+        columns
+    }
+
+    /// Returns the logins, and the settings of a successor that only real servers have.
+    fn other_settings(&self) -> Vec<TraitColumn> {
+        let configs = self.nodes.iter().map(|node| &node.settings.server_config);
+        let mut columns = Vec::new();
+        for name in configs.flat_map(Map::keys).unique() {
+            let is_secret = is_access_setting(name);
+            let is_listed = SUCCESSOR_SETTINGS.iter().any(|listed| listed.name == name);
+            if !is_secret && !is_listed {
+                continue;
+            }
+
+            columns.push(self.column(TraitName::Setting(name.clone()), |node| {
+                let value = node.settings.server_config.get(name);
+                TraitValue {
+                    identity: value.map(Value::to_string).unwrap_or_default(),
+                    phrase: (!is_secret).then(|| describe_setting(name, value)),
+                }
+            }));
+        }
+        columns
+    }
+
+    fn container_traits(&self) -> Vec<TraitColumn> {
+        if self.nodes[0].settings.container.is_none() {
+            return Vec::new();
+        }
+
+        let storage = self.column(TraitName::Storage, |node| {
+            let facts = node.settings.container.as_ref();
+            TraitValue::of_phrase(match facts.map(|facts| facts.storage).unwrap_or_default() {
+                DataStorage::Persistent => "a persistent volume",
+                DataStorage::Pod => "an emptyDir",
+                DataStorage::Container => "no volume",
+            })
+        });
+        let restart = self.column(TraitName::RestartPolicy, |node| {
+            let facts = node.settings.container.as_ref();
+            TraitValue::of_phrase(match facts.map(|facts| facts.restart).unwrap_or_default() {
+                RestartPolicy::Unstated => "no restart policy".to_owned(),
+                RestartPolicy::Never => "no restart after a crash".to_owned(),
+                RestartPolicy::AfterSeconds(delay) => format!("a restart after {delay}s"),
+            })
+        });
+        let version = self.column(TraitName::Version, |node| {
+            let facts = node.settings.container.as_ref();
+            TraitValue::of_phrase(match facts.and_then(|facts| facts.version.as_ref()) {
+                Some(version) => format!("the version {version}"),
+                None => "an unknown version".to_owned(),
+            })
+        });
+        vec![storage, restart, version]
+    }
+
+    fn sentinel_traits(&self, drill: FailoverKind) -> Vec<TraitColumn> {
+        if self.mode != DeploymentMode::Sentinel {
+            return Vec::new();
+        }
+
+        // A restart undoes the promotion of such a node. If the primary is one, no node does worse.
+        let mut columns = Vec::new();
+        if self.restarts_nodes(drill) && !self.restarts_as_replica(0) {
+            let roles = (0..self.nodes.len()).map(|index| {
+                TraitValue::of_phrase(if self.restarts_as_replica(index) {
+                    "a `replicaof` that outlasts its promotion"
+                } else {
+                    "no such setting"
+                })
+            });
+            columns.push((TraitName::RestartRole, roles.collect()));
+        }
+
+        if drill.stops().is_host_loss() && !self.has_one_host() {
+            let machines = self.shared_machines();
+            let (of_nodes, of_sentinels) = machines.split_at(self.nodes.len());
+            let counts = of_nodes.iter().map(|machine| {
+                let beside = of_sentinels
+                    .iter()
+                    .filter(|other| other.is_some() && *other == machine);
+                TraitValue::of_phrase(format!("{} of the Sentinels on its host", beside.count()))
+            });
+            columns.push((TraitName::Sentinels, counts.collect()));
+        }
+        columns
+    }
+}
+
+/// Returns the modelled settings of `node`, with those that `--set` gives to it alone.
+fn with_own_overrides(node: &ImportedNode, options: &ImportOptions) -> Map<String, Value> {
+    let mut config = node.settings.config.clone();
+    for entry in &options.overrides {
+        if entry.name() == format!("{}:{}", node.name, entry.key()) {
+            config.insert(entry.key().to_owned(), entry.value().into());
+        }
+    }
+    config
+}
+
+/// Returns a text that is equal for all spellings of a value, and for a default that is written out.
+fn effect_of(name: &str, value: Option<&Value>) -> String {
+    // The order among the promotable servers changes no harm, once each has had its turn.
+    if name == "replica-priority" {
+        return value
+            .is_some_and(|value| setting_text(value) == "0")
+            .to_string();
+    }
+
+    let config: Map<String, Value> = value
+        .map(|value| (name.to_owned(), value.clone()))
+        .into_iter()
+        .collect();
+    let scenario =
+        json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
+    match validate_document(&scenario, "") {
+        Ok(plan) => format!("{:?}", plan.nodes[0].config),
+        Err(_) => format!("{value:?}"),
+    }
+}
+
+fn describe_setting(name: &str, value: Option<&Value>) -> String {
+    let listed = SUCCESSOR_SETTINGS.iter().find(|listed| listed.name == name);
+    match (value, listed) {
+        (Some(value), _) => quote_setting(name, &setting_text(value)),
+        (None, Some(listed)) => quote_setting(name, listed.default),
+        (None, None) => format!("the default `{name}`"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_effect_of_a_value_tells_servers_apart() {
+        let effect = |name, value: Option<&str>| effect_of(name, value.map(Value::from).as_ref());
+
+        for (name, one, other, is_equal) in [
+            ("appendonly", Some("no"), None, true),
+            ("appendonly", Some("yes"), None, false),
+            ("repl-backlog-size", Some("1mb"), Some("1048576"), true),
+            ("replica-priority", Some("10"), None, true),
+            ("replica-priority", Some("0"), None, false),
+        ] {
+            assert_eq!(effect(name, one) == effect(name, other), is_equal, "{name}");
+        }
+    }
+}
