@@ -112,20 +112,23 @@ impl StandingHarm {
             return None;
         }
 
+        // An outage that lasts is a harm whatever its phases say. Only its cause may be missing.
+        let lasting = run
+            .outages
+            .iter()
+            .find(|outage| !outage.ended && outage.since_ns < START * SECOND / 2);
         let outages = run.outages.iter().filter_map(part_of_deployment);
         let outage = outages.max_by_key(|outage| outage.until_ns - outage.since_ns);
         let phase = outage
             .as_ref()
+            .or(lasting)
             .and_then(|outage| main_phase(outage, 0..u64::MAX));
 
-        let is_lasting = outage
-            .as_ref()
-            .is_some_and(|outage| !outage.ended && outage.since_ns < START * SECOND / 2);
         let has_failover = !run.extent.promotions.is_empty();
         let loses_writes =
             DrillHarm::of_trial(measured).loses_writes() || measured.figures.writes_at_risk > 0;
 
-        let symptom = if is_lasting {
+        let symptom = if lasting.is_some() {
             StandingSymptom::LastingOutage
         } else if has_failover {
             // Needless failovers are one risk already, whichever drills show them.
@@ -141,7 +144,7 @@ impl StandingHarm {
         Some(StandingHarm {
             symptom,
             has_failover,
-            is_misrouted: phase.is_none_or(|phase| phase.cause != OutagePhaseCause::NoPrimary),
+            is_misrouted: phase.is_none_or(|phase| phase.cause == OutagePhaseCause::StaleClient),
             cause: phase.map(RiskCause::of_phase),
         })
     }

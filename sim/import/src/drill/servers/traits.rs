@@ -230,11 +230,16 @@ impl DrillServers {
         if drill.stops().is_host_loss() && !self.has_one_host() {
             let machines = self.shared_machines();
             let (of_nodes, of_sentinels) = machines.split_at(self.nodes.len());
-            let counts = of_nodes.iter().map(|machine| {
-                let beside = of_sentinels
-                    .iter()
-                    .filter(|other| other.is_some() && *other == machine);
-                TraitValue::of_phrase(format!("{} of the Sentinels on its host", beside.count()))
+            let count_beside = |machine: &Option<String>| {
+                let shared = of_sentinels.iter().filter(|other| other.is_some());
+                shared.filter(|other| *other == machine).count()
+            };
+
+            // A server with fewer Sentinels on its host than the primary cannot do worse.
+            let of_primary = count_beside(&of_nodes[0]);
+            let counts = of_nodes.iter().map(count_beside).map(|count| TraitValue {
+                identity: count.max(of_primary).to_string(),
+                phrase: Some(format!("{count} of the Sentinels on its host")),
             });
             columns.push((TraitName::Sentinels, counts.collect()));
         }
