@@ -26,7 +26,7 @@ jobs:
             "servers hosted conformance_report matrix",
             "server_expectations known_bugs audits findings drills procedures drill_matrix platform_steps haproxy",
             "clients client_bugs programs ground_truth paths",
-            "production_settings busy_loops delay_causes",
+            "production_settings successors busy_loops delay_causes",
             "recipes"
           ]') }}
     runs-on: ubuntu-latest

@@ -16,11 +16,13 @@ mod libraries;
 mod managed;
 mod mistakes;
 mod observed;
+mod one_server;
 mod platforms;
 mod proxies;
 mod risks;
 mod rollouts;
 mod sources;
+mod successors;
 mod trials;
 mod unknowns;
 

@@ -88,7 +88,7 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
             ),
             (
                 "listen shop",
-                "listen other\nserver c db:6379\nlisten shop",
+                "listen other\nbind :6380\nserver c db:6379\nlisten shop",
                 1,
             ),
         ],

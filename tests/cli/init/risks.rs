@@ -186,7 +186,7 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
 }
 
 #[test]
-fn a_permanent_outage_outranks_a_loss_and_a_guessed_library_fails_nothing() {
+fn a_single_failure_outranks_a_lost_majority_and_a_guessed_library_fails_nothing() {
     let (_, text) = drill(
         &lab(),
         "cluster --clients 3 --drill partition,client-partition,lost-majority --seeds 1 --no-advice",
@@ -196,10 +196,10 @@ fn a_permanent_outage_outranks_a_loss_and_a_guessed_library_fails_nothing() {
         &text,
         &[
             "found 2 risks",
-            "1. Losing",
+            "1. A primary that is cut off",
+            "2. Losing",
             "no recovery",
             "validity-factor",
-            "2. A primary that is cut off",
             "ok for a fault of 30s",
         ],
     );
