@@ -285,3 +285,16 @@ services: {n0: *node, n1: *node, n2: *node}
     assert!(timeout.to_string().contains("60"), "{timeout}");
     assert!(!report["warnings"].to_string().contains("EXTRA_FLAGS"));
 }
+
+#[test]
+fn a_command_that_creates_a_cluster_shows_the_mode_of_hidden_servers() {
+    let compose = "x-node: &node {image: valkey/valkey, command: valkey-server /etc/hidden.conf}
+services:
+  a: *node
+  b: *node
+  c: *node
+  setup: {image: valkey/valkey, command: 'valkey-cli --cluster create a:6379 b:6379 c:6379'}
+";
+    let report = super::init(&lab(&[("c.yaml", compose)]), "c.yaml --drill crash");
+    assert!(report["scenario"]["cluster"].is_object(), "{report}");
+}

@@ -83,6 +83,9 @@ impl RiskExample<'_> {
     pub(super) fn why(&self, plan: &Plan) -> String {
         let mut text = match &self.cause {
             Some(cause) => self.describe(cause, plan),
+            None if self.deciding_primary().is_some() => {
+                "The runs show only the circumstances.".to_owned()
+            }
             None => {
                 "The runs do not show the cause. --verbose has their replay commands.".to_owned()
             }

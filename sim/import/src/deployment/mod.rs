@@ -229,7 +229,12 @@ impl ImportedDeployment {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> Result<DeploymentMode, String> {
-        let is_cluster = !self.cluster_nodes.is_empty()
+        // `valkey-cli --cluster create` shows a cluster even if the servers' settings are hidden.
+        let is_created = self.cluster_creation.is_some()
+            && !self.has_sentinels
+            && self.containers.iter().any(ImportedSettings::is_uncertain);
+        let is_cluster = is_created
+            || !self.cluster_nodes.is_empty()
             || self.servers().any(ImportedSettings::is_cluster)
             || self.server_infos.iter().any(InfoOutput::is_cluster);
         let shown_mode = match (is_cluster, self.has_sentinels) {
