@@ -124,7 +124,7 @@ fn runbook_steps(mode: FailoverMode) -> Vec<RunbookStep> {
     };
 
     let plan = parse(&scenario.to_string(), "pair.json").unwrap();
-    Remedy::named(procedure).unwrap().runbook(&plan).steps
+    Remedy::named(procedure).runbook(&plan).steps
 }
 
 fn describe_action(action: &RunbookAction, is_first: bool) -> Option<String> {
