@@ -53,16 +53,13 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
     assert!(command.contains("quick-restart"), "{command}");
     assert!(replayed(&lab, command)["writes"]["lost"].as_u64() > Some(100));
     for report in all_formats(&lab, &ended.stdout) {
-        assert!(
-            report.contains(command) && report.contains("None is known."),
-            "{report}"
-        );
+        assert!(report.contains(command), "{report}");
     }
 
     let junit = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
     let case = junit.suites[0].cases.last().unwrap();
     let text = case.system_out.as_ref().unwrap();
-    for part in ["erases all data", "why: ", "remedy: ", command] {
+    for part in ["erases all data", "why: ", command] {
         assert!(text.contains(part), "{text}");
     }
 

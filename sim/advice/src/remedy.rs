@@ -119,7 +119,7 @@ pub enum Property {
 
     /// It loses more data in a failure or a race that one scenario need not show.
     RisksData,
-    /// That risk is a matter of degree. Each detection time trades the outage against false alarms,
+    /// That risk is a matter of degree, as a timeout trades the outage against false alarms,
     /// whereas the other risky remedies remove a safeguard.
     RisksDataByDegree,
     /// It gives up availability in failures that no drill need show.

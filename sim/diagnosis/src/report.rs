@@ -216,6 +216,7 @@ impl ExplainedOutage {
             why: Wording::unused_connection(self.subject()),
             setting: None,
             remedy: Some(ClientRemedy::RetrySooner),
+            has_wrong_slot_map: false,
         });
         self.until_ns = end.0;
     }
@@ -276,6 +277,10 @@ pub struct OutagePhase {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[doc(hidden)]
     pub remedy: Option<ClientRemedy>,
+    /// True if the client had fetched the slot map again, and the server's answer was wrong.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_wrong_slot_map: bool,
 }
 
 impl OutagePhase {
@@ -317,6 +322,7 @@ impl DiagnosedOutage {
                 why: clause.text,
                 setting: setting.map(|setting| setting.to_string()),
                 remedy,
+                has_wrong_slot_map: obstacle.has_wrong_slot_map(),
             }
         });
 

@@ -17,7 +17,7 @@ use super::{InitReport, gate};
 use crate::render::text::baseline;
 use crate::render::text::format::{grouped, short_span};
 use crate::render::text::row::{
-    NO_REMEDY, RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, RowSeverity, TrialRow,
+    RowCause, RowExplanation, RowFact, RowReason, RowReasonKind, RowSeverity, TrialRow,
 };
 use crate::render::text::summary::outages;
 use crate::render::text::trial::TrialTable;
@@ -219,14 +219,6 @@ fn add_remedies(explanations: &mut [RowExplanation], drill: &DrillOutcome, advic
         {
             first.remedies.push(advice.describe());
         }
-    }
-
-    if let Some(first) = explanations.first_mut()
-        && first.remedies.is_empty()
-    {
-        first
-            .remedies
-            .push(format!("{NO_REMEDY} No change was tried for this."));
     }
 }
 

@@ -45,6 +45,9 @@ const HANDLE_REJECTIONS: &str = "Node.js ended the program for an uncaught error
 const MAKE_REQUESTS_UNIQUE: &str = "Make each request unique, or report the calls in \
     REBOUND_CALLS, so that a resend differs from the next call.";
 
+const SELECT_ON_CONNECT: &str = "Give the database to the client as an option or in its URL, \
+    instead of sending SELECT yourself. A library repeats only that choice on a new connection.";
+
 const CONFIRM_WITH_WAIT: &str = "Confirm each write that must survive with WAIT and a timeout. If \
     no replica has the write, it may or may not survive, so repeat it only if it is idempotent. \
     Until a replica is back, each WAIT holds up its connection for the whole timeout.";
@@ -56,8 +59,8 @@ const ADD_REPLICA: &str = "The shard has no replica to spare, so min-replicas-to
 const UPGRADE_FOR_PAUSE: &str = "Upgrade the servers to the latest patch of Redis 6.2, or to a \
     later series. Before 6.2.8, a manual failover holds the paused writes for 10 s.";
 
-const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the servers' maps were \
-    inconsistent. Repeat the test with another release of the server.";
+const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the server's answer was \
+    wrong. Repeat the test with another release of the server.";
 
 const KEEP_CHILD_ALIVE: &str = "A process of the program exited with an error. Catch that error \
     and retry, or run the process under a supervisor.";
@@ -158,6 +161,8 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
         Some(HANDLE_REJECTIONS)
     } else if has_exited_in_outage || matches!(reason, TrialReason::EndedUnserved(_)) {
         Some(CATCH_ERROR)
+    } else if matches!(reason, TrialReason::ChangedDatabase(_)) {
+        Some(SELECT_ON_CONNECT)
     } else if reason.cause() == Cause::IdenticalRequests.name() {
         Some(MAKE_REQUESTS_UNIQUE)
     } else if let Some(remedy) = prevent_loss(run, reason) {
@@ -245,27 +250,18 @@ fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
     ))
 }
 
-/// Returns whether the servers disagreed about the slot map, and the client of a finding asked for
-/// it in the longest phase of an outage. That defect explains nothing about a client that never did.
+/// Returns whether a server's wrong slot map explains the longest phase of an outage of the
+/// finding's client. That defect explains nothing about a client that never fetched the map.
 fn has_fetched_wrong_map(run: &TrialRun, reason: &TrialReason) -> bool {
-    if let Some(defect) = run.finding(CheckId::InconsistentSlots)
-        && defect.owner() == Owner::Servers
-        && let Some(FindingFact { finding, .. }) = reason.fact()
-        && let Some(client) = finding.data.as_ref().and_then(|data| data.client)
-        && let Some(clients) = &run.plan.visit
-    {
-        let queries = clients.topology_queries(client);
-        run.outages
-            .iter()
-            .filter(|outage| finding.client.as_ref() == Some(&outage.client))
-            .filter_map(|outage| outage.phases.iter().max_by_key(|phase| phase.length_ns))
-            .any(|phase| {
-                let period = phase.since_ns..phase.since_ns + phase.length_ns;
-                queries.iter().any(|time| period.contains(&time.0))
-            })
-    } else {
-        false
-    }
+    let Some(FindingFact { finding, .. }) = reason.fact() else {
+        return false;
+    };
+
+    run.outages
+        .iter()
+        .filter(|outage| finding.client.as_ref() == Some(&outage.client))
+        .filter_map(|outage| outage.phases.iter().max_by_key(|phase| phase.length_ns))
+        .any(|phase| phase.has_wrong_slot_map)
 }
 
 /// Returns whether a child process has exited with an error since the fault began.

@@ -63,6 +63,16 @@ impl Obstacle {
         matches!(self, Obstacle::Servers(_) | Obstacle::Rejected(..))
     }
 
+    pub(crate) fn has_wrong_slot_map(&self) -> bool {
+        matches!(
+            self,
+            Obstacle::Stale(Staleness::Stays {
+                reason: Some(StayReason::WrongSlotMap(..)),
+                ..
+            })
+        )
+    }
+
     /// Sets the number of failed attempts that it quotes.
     pub(super) fn set_count(&mut self, count: impl Fn(&AttemptFailure) -> FailureCount) {
         use Obstacle::*;

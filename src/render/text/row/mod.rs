@@ -20,9 +20,6 @@ use super::summary::outages;
 pub use cause::{RowCause, RowReasonKind, main_phase};
 pub use grouping::SharedExplanation;
 
-/// The remedy of a row that has none.
-pub const NO_REMEDY: &str = "None is known.";
-
 /// The most phases of an outage without `--verbose`.
 const BRIEF_PHASES: usize = 4;
 
