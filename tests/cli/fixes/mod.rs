@@ -207,7 +207,7 @@ fn a_lost_transaction_gets_the_release_that_aborts_it_unless_its_client_then_nev
 
     // This library never follows the redirect of a transaction.
     let fix = json_of(&lab, "run transactions.yaml")["fix"].take();
-    let veto = "upgrade to 8.0, but it adds an outage that never ends";
+    let veto = "upgrade to 8.0, because it adds an outage that never ends";
     assert!(fix["outcome"].to_string().contains(veto), "{fix}");
 }
 

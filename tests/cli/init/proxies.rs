@@ -83,7 +83,7 @@ fn whatever_a_scenario_cannot_express_is_an_unknown_with_its_line() {
             ("string role:master", "! string role:slave", 6),
             (
                 "listen shop",
-                "frontend in\ntcp-request connection reject\ndefault_backend shop\nbackend shop",
+                "frontend in\ntcp-request connection reject\nbind :6379\ndefault_backend shop\nbackend shop",
                 2,
             ),
             (

@@ -15,7 +15,7 @@ fn assert_only_unknown(lab: &Lab, text: &str, name: &str) {
     lab.write("input", text);
     let drill = match name {
         "stop_signal" => "rolling-restart",
-        "podAffinity" => "host-loss",
+        "podAffinity" | "agent" => "host-loss",
         _ => "primary-crash",
     };
     assert_eq!(unknowns(lab, "input") == "null", drill != "primary-crash");

@@ -168,7 +168,7 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
     } else if let Some(remedy) = prevent_loss(run, reason) {
         Some(remedy)
     } else {
-        proven_remedy(&reason.fact()?.finding, &run.plan, &[])
+        proven_remedy(&reason.fact()?.finding, &run.plan, &run.outages)
     }
 }
 
@@ -188,6 +188,7 @@ pub(crate) fn proven_remedy(
                 | ClientRemedy::ReliableQueue
                 | ClientRemedy::ReloadScripts
                 | ClientRemedy::FollowRedirects
+                | ClientRemedy::ReconnectOnReadonly
                 | ClientRemedy::ReconnectOnSelfRedirect
         )
     });

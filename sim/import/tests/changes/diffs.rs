@@ -69,11 +69,13 @@ fn every_sentinel_gets_its_settings_for_the_monitored_primary() {
         input("arguments.yaml")
             .replace("6379 2", "6379 3")
             .replace("failover-timeout shop 60000", "parallel-syncs shop 1"),
-        input("after-failover.yaml").replace("6379 2", "6379 3"),
+        input("after-failover.yaml")
+            .replace("6379 2", "6379 3")
+            .replace("m 2000", "m 9000"),
         service("bitnami/redis-sentinel:7.2", bitnami),
     ] {
         let plan = OwnerProject::new(&text).patched(&[
-            "down-after-5s",
+            "down-after-2s",
             "failover-timeout",
             "sentinel-majority",
         ]);
@@ -81,7 +83,7 @@ fn every_sentinel_gets_its_settings_for_the_monitored_primary() {
         assert!(plan.sentinel.is_some());
         for id in plan.sentinels() {
             let config = plan.sentinel_plan(id).unwrap().config;
-            assert_eq!(config.down_after, Duration::secs(5));
+            assert_eq!(config.down_after, Duration::secs(2));
             assert_eq!(config.failover_timeout, Duration::secs(10));
             assert_eq!(config.quorum, 2);
         }
