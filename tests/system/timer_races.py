@@ -44,7 +44,7 @@ class TimerRace:
 
     def is_request(self, race: dict[str, Any]) -> bool:
         is_at_server = race["server"].endswith(f":{self.port}")
-        return is_at_server and race["request"].startswith(self.request)
+        return bool(is_at_server and race["request"].startswith(self.request))
 
 
 ALL_RACES = [

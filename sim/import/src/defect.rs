@@ -17,6 +17,8 @@ pub enum DefectKind {
     NoRoleCheck,
     /// A server's data does not outlast its pod or container.
     NoVolume,
+    /// Several servers write their data to one file.
+    SharedFiles,
     /// A primary saves nothing.
     NothingSaved,
     /// One process cannot log in to another, or lacks a command there.

@@ -77,8 +77,8 @@ pub struct ContainerFacts {
     pub config_file: Option<String>,
     /// The path of its data directory there.
     pub directory: String,
-    /// The origin of the file with its state, if other containers can mount that too.
-    pub shared_file: Option<String>,
+    /// The origins of the files with its state that other containers can mount too.
+    pub shared_files: Vec<String>,
     /// Whether it starts without the state that it has saved in its file.
     pub has_fresh_config: bool,
     /// Whether that is also so at its second start.

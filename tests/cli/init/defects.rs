@@ -170,6 +170,10 @@ fn each_break_of_a_compose_file_is_named_first() {
             COMPOSE.replace("one:/data", "one:/conf"),
             "one keeps /data in no named volume",
         ),
+        (
+            COMPOSE.replace("two:/data", "one:/data"),
+            "Several servers write",
+        ),
         (without("--replicaof one 6379"), "do not replicate one: two"),
         (without("--masterauth secret"), "has no `masterauth`"),
         (

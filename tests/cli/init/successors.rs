@@ -298,3 +298,45 @@ services:
     let report = super::init(&lab(&[("c.yaml", compose)]), "c.yaml --drill crash");
     assert!(report["scenario"]["cluster"].is_object(), "{report}");
 }
+
+#[test]
+fn servers_of_a_cluster_that_share_only_their_snapshot_get_no_firm_restart() {
+    let node = |name| {
+        format!(
+            "  {name}: {{image: valkey/valkey, volumes: ['./data:/data'], command: \
+             '--cluster-enabled yes --cluster-config-file {name}.conf'}}\n"
+        )
+    };
+    let compose = format!("services:\n{}", ["a", "b", "c"].map(node).concat());
+    let report = super::init(
+        &lab(&[("c.yaml", &compose)]),
+        "c.yaml --drill quick-restart",
+    );
+
+    let unknowns = report["scenario"]["unknowns"].to_string();
+    assert!(unknowns.contains("data/dump.rdb"), "{report}");
+}
+
+#[test]
+fn every_possible_primary_without_a_named_volume_is_named() {
+    let compose = "x-node: &node {image: valkey/valkey, command: --cluster-enabled yes}
+services: {a: *node, b: *node, c: *node}
+";
+    let report = super::init(&lab(&[("c.yaml", compose)]), "c.yaml --drill crash");
+
+    let assumptions = report["assumptions"].to_string();
+    assert!(assumptions.contains("another in each of b, c"), "{report}");
+}
+
+#[test]
+fn a_server_is_found_behind_a_wait_for_the_file_of_an_unknown_program() {
+    let compose = "services:
+  a:
+    image: valkey/valkey
+    command: [sh, -c, 'genconf; until [ -f /v.conf ]; do sleep 1; done; valkey-server /v.conf']
+";
+    let report = super::init(&lab(&[("c.yaml", compose)]), "c.yaml --drill crash");
+
+    let unknowns = report["scenario"]["unknowns"].to_string();
+    assert!(unknowns.contains("genconf"), "{report}");
+}

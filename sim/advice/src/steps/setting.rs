@@ -49,7 +49,10 @@ pub(super) fn turn_on_aof(site: &ChangeSite, runbook: &mut Runbook) -> PendingRo
         "Do not begin by editing the file: a node that restarts with `appendonly yes` loads only its \
          AOF. If that is missing or stale, it loses data, and so do its replicas.",
     );
-    runbook.require("The data directory has room for two more copies of the data.");
+    runbook.require(
+        "Each node has its own `dir`, with room for two more copies of the data. Nodes that share one \
+         would overwrite each other's AOF.",
+    );
 
     let commands = vec![
         run("CONFIG SET appendonly yes"),

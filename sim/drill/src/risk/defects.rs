@@ -19,6 +19,10 @@ pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
             RiskKind::OldDataLost,
             "A primary loses its data when it is replaced.",
         ),
+        DefectKind::SharedFiles => (
+            RiskKind::OldDataLost,
+            "Servers overwrite each other's files.",
+        ),
         DefectKind::NothingSaved => (
             RiskKind::OldDataLost,
             "A restart of the primary can erase all data.",
@@ -136,6 +140,7 @@ pub(super) fn is_shown_by(defect: &DeploymentDefect, risk: &DrillRisk, plan: &Pl
         | DefectKind::RefusedWrites
         | DefectKind::NoRoleCheck
         | DefectKind::Access
+        | DefectKind::SharedFiles
         | DefectKind::UnnamedVolume => false,
     }
 }

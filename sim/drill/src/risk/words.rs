@@ -83,9 +83,6 @@ impl RiskExample<'_> {
     pub(super) fn why(&self, plan: &Plan) -> String {
         let mut text = match &self.cause {
             Some(cause) => self.describe(cause, plan),
-            None if self.deciding_primary().is_some() => {
-                "The runs show only the circumstances.".to_owned()
-            }
             None => {
                 "The runs do not show the cause. --verbose has their replay commands.".to_owned()
             }
@@ -149,7 +146,7 @@ impl RiskExample<'_> {
         let sentence = match cause {
             RiskCause::Restart { source, is_copied } => &describe_restart(*source, *is_copied),
             RiskCause::StalePrimary => {
-                "A node that lacks the data becomes the primary, and the others copy it."
+                "A node that lacks the data becomes the primary, and the others copy it once they resync."
             }
             RiskCause::TwoPrimaries => {
                 "The old primary still accepts writes while a replica takes over, and later discards them."
@@ -228,7 +225,7 @@ fn describe_restart(source: RestartSource, is_copied: bool) -> String {
     };
 
     if is_copied {
-        format!("It {state} before any failover. Its replicas copy it.")
+        format!("It {state} before any failover. Its replicas copy it once they resync.")
     } else {
         format!("A server {state}.")
     }

@@ -15,6 +15,9 @@ use crate::variation::{AssumedSubject, Variation};
 /// The last release that Redis and Valkey have in common.
 const FORK: (u32, u32) = (7, 2);
 
+/// The release that brought `CLIENT PAUSE WRITE` and `FAILOVER`, on which the steps rely.
+const OLDEST_TESTED: (u32, u32) = (6, 2);
+
 /// Returns the plain name of a version. If the model lacks it, this warns and returns the nearest.
 pub fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
     let found = behaviour_named(text);
@@ -29,6 +32,11 @@ pub fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
         "The model lacks the version {text}, so it runs as {nearest}, the nearest one. To test \
          your own, pass its binary with --server."
     ));
+    if is_before(text, OLDEST_TESTED) {
+        notes.warn(format!(
+            "The printed steps and settings need Redis 6.2 or later. Upgrade from {text} first."
+        ));
+    }
     Ok(nearest.to_owned())
 }
 

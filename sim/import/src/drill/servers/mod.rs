@@ -248,6 +248,8 @@ impl DrillServers {
             None => versions::assumed(drill, notes)?,
         };
 
+        self.check_unnamed_volumes(notes);
+
         let mut entries = Vec::new();
         for node in &self.nodes {
             let mut entry = node_entry(node);
@@ -266,7 +268,6 @@ impl DrillServers {
                 entry.behaviour = Some(node_version);
             }
 
-            restarts::check_unnamed_volume(node, notes);
             if restarts::loses_data(node, drill, notes) {
                 entry
                     .config

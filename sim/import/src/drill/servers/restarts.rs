@@ -1,5 +1,6 @@
 //! The effects of stopping and restarting a container, and those that a drill cannot reproduce.
 
+use itertools::Itertools;
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
@@ -260,8 +261,8 @@ pub(super) fn loses_data(
     !survives
 }
 
-/// Reports a primary of a Compose file whose saved data is in no volume that Compose attaches again.
-pub(super) fn check_unnamed_volume(node: &ImportedNode, notes: &mut ImportNotes) {
+/// Returns the container of a server whose saved data is in no volume that Compose attaches again.
+fn with_unnamed_volume(node: &ImportedNode) -> Option<&ContainerFacts> {
     let settings = &node.settings;
     let saves_nothing = settings
         .config
@@ -271,21 +272,41 @@ pub(super) fn check_unnamed_volume(node: &ImportedNode, notes: &mut ImportNotes)
             .config
             .get("appendonly")
             .is_none_or(|value| value != true);
-    if let Some(facts) = &settings.container
-        && facts.has_unnamed_volume
-        && node.replica_of.is_none()
-        && !facts.is_uncertain
-        && (settings.is_cluster() || !saves_nothing)
-    {
+
+    let facts = settings.container.as_ref()?;
+    let has_state = settings.is_cluster() || !saves_nothing;
+    (facts.has_unnamed_volume && !facts.is_uncertain && has_state).then_some(facts)
+}
+
+impl DrillServers {
+    /// Reports the servers that can be primaries, and that lose their data in `docker compose down`.
+    pub(super) fn check_unnamed_volumes(&self, notes: &mut ImportNotes) {
+        let fails_over = self.mode != DeploymentMode::Standalone;
+        let mut containers = self
+            .nodes
+            .iter()
+            .filter(|node| node.replica_of.is_none() || (fails_over && self.is_promotable(node)))
+            .filter_map(with_unnamed_volume)
+            .unique_by(|facts| &facts.workload);
+        let Some(first) = containers.next() else {
+            return;
+        };
+
+        let others = containers.map(|facts| &facts.workload).join(", ");
+        let advice = if others.is_empty() {
+            "Mount a named volume there.".to_owned()
+        } else {
+            format!("Mount a named volume there, and another in each of {others}.")
+        };
         let text = format!(
             "{} keeps {} in no named volume or host directory. The drills keep it in a restart, but \
-             after `docker compose down` the server starts empty. Mount a named volume there.",
-            facts.workload, facts.directory
+             after `docker compose down` the server starts empty. {advice}",
+            first.workload, first.directory
         );
         notes.assume(&text);
         notes.defects.push(DeploymentDefect {
             kind: DefectKind::UnnamedVolume,
-            origins: vec![FactOrigin::Read(facts.place.to_string())],
+            origins: vec![FactOrigin::Read(first.place.to_string())],
             setting: None,
             text,
         });

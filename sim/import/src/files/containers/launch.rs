@@ -28,6 +28,17 @@ pub struct ContainerLaunch<'a> {
     pub is_uncertain: bool,
 }
 
+/// Returns the origins of those `paths` that another container could overwrite.
+fn shared_origins(paths: &[String], files: &ContainerFiles<'_>) -> Vec<String> {
+    let is_shared = |path: &&String| {
+        let (mount, _) = files.resolve(path);
+        let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
+        can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private)
+    };
+    let shared = paths.iter().filter(is_shared);
+    shared.map(|path| files.origin(path)).collect()
+}
+
 impl ContainerLaunch<'_> {
     /// Returns the container's servers and Sentinels, and adds the files that they write.
     pub fn read_processes(
@@ -345,12 +356,17 @@ impl ContainerLaunch<'_> {
             facts.is_pod && storages.all(|storage| storage != DataStorage::Persistent);
         // A file is replaced by a rename, which fails on a mount point.
         let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
-        if can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private) {
-            facts.shared_file = Some(origin.clone());
+        let is_append_only = setting("appendonly", "no") == "yes";
+
+        let mut written = paths.clone();
+        if is_append_only {
+            let folder = setting("appenddirname", "appendonlydir");
+            let name = setting("appendfilename", "appendonly.aof");
+            written.push(format!("{}/{folder}/{name}", facts.directory));
         }
+        facts.shared_files = shared_origins(&written, files);
 
         if !process.is_sentinel {
-            let is_append_only = setting("appendonly", "no") == "yes";
             return self.store_server_state(&paths, is_append_only, facts, files, notes);
         }
 

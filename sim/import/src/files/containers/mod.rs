@@ -23,6 +23,7 @@ mod startup;
 
 use itertools::Itertools;
 
+use crate::defect::DefectKind;
 use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::process::ProcessConfig;
@@ -60,23 +61,40 @@ impl ServerPods {
                 pod.containers[0].place, pod.facts.workload
             ));
         }
-        let shared = found.processes.iter().filter_map(|process| {
-            Some((
-                &process.place,
-                process.container.as_ref()?.shared_file.as_ref()?,
-            ))
+        found.report_shared_files(notes);
+        found.warn_of_saved_modules(notes);
+        found
+    }
+
+    /// A process that restarts loads whatever was written last. Even a replica that never saves writes
+    /// its snapshot in a full resync.
+    fn report_shared_files(&self, notes: &mut ImportNotes) {
+        let written = self.processes.iter().flat_map(|process| {
+            let files = process
+                .container
+                .iter()
+                .flat_map(|facts| &facts.shared_files);
+            files.map(move |file| (process, file))
         });
-        for (place, file) in shared.duplicates_by(|(_, file)| *file) {
+        let shared = written.duplicates_by(|(_, file)| *file);
+
+        for (process, file) in shared.unique_by(|(process, _)| process.is_sentinel) {
+            let place = &process.place;
             notes.unknown_within(
                 UnknownScope::Restart,
                 format!(
                     "{place}: several processes write {file}, but the drill gives each its own. \
-                 Mount a directory for each."
+                     Mount a directory for each."
                 ),
             );
+            if !process.is_sentinel {
+                let text = format!(
+                    "Several servers write {file}, so one that restarts can load the state of \
+                     another. Mount a directory for each."
+                );
+                notes.defect(DefectKind::SharedFiles, place, text);
+            }
         }
-        found.warn_of_saved_modules(notes);
-        found
     }
 
     /// Sentinel sends `CONFIG REWRITE` in each failover, which saves the modules of the entry point.

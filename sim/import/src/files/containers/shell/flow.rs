@@ -341,10 +341,12 @@ impl ScriptTracer<'_, '_> {
             }
         }
         let success = self.run_guessed_rounds(body);
-        if self.run_guessed(|tracer| tracer.run_condition(|tracer| tracer.run_list(condition)))
-            == Some(continues_on)
-            && self.shell.possible_jump.is_none()
-        {
+        let holds =
+            self.run_guessed(|tracer| tracer.run_condition(|tracer| tracer.run_list(condition)));
+
+        // A program that was not followed may have made the file for which the server's start waits.
+        let may_end = self.outcome.doubt.is_some() && self.outcome.servers.is_empty();
+        if holds == Some(continues_on) && self.shell.possible_jump.is_none() && !may_end {
             self.block_forever();
         }
         success
