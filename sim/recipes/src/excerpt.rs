@@ -269,6 +269,11 @@ impl FittedRecipe {
         }
     }
 
+    /// Returns the time in which a program must recover to pass in the scorecard.
+    pub fn allowed_recovery_seconds(&self) -> u64 {
+        self.recipe.header.recovery_seconds(&self.usage.mode)
+    }
+
     /// Says what the scorecard shows about each failed failover, in one paragraph.
     fn scorecard_note(&self, by_result: &BTreeMap<ScorecardResult, Vec<&str>>) -> String {
         let (name, tested) = self.name_and_version();
@@ -287,7 +292,7 @@ impl FittedRecipe {
                 ScorecardResult::Fixed => format!(
                     "In the scorecard, which allows {} s to recover, the recipe fixes \
                      {failovers}{scope}.",
-                    self.recipe.header.recovery_seconds(&self.usage.mode)
+                    self.allowed_recovery_seconds()
                 ),
                 ScorecardResult::Absent => format!(
                     "In the scorecard, {name} {tested} passes {failovers}{scope}, even with its \

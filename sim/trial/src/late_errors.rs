@@ -5,6 +5,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+pub use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::Time;
 use rebound_scenario::scenario::wire_evidence::ErrorReply;
 use rebound_server::valkey::{NodeId, Role};

@@ -90,7 +90,7 @@ pub fn describe_harm_change(row: &str, harm: &RowHarmChange) -> String {
 
 /// Offers the commands that `record` a baseline and `compare` with it.
 pub fn offer(record: &str, compare: &str) -> String {
-    let advice = "No plain fix is known for the remaining failures. To fail only if they grow or \
-                  others appear, record a baseline, and compare with it in CI:";
+    let advice = "If you cannot remove the remaining failures, record a baseline. In CI, the second \
+                  command then fails only if they grow or others appear:";
     format!("{}  {record}\n  {compare}\n", wrap(advice, ""))
 }

@@ -5,7 +5,7 @@ use rebound_batch::program_test::TestFinding;
 use rebound_sim::results::{Cause, CheckId, Owner};
 use rebound_sim::scenario::QuotedName;
 use rebound_trial::judge::ReasonKind;
-use rebound_trial::late_errors::LateErrors;
+use rebound_trial::late_errors::{LateErrors, REACTION_TIME};
 
 use super::format::{count, short_span};
 use super::row::main_phase;
@@ -94,7 +94,8 @@ pub(super) fn describe_late_errors(errors: &LateErrors) -> String {
     };
 
     format!(
-        "After the recovery, {server} answered {} with {} ({}, last at {}).{usual}",
+        "Over {REACTION_TIME} after the recovery, {server} still answered {} with {} ({}, last at \
+         {}).{usual}",
         errors.command,
         errors.code,
         count(errors.count, "time"),
@@ -114,7 +115,7 @@ pub(super) fn describe_outage(outage: &ExplainedOutage) -> String {
 /// Describes an outage that lasted as long as its fault. Its length would be that of a longer run.
 pub(super) fn describe_wait_for_fault(outage: &ExplainedOutage) -> String {
     let subject = outages::subject(&[outage]);
-    let text = format!("{subject} were not served until the fault ended");
+    let text = format!("{subject} were not served while the fault lasted");
     match main_phase(outage) {
         Some(phase) if phase.owner == Some(Owner::Client) => {
             format!("{text}, although the servers had recovered: {}.", phase.why)

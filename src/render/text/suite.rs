@@ -169,6 +169,11 @@ fn headline_figures(row: &FailoverResult) -> Option<FailoverFigures> {
     Some(figures)
 }
 
+fn hides_loss(row: &FailoverResult) -> bool {
+    let has_loss = |figures: FailoverFigures| figures.lost_writes > Some(0);
+    row.worst.is_some_and(has_loss) && !headline_figures(row).is_some_and(has_loss)
+}
+
 pub fn worst_harm(report: &TestReport) -> Option<String> {
     let rows = report.results().filter_map(|(program, result)| {
         Some((
@@ -176,7 +181,11 @@ pub fn worst_harm(report: &TestReport) -> Option<String> {
             headline_figures(result)?,
         ))
     });
-    trial::worst_harm(&rows.collect_vec(), report.results().count())
+    let set_aside = report
+        .results()
+        .find(|(_, row)| hides_loss(row))
+        .map(|(_, row)| row.failover);
+    trial::worst_harm(&rows.collect_vec(), report.results().count(), set_aside)
 }
 
 /// Describes each change in harm since the baseline.
@@ -432,15 +441,20 @@ pub fn legend(report: &TestReport, detail: ExplanationDetail) -> impl Iterator<I
         .chain(descriptions)
         .chain(report.platform.iter().flat_map(PlatformReport::sentences))
         .chain(not_judged)
-        .chain(unjudged_repeats(report))
+        .chain(unjudged_repeats(report, detail))
         .map(|line| escape(&line))
 }
 
 /// Returns one example of each kind of resend that only its program can judge.
-fn unjudged_repeats(report: &TestReport) -> Vec<String> {
+fn unjudged_repeats(report: &TestReport, detail: ExplanationDetail) -> Vec<String> {
     let mut examples = BTreeMap::new();
 
     for (program, result) in report.results() {
+        // They qualify a pass, so those of a failed row can wait until it passes.
+        if detail == ExplanationDetail::Brief && !result.failures.is_empty() {
+            continue;
+        }
+
         for repeat in &result.unjudged_repeats {
             let line = format!("{}: {}", row_name(report, program, result), repeat.why);
             examples.entry((&program.name, repeat.kind)).or_insert(line);
@@ -558,15 +572,20 @@ fn gap_notes(report: &TestReport) -> Vec<String> {
     let late = report
         .programs
         .iter()
-        .flat_map(|program| &program.final_requests)
-        .unique()
-        .join(", ");
-    if !late.is_empty() {
-        notes.push(format!(
-            "No fault was placed at the requests that came only at the end: {late}."
-        ));
-    }
+        .flat_map(|program| &program.final_requests);
+    notes.extend(final_requests_note(&late.unique().collect_vec()));
     notes
+}
+
+fn final_requests_note(requests: &[&String]) -> Option<String> {
+    const MAX_NAMED: usize = 2;
+
+    let mut names = requests.iter().take(MAX_NAMED).join(", ");
+    if requests.len() > MAX_NAMED {
+        names += &format!(", and {} more", requests.len() - MAX_NAMED);
+    }
+    let note = format!("No fault was placed at the requests that came only at the end: {names}.");
+    (!requests.is_empty()).then_some(note)
 }
 
 /// Says how to make the rows count that have not changed the exit code.

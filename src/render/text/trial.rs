@@ -62,8 +62,12 @@ pub fn tone(result: TrialResult) -> Verdict {
 }
 
 /// Names the rows with the worst loss and the longest outage, unless no row has either. `total`
-/// also counts the rows without figures, which may be worse.
-pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<String> {
+/// also counts the rows without figures, which may be worse. The figures lack the loss of `set_aside`.
+pub fn worst_harm(
+    rows: &[(String, FailoverFigures)],
+    total: usize,
+    set_aside: Option<FailoverKind>,
+) -> Option<String> {
     let mut sentences = Vec::new();
 
     // `rev` makes `max_by_key` pick the first row among equals.
@@ -77,6 +81,9 @@ pub fn worst_harm(rows: &[(String, FailoverFigures)], total: usize) -> Option<St
         // The count would not show why this is worse than a larger loss of recent writes.
         sentences.push(if figures.loses_old_data {
             format!("Worst loss: {name} loses old data, and not only the latest writes.")
+        } else if let Some(failover) = set_aside {
+            let harm = &figures.harms()[0];
+            format!("Worst loss outside {}: {name} {harm}.", failover.name())
         } else {
             format!("Worst loss: {name} {}.", figures.harms()[0])
         });

@@ -92,7 +92,7 @@ fn every_format_says_what_was_not_judged() {
     ] {
         for text in all_formats(&lab, &lab.shell(&command).stdout) {
             assert!(
-                text.contains("after it was popped (LPOP jobs). Only an assertion"),
+                text.contains("after it was popped (as at LPOP jobs). Only an assertion"),
                 "{text}"
             );
         }

@@ -111,11 +111,30 @@ pub fn program_remedies(
     }
     for recipe in recipes {
         let is_futile = recipe.scorecard_result(failover, symptom) == ScorecardResult::Remains;
-        if !is_futile && !recipe.seems_applied() {
+        if is_futile || recipe.seems_applied() {
+            continue;
+        }
+
+        // The scorecard would pass this program as it is, so it is no evidence of a gain.
+        let allowed = Duration::secs(recipe.allowed_recovery_seconds());
+        if is_stuck && recovers_within(run, allowed) {
+            remedies.push(format!(
+                "The recipe for {} may not shorten this wait, because the scorecard allows \
+                 {allowed}. If the program has the recipe, shorten its timeouts or reduce its \
+                 retries.",
+                recipe.title()
+            ));
+        } else {
             remedies.push(format!("Apply the recipe for {}.", recipe.title()));
         }
     }
     remedies
+}
+
+fn recovers_within(run: &TrialRun, limit: Duration) -> bool {
+    let is_brief =
+        |outage: &ExplainedOutage| outage.ended && outage.length_ns() <= limit.as_nanos();
+    !run.outages.is_empty() && run.outages.iter().all(is_brief)
 }
 
 /// Returns the remedy for a program that was not served, if no recipe could have helped it.

@@ -56,7 +56,7 @@ impl BlindSpot {
 
         let effects: Vec<String> = spots
             .iter()
-            .map(|spot| format!("{} ({})", spot.kind.effect(), spot.request))
+            .map(|spot| format!("{} (as at {})", spot.kind.effect(), spot.request))
             .collect();
         Some(format!(
             "Not judged: {}. Only an assertion in the program can show that.",

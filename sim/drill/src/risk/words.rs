@@ -83,6 +83,8 @@ impl RiskExample<'_> {
     pub(super) fn why(&self, plan: &Plan) -> String {
         let mut text = match &self.cause {
             Some(cause) => self.describe(cause, plan),
+            // The difference between the servers is then all that is known.
+            None if self.deciding_primary().is_some() => String::new(),
             None => {
                 "The runs do not show the cause. --verbose has their replay commands.".to_owned()
             }
@@ -110,7 +112,8 @@ impl RiskExample<'_> {
             } else {
                 format!("while {server} is the primary")
             };
-            return format!("{text} This happens {time}. {}", primary.difference);
+            let text = format!("{text} This happens {time}. {}", primary.difference);
+            return text.trim_start().to_owned();
         }
 
         let runs = &self.row.sample.runs;

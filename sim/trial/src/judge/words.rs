@@ -104,6 +104,9 @@ impl TrialReason {
     /// Returns the harm in a few words, unless it is no harm or the figures state it.
     pub fn summary(&self) -> Option<String> {
         match self {
+            Self::ExcusedExit(_, ExitExcuse::Starting) => {
+                Some("a fault during its start ends the program".into())
+            }
             Self::Finding(fact) | Self::ExcusedExit(fact, _) => summarize_finding(fact),
             Self::SlowRecovery { .. } | Self::WaitedForFault(_) => {
                 Some("client: stuck-client".into())
