@@ -51,7 +51,7 @@ pub enum Symptom {
     Outage,
     /// The servers had no primary for some time.
     NoPrimary,
-    /// They had none for over [`SLOW_ELECTION`], for one reason.
+    /// They had none for over `SLOW_ELECTION`, for one reason.
     SlowElection,
     FullResync,
     /// A primary refused writes for want of replicas.
