@@ -128,3 +128,30 @@ fn a_delay_that_has_the_same_effect_anywhere_is_not_named() {
     }
     panic!("no seed shows the race against the timer");
 }
+
+#[test]
+#[ignore = "needs REBOUND_SERVERS"]
+fn a_reply_that_the_test_ignores_is_not_named_although_holding_it_helps() {
+    let lab = RaceLab::new(&format!(
+        r#"{ONE_SERVER}
+        ask PING
+        ask 'SET ignored 1 PX 10'
+        start=${{EPOCHREALTIME/./}}
+        for request in {{1..40}}; do ask PING; done
+        ask 'EXISTS ignored'
+        ask 'ECHO last'
+        (( ${{EPOCHREALTIME/./}} - start > 12000 ))"#
+    ));
+
+    let mut failures = 0;
+    for seed in 0..8 {
+        let run = format!("--seed {seed}");
+        let ended = lab.shell(&format!("rebound run {run} -- bash test.sh"));
+        if ended.code == 1 {
+            let (_, answer) = lab.cause(&run);
+            assert_eq!(answer["race"]["hold"], Value::Null, "{run}: {answer}");
+            failures += 1;
+        }
+    }
+    assert!(failures > 0);
+}

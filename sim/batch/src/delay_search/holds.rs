@@ -10,6 +10,7 @@ use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::programs::held_request::HeldRequest;
 
 use super::alignment::{AlignedRuns, RunRequest};
+use super::controls::passes_despite;
 use super::events::{EventPattern, MachineServerEvent, ServerEventCounts, ServerEventLog};
 use super::replies::{ReplyDifference, ReplySignificance};
 use super::trials::{DelayTrial, SearchEnd, TrialRunner};
@@ -115,21 +116,28 @@ pub(super) fn suspects(differences: &[ReplyDifference]) -> Vec<&ReplyDifference>
     chosen
 }
 
-/// Returns the request that has come too early, if holding one back makes the test pass.
+/// Returns the request that has come too early, if holding one back makes the test pass. `harmless`
+/// gets each request whose reply a control has shown not to matter.
 pub(super) fn find_hold<'d>(
     runner: &mut TrialRunner<'_>,
     runs: &AlignedRuns<'_>,
     differences: &'d [ReplyDifference],
+    harmless: &mut Vec<usize>,
 ) -> Result<Option<FoundHold<'d>>, SearchEnd> {
     for difference in suspects(differences) {
         let search = HoldSearch::new(runner, runs, difference, difference.request);
-        if let Some(found) = search.confirm()? {
+        let Some(found) = search.confirm()? else {
+            continue;
+        };
+        if !found.is_lucky(runner, runs)? {
             return Ok(Some(found));
         }
+        harmless.push(difference.request);
     }
 
     // A request such as `REPLICAOF NO ONE` does its harm with the usual reply.
-    let Some(difference) = super::replies::clearest(runs, differences) else {
+    let clearest = super::replies::clearest(runs, differences);
+    let Some(difference) = clearest.filter(|own| !harmless.contains(&own.request)) else {
         return Ok(None);
     };
     let steps = runs.last_of_each_step();
@@ -141,11 +149,14 @@ pub(super) fn find_hold<'d>(
         }
 
         // Any earlier hold shifts the rest of the test, so only a usual event is evidence.
-        if let Some(found) = search.confirm()?
-            && found.are_usual
-        {
+        let Some(found) = search.confirm()?.filter(|found| found.are_usual) else {
+            continue;
+        };
+        if !found.is_lucky(runner, runs)? {
             return Ok(Some(found));
         }
+        harmless.push(difference.request);
+        break;
     }
     Ok(None)
 }
@@ -404,6 +415,19 @@ impl<'s, 'a, 'd> HoldSearch<'s, 'a, 'd> {
 }
 
 impl FoundHold<'_> {
+    /// Returns whether the test also passes without the corrected reply. If no runs remain to show
+    /// that, only a usual event speaks for the hold.
+    fn is_lucky(
+        &self,
+        runner: &mut TrialRunner<'_>,
+        runs: &AlignedRuns<'_>,
+    ) -> Result<bool, SearchEnd> {
+        match passes_despite(runner, runs, self.difference, self.passing.length) {
+            Err(SearchEnd::OutOfRuns) if self.are_usual => Ok(false),
+            result => result,
+        }
+    }
+
     /// Returns the last event before the end of the hold. A server that stalls in the middle of one
     /// task logs the rest later, and keeps the request waiting by itself.
     pub(super) fn last_awaited(&self, request: RunRequest<'_>) -> Option<&MachineServerEvent> {

@@ -2,12 +2,13 @@
 //!
 //! The search first compares the failing run with passing ones. `alignment` finds the same request
 //! in each, `replies` the ones whose reply differs, and `events` what the server had done by then.
-//! `holds` tests each such request by holding it back.
+//! `holds` tests each such request by holding it back, and `controls` rules out a pass by luck.
 //!
 //! If the request has come before a server's timer, any delay can shift that race, and the search
 //! ends. Otherwise `isolation` finds the delays of the seed that the failure needs.
 
 mod alignment;
+mod controls;
 mod events;
 mod holds;
 mod isolation;
@@ -218,10 +219,14 @@ impl DelaySearch<'_> {
     ) -> Result<(), SearchEnd> {
         let runs = AlignedRuns::new(&failing.journal, passing);
         let differences = replies::find_differences(&runs);
-        let clearest = replies::clearest(&runs, &differences);
-        self.race = clearest.map(|difference| RequestRace::unconfirmed(&runs, difference));
+        let mut harmless = Vec::new();
+        let found = holds::find_hold(&mut self.runner, &runs, &differences, &mut harmless);
 
-        match holds::find_hold(&mut self.runner, &runs, &differences) {
+        self.race = replies::likely_cause(&runs, &differences)
+            .filter(|difference| !harmless.contains(&difference.request))
+            .map(|difference| RequestRace::unconfirmed(&runs, difference));
+
+        match found {
             Ok(Some(hold)) => {
                 self.races_timer = hold.awaits_timer(&runs, calm);
                 let command = self.runner.with_hold(hold.passing)?.command();

@@ -110,7 +110,7 @@ fn list_terms(terms: &[&DifferingTerm], are_lacking: bool) -> Option<String> {
         .map(|term| {
             let text = shorten(&term.text);
             match term.repeats() {
-                Some(count) => format!("`{text}` at least {count} times"),
+                Some(count) => format!("`{text}` in at least {count} places"),
                 None => format!("`{text}`"),
             }
         })
@@ -139,7 +139,7 @@ fn describe_reply(runs: &AlignedRuns<'_>, index: usize, terms: &[&DifferingTerm]
             format!("it got replies such as {}", quote_reply(first))
         }
         (_, None) if is_short(request.reply()) => "it got longer replies".to_owned(),
-        (_, None) => "it did not".to_owned(),
+        (_, None) => "the reply did not have that".to_owned(),
     };
 
     format!(
@@ -251,7 +251,9 @@ impl RequestRace {
     /// Describes a difference that no experiment has explained.
     pub(super) fn unconfirmed(runs: &AlignedRuns<'_>, difference: &ReplyDifference) -> RequestRace {
         let terms: Vec<&DifferingTerm> = difference.terms.iter().collect();
-        RequestRace::of_reply(runs, difference.request, &terms)
+        let mut race = RequestRace::of_reply(runs, difference.request, &terms);
+        race.words += " No rerun has shown that this reply decides the test.";
+        race
     }
 
     fn of_reply(runs: &AlignedRuns<'_>, index: usize, terms: &[&DifferingTerm]) -> RequestRace {

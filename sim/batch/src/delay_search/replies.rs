@@ -15,6 +15,9 @@ const SHORT_REPLY_CHARS: usize = 80;
 /// A word of this length with a digit is an ID.
 const ID_CHARS: usize = 32;
 
+/// The steps after a reply in which a test can still be reading its results and cleaning up.
+const MAX_LATER_STEPS: usize = 10;
+
 /// How likely a difference is to decide a test, the most likely first.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum ReplySignificance {
@@ -212,8 +215,24 @@ pub(super) fn find_differences(runs: &AlignedRuns<'_>) -> Vec<ReplyDifference> {
     differences
 }
 
-/// Returns the difference to report if no experiment confirms one. All passing runs must agree on
-/// what the reply lacks, and one run alone does not show what varies anyway.
+/// Returns the difference to report if no experiment confirms one. A test that has gone on for many
+/// steps after a reply has usually not minded it, unless that reply is an error.
+pub(super) fn likely_cause<'d>(
+    runs: &AlignedRuns<'_>,
+    differences: &'d [ReplyDifference],
+) -> Option<&'d ReplyDifference> {
+    let difference = clearest(runs, differences)?;
+    let steps = runs.last_of_each_step();
+    let later_steps = steps.range(difference.request + 1..).count();
+    (is_error(runs, difference) || later_steps <= MAX_LATER_STEPS).then_some(difference)
+}
+
+fn is_error(runs: &AlignedRuns<'_>, difference: &ReplyDifference) -> bool {
+    runs.failing(difference.request).reply().starts_with('-')
+}
+
+/// Returns the first error among the clear differences, or else the most significant. All passing runs
+/// must agree on what the reply lacks, and one run alone does not show what varies anyway.
 pub(super) fn clearest<'d>(
     runs: &AlignedRuns<'_>,
     differences: &'d [ReplyDifference],
@@ -231,5 +250,5 @@ pub(super) fn clearest<'d>(
             && runs.counterparts(difference.request).len() > 1
     };
     let clear = differences.iter().filter(is_clear);
-    clear.min_by_key(|difference| difference.significance)
+    clear.min_by_key(|difference| (!is_error(runs, difference), difference.significance))
 }

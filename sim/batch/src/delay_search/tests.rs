@@ -12,7 +12,7 @@ use super::alignment::{AlignedRuns, RunRequest};
 use super::events::{ServerAction, ServerEventLog};
 use super::holds::suspects;
 use super::race::RequestRace;
-use super::replies::{ReplySignificance, clearest, compare, find_differences};
+use super::replies::{ReplySignificance, compare, find_differences, likely_cause};
 
 const TEST: u32 = 10;
 const SERVER: u32 = 11;
@@ -87,7 +87,9 @@ fn reported(failing: &[&str], passing: &[&[&str]]) -> Option<String> {
     let passing: Vec<_> = passing.iter().map(|lines| run(lines)).collect();
     let runs = AlignedRuns::new(&failing, &passing);
     let differences = find_differences(&runs);
-    Some(RequestRace::unconfirmed(&runs, clearest(&runs, &differences)?).words)
+    let words = RequestRace::unconfirmed(&runs, likely_cause(&runs, &differences)?).words;
+    let (reply, _) = words.split_once(" No rerun has shown").unwrap();
+    Some(reply.to_owned())
 }
 
 fn info(fields: &str) -> String {
@@ -224,4 +226,27 @@ fn only_a_blocking_command_sees_what_follows_its_read() {
         earlier("wait 1 100 -> :1"),
         Some(ServerAction::Logged("Replica is online".to_owned()))
     );
+}
+
+#[test]
+fn an_error_is_reported_before_an_earlier_difference() {
+    let passing = ["SHARDS -> none", "GET k -> v"];
+    let failing = ["SHARDS -> some", "GET k -> -CLUSTERDOWN"];
+
+    let words = reported(&failing, &[&passing, &passing]).unwrap();
+    assert!(words.starts_with("`GET k` got `CLUSTERDOWN`"), "{words}");
+}
+
+#[test]
+fn a_difference_long_before_the_end_is_not_reported_without_a_rerun() {
+    let later = ('A'..='M').map(|name| format!("{name} -> +OK"));
+    let later: Vec<String> = later.collect();
+    let lines = |first| {
+        let rest = later.iter().map(String::as_str);
+        Vec::from_iter(std::iter::once(first).chain(rest))
+    };
+    let passing = lines("SHARDS -> none");
+
+    assert!(reported(&lines("SHARDS -> some"), &[&passing, &passing]).is_none());
+    assert!(reported(&lines("SHARDS -> -ERR"), &[&passing, &passing]).is_some());
 }
