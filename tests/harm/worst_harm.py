@@ -176,6 +176,11 @@ def judge_main_command(run: Run, report: Json, replay: Replay, worst: str) -> Re
     if worst == NO_RECOVERY and periods and ends_without_primary(replay, run.final_nodes()):
         answers[max(periods, key=lambda index: findings[index]["at_ns"])] = Suffered.YES
 
+    # Nodes that name each other as a slot's owner stand for the commands that still loop.
+    is_looping = any(own.ended_at is None and own.hops > 1 for own in replay.commands.values())
+    if worst == NO_RECOVERY and findings[0]["check"] == "inconsistent-slots" and is_looping:
+        answers[0] = Suffered.YES
+
     if answers[0] is Suffered.YES:
         return Result(topic, Outcome.RIGHT)
     if answers[0] is Suffered.UNKNOWN:

@@ -20,6 +20,10 @@ const MAX_SEEDS: u64 = 300;
 /// A confirmation ends once this many seeds have had the harm.
 const AMPLE_SEEDS: usize = 12;
 
+/// The same for a change with which more commands fail. A server that refuses commands may go on
+/// refusing them in a few seeds, and twelve miss one such seed in five too often.
+const AMPLE_SEEDS_WITH_ERRORS: usize = 36;
+
 /// The most seeds of a screening.
 const MAX_SCREENING_SEEDS: usize = 4;
 
@@ -168,7 +172,13 @@ impl<'a, 'x, X: RunExecutor> ScenarioExperiment<'a, 'x, X> {
         let harmed = harmed.filter(|pair| pair.before.has(self.harm));
         let is_budget_ample = self.reruns.remaining() > initial_budget / 4 * 3;
 
-        harmed.count() >= AMPLE_SEEDS || (!is_budget_ample && pairs.shows_gain(self.harm))
+        let ample_seeds = if pairs.adds_errors() {
+            AMPLE_SEEDS_WITH_ERRORS
+        } else {
+            AMPLE_SEEDS
+        };
+
+        harmed.count() >= ample_seeds || (!is_budget_ample && pairs.shows_gain(self.harm))
     }
 }
 

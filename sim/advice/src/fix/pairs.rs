@@ -220,6 +220,11 @@ impl PairedRuns {
         grown
     }
 
+    pub(super) fn adds_errors(&self) -> bool {
+        let mut grown = self.grown_counts().into_iter();
+        grown.any(|count| count.harm == Harm::FailedCommands)
+    }
+
     /// Returns whether a harm that is worse than `harm` grows by `margin`. A report would otherwise
     /// offer a change after which its own headline is worse.
     fn adds_worse_harm(&self, harm: TargetHarm, margin: Margin) -> bool {

@@ -197,14 +197,14 @@ fn troubled_hand_overs() -> Vec<PlainRunbookCase> {
 /// Returns the steps for an AOF with a mounted file, and a control that trusts the first step to last.
 fn further_aof_cases() -> [PlainRunbookCase; 2] {
     let mounted = PlainRunbookCase {
-        name: "AppendOnly in a read-only file".to_owned(),
+        name: "append-only in a read-only file".to_owned(),
         edits_apply_at_once: true,
         has_failed_over: false,
         ..case_of("append-only")
     };
 
     let mut control = PlainRunbookCase {
-        name: "AppendOnly without its check".to_owned(),
+        name: "append-only without its check".to_owned(),
         must_fail: true,
         ..mounted.clone()
     };
