@@ -13,6 +13,8 @@
 #[doc(hidden)]
 pub mod change;
 #[doc(hidden)]
+pub mod client_sentences;
+#[doc(hidden)]
 pub mod fix;
 #[doc(hidden)]
 pub mod patch;

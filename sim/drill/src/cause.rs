@@ -21,10 +21,24 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::harm::{DrillHarm, SECOND};
-use crate::turns::DecidingPrimary;
 
 /// The last part of an outage without a recovery. Its obstacle is the one that would have stayed.
 const FINAL_PART_NS: u64 = 10 * SECOND;
+
+/// A primary with which a drill clearly does more harm than with another one.
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
+pub struct DecidingPrimary {
+    /// The server.
+    pub server: String,
+    /// The value of `--position` that makes it the primary.
+    pub position: usize,
+    /// True if the inputs show it as a replica, so that the harm takes an earlier failover.
+    pub is_successor: bool,
+    /// The settings in which it differs from a server that does better.
+    pub settings: Vec<String>,
+    /// Those and any other differences, as a sentence.
+    pub difference: String,
+}
 
 /// The cause of a loss or an outage.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

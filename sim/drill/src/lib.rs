@@ -43,5 +43,4 @@ pub mod sample;
 pub mod sensitivity;
 #[doc(hidden)]
 pub mod settings;
-#[doc(hidden)]
-pub mod turns;
+mod turns;

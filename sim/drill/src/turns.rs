@@ -4,10 +4,8 @@ use itertools::Itertools;
 use rebound_import::drill::{ServerTraits, TraitDifference, TraitName};
 use rebound_import::variation::Variation;
 use rebound_sim::results::Margin;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
 
-use crate::cause::RiskCause;
+use crate::cause::{DecidingPrimary, RiskCause};
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
@@ -15,21 +13,6 @@ use crate::sample::DrillSample;
 
 /// The most differences that a sentence names.
 const MAX_NAMED: usize = 3;
-
-/// A primary with which a drill clearly does more harm than with another one.
-#[derive(Clone, Serialize, Deserialize, JsonSchema)]
-pub struct DecidingPrimary {
-    /// The server.
-    pub server: String,
-    /// The value of `--position` that makes it the primary.
-    pub position: usize,
-    /// True if the inputs show it as a replica, so that the harm takes an earlier failover.
-    pub is_successor: bool,
-    /// The settings in which it differs from a server that does better.
-    pub settings: Vec<String>,
-    /// Those and any other differences, as a sentence.
-    pub difference: String,
-}
 
 /// Adds to the causes of `row` the primaries that decide its loss and its outage.
 pub(crate) fn add_deciding_primaries(row: &mut DrillOutcome, rehearsal: &Rehearsal<'_>) {

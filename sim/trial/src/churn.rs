@@ -5,9 +5,9 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::{DroppedJob, ProgramRequest};
 
+use crate::database_change::DatabaseChange;
 use crate::observation::TrialRun;
 use crate::rhythm::RequestLog;
-use crate::wire::DatabaseChange;
 
 /// The connection attempts per second with which a program fails `connection-storm`, unless its
 /// scenario has another limit. One dial for each failed call is ordinary, so only a loop without a

@@ -23,6 +23,8 @@ pub mod catalogue;
 #[doc(hidden)]
 pub mod churn;
 #[doc(hidden)]
+pub mod database_change;
+#[doc(hidden)]
 pub mod facts;
 #[doc(hidden)]
 pub mod features;
@@ -72,5 +74,4 @@ pub mod successor;
 pub mod tally;
 #[doc(hidden)]
 pub mod whole_run;
-#[doc(hidden)]
-pub mod wire;
+mod wire;

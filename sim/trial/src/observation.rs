@@ -21,9 +21,9 @@ use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
 use rebound_server::valkey::{NodeId, Role, ServerEvent};
 
+use crate::database_change::DatabaseChange;
 use crate::struck_sentinel::StruckSentinelWatch;
 use crate::successor::{DetachedSuccessor, SuccessorWatch};
-use crate::wire::DatabaseChange;
 
 const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
 

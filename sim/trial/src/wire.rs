@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::mem::discriminant;
 
 use rebound_diagnosis::words::Wording;
-use rebound_engine::Time;
 use rebound_scenario::results::{CheckId, Owner};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::wire_state::{
@@ -16,42 +15,6 @@ use crate::rhythm::RequestLog;
 
 /// The most sentences of one sort that an explanation gets.
 const MAX_SENTENCES: usize = 2;
-
-/// A kind of request that ran in one database before a reconnect, and in another after it.
-#[derive(Clone, Debug)]
-pub struct DatabaseChange {
-    /// The pattern of the requests.
-    pub request: String,
-    /// The database after the reconnect.
-    pub database: u32,
-    pub since: Time,
-    /// The explanation, as a sentence.
-    pub why: String,
-}
-
-impl DatabaseChange {
-    /// Returns the changes in a recorded run, in order of time.
-    pub(crate) fn all(plan: &Plan) -> Vec<DatabaseChange> {
-        let mut changes = Vec::new();
-        for lost in plan
-            .visit
-            .iter()
-            .flat_map(|clients| clients.lost_settings())
-        {
-            if let ConnectionSetting::Database { after, .. } = lost.setting
-                && lost.executed > 0
-            {
-                changes.push(DatabaseChange {
-                    request: lost.request.clone(),
-                    database: after,
-                    since: lost.since,
-                    why: Wording(plan).lost_setting(lost),
-                });
-            }
-        }
-        changes
-    }
-}
 
 impl TrialRun {
     /// Returns whether a request has changed its database, which only a control can excuse.

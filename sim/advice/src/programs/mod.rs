@@ -1,14 +1,12 @@
 //! The advice for a program, whose settings are unknown.
 //!
 //! A program gets the whole recipe of its library, which `profile` selects. `remedy` adds the changes
-//! that no option of a library makes, and `general` has the sentences that hold for any library.
+//! that no option of a library makes.
 
-mod general;
 mod profile;
 mod remedy;
 mod timeouts;
 
-pub use general::general_sentence;
 pub use profile::ClientProfile;
 pub(crate) use remedy::proven_remedy;
 pub use remedy::{

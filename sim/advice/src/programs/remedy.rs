@@ -16,8 +16,9 @@ use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
 use rebound_trial::site::replicas_of;
 
-use super::{ClientProfile, general_sentence};
+use super::ClientProfile;
 use crate::change::ChangeSet;
+use crate::client_sentences::general_sentence;
 use crate::remedy::Situation;
 use crate::symptom::HarmSymptoms;
 

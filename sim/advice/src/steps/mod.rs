@@ -1,13 +1,12 @@
 //! The instructions with which an operator makes a change to running servers.
 
-mod change;
 mod checks;
 mod failover;
 mod procedure;
 mod restarts;
 mod rollout;
 mod runbook;
-mod setting;
+pub(crate) mod setting;
 mod site;
 mod topology;
 
@@ -16,7 +15,7 @@ pub(crate) use procedure::{
 };
 pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
 pub use rollout::PendingRollout;
-pub(crate) use runbook::MODULE_CAVEAT;
+pub(crate) use runbook::{MODULE_CAVEAT, await_replication, manual};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
 pub use site::{ChangeSite, ModuleArguments, PlatformSteps, RestartNeed};
 pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};

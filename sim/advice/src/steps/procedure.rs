@@ -39,7 +39,7 @@ pub enum HandOverProcedure {
 
 impl HandOverProcedure {
     /// Adds the checks, the move, and the restart that it is for.
-    pub(super) fn add_all_steps(self, plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
+    pub(crate) fn add_all_steps(self, plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
         let check = DeploymentCheck::of(plan);
         let role_move = self.role_move();
         failover::prepare(check, runbook);

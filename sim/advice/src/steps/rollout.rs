@@ -19,7 +19,7 @@ pub struct PendingRollout {
     /// True if each node gets a volume, and so starts empty.
     pub adds_volumes: bool,
     /// True if a primary refuses writes without replicas.
-    pub(super) requires_replicas: bool,
+    pub(crate) requires_replicas: bool,
     /// The actions that must come just before each node's restart.
     pub(super) guard: Vec<RunbookAction>,
     /// The fewest replicas and Sentinels that the deployment has after the changes.
@@ -29,7 +29,7 @@ pub struct PendingRollout {
 
 impl PendingRollout {
     /// Returns the restarts that the site needs after an edit.
-    pub(super) fn of(site: &ChangeSite) -> PendingRollout {
+    pub(crate) fn of(site: &ChangeSite) -> PendingRollout {
         PendingRollout {
             restarts_nodes: site.restarts == RestartNeed::Nodes,
             restarts_sentinels: site.restarts == RestartNeed::Sentinels,
@@ -82,7 +82,7 @@ impl PendingRollout {
     }
 
     /// Appends the restarts and the last check. Returns a sentence on how long they stop writes.
-    pub(super) fn add_steps(
+    pub(crate) fn add_steps(
         &self,
         plan: &Plan,
         site: &ChangeSite,

@@ -115,7 +115,7 @@ pub enum RunbookAction {
 }
 
 impl Runbook {
-    pub(super) fn new(purpose: impl Into<String>, price: &str) -> Runbook {
+    pub(crate) fn new(purpose: impl Into<String>, price: &str) -> Runbook {
         Runbook {
             purpose: purpose.into(),
             preconditions: Vec::new(),
@@ -126,7 +126,7 @@ impl Runbook {
         }
     }
 
-    pub(super) fn require(&mut self, precondition: impl Into<String>) {
+    pub(crate) fn require(&mut self, precondition: impl Into<String>) {
         let precondition = precondition.into();
         if !self.preconditions.contains(&precondition) {
             self.preconditions.push(precondition);
@@ -134,7 +134,7 @@ impl Runbook {
     }
 
     /// Appends actions, to the last step if that has the same target.
-    pub(super) fn add(&mut self, on: RunbookTarget, actions: impl Into<Vec<RunbookAction>>) {
+    pub(crate) fn add(&mut self, on: RunbookTarget, actions: impl Into<Vec<RunbookAction>>) {
         let actions = actions.into();
         match self.steps.last_mut() {
             Some(last) if last.on == on => last.actions.extend(actions),
@@ -160,7 +160,7 @@ impl Runbook {
     }
 
     /// Adapts the finished steps to `site`, and adds the preconditions that follow from them.
-    pub(super) fn complete(&mut self, site: &ChangeSite) {
+    pub(crate) fn complete(&mut self, site: &ChangeSite) {
         let mut actions = self.steps.iter().flat_map(|step| &step.actions);
         if actions.any(|action| !action.commands().is_empty()) {
             self.require(STOP_RULE);
@@ -372,10 +372,10 @@ pub(super) fn inspect(commands: &[&str], result: &str) -> RunbookAction {
     }
 }
 
-pub(super) fn await_replication() -> RunbookAction {
+pub(crate) fn await_replication() -> RunbookAction {
     await_reply("INFO replication", &["master_link_status:up"])
 }
 
-pub(super) fn manual(text: impl Into<String>) -> RunbookAction {
+pub(crate) fn manual(text: impl Into<String>) -> RunbookAction {
     RunbookAction::Manual { text: text.into() }
 }

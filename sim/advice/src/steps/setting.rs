@@ -20,7 +20,7 @@ const CURRENT_AOF: [&str; 4] = [
 type NewValues = [(&'static str, String)];
 
 /// Sets `values` on each node, and then in its configuration.
-pub(super) fn set_on_nodes(values: &NewValues, site: &ChangeSite, runbook: &mut Runbook) {
+pub(crate) fn set_on_nodes(values: &NewValues, site: &ChangeSite, runbook: &mut Runbook) {
     let mut commands = Vec::new();
     let mut checks = Vec::new();
     for (name, value) in values {
@@ -44,7 +44,7 @@ fn as_reported(value: &str) -> String {
 
 /// With `appendonly yes`, `loadDataFromDisk` ignores the snapshot, even if the AOF is missing or is left
 /// from before a restart that turned it off.
-pub(super) fn turn_on_aof(site: &ChangeSite, runbook: &mut Runbook) -> PendingRollout {
+pub(crate) fn turn_on_aof(site: &ChangeSite, runbook: &mut Runbook) -> PendingRollout {
     runbook.require(
         "Do not begin by editing the file: a node that restarts with `appendonly yes` loads only its \
          AOF. If that is missing or stale, it loses data, and so do its replicas.",
@@ -92,20 +92,20 @@ fn save_on_nodes(
     runbook.add(Configuration, [edit]);
 }
 
-pub(super) fn set_on_sentinels(plan: &Plan, name: &str, value: &str, runbook: &mut Runbook) {
+pub(crate) fn set_on_sentinels(plan: &Plan, name: &str, value: &str, runbook: &mut Runbook) {
     let service = plan.sentinel_service();
     let command = run(format!("SENTINEL SET {service} {name} {value}"));
     runbook.add(EachSentinel, [command]);
 }
 
 /// Begins the step in which the Sentinels' configuration is edited.
-pub(super) fn confirm_on_sentinels(plan: &Plan, name: &str, value: &str, runbook: &mut Runbook) {
+pub(crate) fn confirm_on_sentinels(plan: &Plan, name: &str, value: &str, runbook: &mut Runbook) {
     let query = format!("SENTINEL MASTER {}", plan.sentinel_service());
     let check = confirm(EachSentinel, &query, &[&format!("{name} {value}")]);
     runbook.add(Configuration, [check]);
 }
 
-pub(super) fn save_on_sentinels(
+pub(crate) fn save_on_sentinels(
     plan: &Plan,
     name: &str,
     value: &str,

@@ -41,7 +41,7 @@ pub fn sentinel_majority(plan: &Plan) -> (usize, usize) {
 
 impl TopologyChange {
     /// Adds its steps up to the edit, and returns the rest.
-    pub(super) fn add_steps(
+    pub(crate) fn add_steps(
         self,
         plan: &Plan,
         site: &ChangeSite,

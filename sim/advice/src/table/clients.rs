@@ -12,7 +12,7 @@ use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 
 use super::ROW;
-use crate::programs::general_sentence;
+use crate::client_sentences::general_sentence;
 use crate::recipe::{names_real_library, preset_name, usage_of};
 use crate::remedy::Property::*;
 use crate::remedy::Text::{Built, Fixed};

@@ -12,9 +12,10 @@ pub(crate) use clients::PROGRAM_CHANGE;
 pub(crate) use releases::LATER_RELEASE;
 
 use crate::remedy::{Edit, Remedy, Steps, Text};
+use crate::symptom::Symptom;
 
 /// The rows, by the thing that they change.
-pub(crate) static PARTS: [&[Remedy]; 5] = [
+static PARTS: [&[Remedy]; 5] = [
     procedures::ROWS,
     settings::ROWS,
     topology::ROWS,
@@ -34,3 +35,30 @@ const ROW: Remedy = Remedy {
     steps: Steps::InSentence,
     properties: &[],
 };
+
+impl Remedy {
+    /// Returns the rows of the table. Of two that act on the same cause, the earlier is the smaller.
+    pub fn all() -> impl Iterator<Item = &'static Remedy> {
+        PARTS.into_iter().flatten()
+    }
+
+    /// Returns the row with this name, for a test.
+    ///
+    /// # Panics
+    /// If the table has no such row.
+    pub fn named(name: &str) -> &'static Remedy {
+        let found = Remedy::all().find(|remedy| remedy.name == name);
+        found.unwrap_or_else(|| panic!("no remedy is named {name}"))
+    }
+
+    /// Returns the change that removes `symptom` by definition, for when no run could measure one.
+    pub fn in_words(symptom: Symptom) -> Option<&'static str> {
+        let remedy = Remedy::all().find(|remedy| {
+            matches!(remedy.edit, Edit::InWords) && remedy.causes.contains(&symptom)
+        })?;
+        match remedy.sentence {
+            Text::Fixed(sentence) => Some(sentence),
+            Text::Built(_) => None,
+        }
+    }
+}

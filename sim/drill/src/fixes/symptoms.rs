@@ -1,7 +1,7 @@
 //! The symptoms of one harm of a drill.
 
 use itertools::Itertools;
-use rebound_advice::programs::general_sentence;
+use rebound_advice::client_sentences::general_sentence;
 use rebound_advice::recipe::preset_name;
 use rebound_advice::rule::HarmKind;
 use rebound_advice::symptom::{HarmSymptoms, Symptom};

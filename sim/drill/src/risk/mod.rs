@@ -18,11 +18,10 @@ use rebound_trial::limits::LimitKind;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::cause::{DrillCauses, RiskCause};
+use crate::cause::{DecidingPrimary, DrillCauses, RiskCause};
 use crate::control::StandingHarm;
 use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
-use crate::turns::DecidingPrimary;
 pub use standing::ExplainedRisk;
 
 /// A kind of harm, the worst first.

@@ -9,13 +9,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use strum::VariantArray;
 
 use super::recovery::RecoveryDoubt;
+use crate::database_change::DatabaseChange;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
 use crate::limits::{LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
 use crate::stall::StallTimeouts;
 use crate::tally::MeasuredOutage;
-use crate::wire::DatabaseChange;
 
 /// A reason why a trial is not "ok", with the facts that its explanation needs.
 #[derive(Clone, Debug)]

@@ -124,12 +124,13 @@ fn end_at_redirect(facts: &mut TrialFacts, is_ignored: bool) {
 }
 
 fn change_database(facts: &mut TrialFacts) {
-    facts.churn.get_or_insert_default().database_changes = vec![crate::wire::DatabaseChange {
-        request: "SET k".into(),
-        database: 0,
-        since: Time(1),
-        why: "SET k ran in another database.".into(),
-    }];
+    facts.churn.get_or_insert_default().database_changes =
+        vec![crate::database_change::DatabaseChange {
+            request: "SET k".into(),
+            database: 0,
+            since: Time(1),
+            why: "SET k ran in another database.".into(),
+        }];
 }
 
 fn spin(facts: &mut TrialFacts) {

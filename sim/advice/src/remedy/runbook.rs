@@ -3,13 +3,11 @@
 use rebound_sim::scenario::Plan;
 use rebound_trial::platform::Platform;
 
-use super::rollout::PendingRollout;
-use super::runbook::{Runbook, RunbookTarget, await_replication, manual};
-use super::setting::{
+use super::{Remedy, Steps};
+use crate::steps::setting::{
     confirm_on_sentinels, save_on_sentinels, set_on_nodes, set_on_sentinels, turn_on_aof,
 };
-use super::site::ChangeSite;
-use crate::remedy::{Remedy, Steps};
+use crate::steps::{ChangeSite, PendingRollout, Runbook, RunbookTarget, await_replication, manual};
 
 impl Remedy {
     /// Returns the instructions for the deployment of `plan`, which does not have the change yet.

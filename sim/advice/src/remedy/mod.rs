@@ -1,5 +1,7 @@
 //! The columns of the table of remedies.
 
+mod runbook;
+
 use std::fmt;
 
 use itertools::Itertools;
@@ -10,7 +12,6 @@ use crate::patch::{ScenarioPatch, TimelineStepEdit};
 use crate::setting_edit::{SettingEdit, override_texts};
 use crate::steps::{HandOverProcedure, TopologyChange};
 use crate::symptom::{HarmSymptoms, Symptom};
-use crate::table;
 
 /// One row of the table: something that a user can change.
 pub struct Remedy {
@@ -148,31 +149,6 @@ pub enum Property {
 }
 
 impl Remedy {
-    /// Returns the rows of the table. Of two that act on the same cause, the earlier is the smaller.
-    pub fn all() -> impl Iterator<Item = &'static Remedy> {
-        table::PARTS.into_iter().flatten()
-    }
-
-    /// Returns the row with this name, for a test.
-    ///
-    /// # Panics
-    /// If the table has no such row.
-    pub fn named(name: &str) -> &'static Remedy {
-        let found = Remedy::all().find(|remedy| remedy.name == name);
-        found.unwrap_or_else(|| panic!("no remedy is named {name}"))
-    }
-
-    /// Returns the change that removes `symptom` by definition, for when no run could measure one.
-    pub fn in_words(symptom: Symptom) -> Option<&'static str> {
-        let remedy = Remedy::all().find(|remedy| {
-            matches!(remedy.edit, Edit::InWords) && remedy.causes.contains(&symptom)
-        })?;
-        match remedy.sentence {
-            Text::Fixed(sentence) => Some(sentence),
-            Text::Built(_) => None,
-        }
-    }
-
     pub fn has(&self, property: Property) -> bool {
         self.properties.contains(&property)
     }
