@@ -142,6 +142,14 @@ impl RequestLog {
         })
     }
 
+    /// Returns whether the command of `rhythm` takes up another key only after it has ended. Keys that
+    /// come and go, as sessions do, belong to no worker, and a fault shifts their times.
+    pub fn moves_on_from(&self, rhythm: &RequestRhythm) -> bool {
+        let command = rhythm.pattern.split(' ').next();
+        self.by_key()
+            .any(|other| other.pattern.split(' ').next() == command && other.first > rhythm.last)
+    }
+
     /// Returns the node of the last subscription.
     pub(crate) fn subscribed_at(&self) -> Option<NodeId> {
         let subscriptions = self

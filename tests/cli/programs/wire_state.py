@@ -56,6 +56,21 @@ def recovers_late() -> None:
             failed_at = failed_at or time.monotonic()
 
 
+def uses_sessions() -> None:
+    """Reads each key for 8 s. After a failure, it takes the next key ahead of its time."""
+    connection = None
+    session, reads = 0, 0
+    for _ in ticks(period=0.5):
+        try:
+            connection = connection or Connection(START)
+            connection.call("GET", f"session:{min(session, 2)}")
+            reads += 1
+        except OSError:
+            connection, reads = None, 16
+        if reads == 16:
+            session, reads = session + 1, 0
+
+
 def announces_once() -> None:
     """Sends `CLIENT CAPA redirect` only on its first connection, and renews that after an error."""
     connection = Connection(START)
@@ -200,6 +215,7 @@ def find_in_shards() -> Address | None:
 
 PROGRAMS = {
     "recovers-late": recovers_late,
+    "uses-sessions": uses_sessions,
     "announces-once": announces_once,
     "spins-by-the-byte": spins_by_the_byte,
     "reads-without-readonly": reads_without_readonly,

@@ -204,3 +204,9 @@ fn a_loop_that_reads_byte_by_byte_is_ended_soon_after_the_failover() {
         "{row}"
     );
 }
+
+#[test]
+fn a_key_that_ends_without_the_fault_too_is_no_stopped_worker() {
+    let row = row(&format!("--failover crash {STATEFUL} uses-sessions"));
+    assert_eq!(row["failures"], serde_json::json!([]), "{row}");
+}

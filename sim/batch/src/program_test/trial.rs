@@ -331,9 +331,12 @@ impl Combination<'_> {
 
         let mut silences = Vec::new();
         for suspect in suspects {
+            let usual = control.rhythm(&suspect.pattern);
+
             // Work that went on under a new key, as after a change of leader, was not neglected.
             if !log.has_replaced(&suspect, &control)
-                && let Some(silence) = suspect.silence(&control.rhythm(&suspect.pattern), outage)
+                && !control.moves_on_from(&usual)
+                && let Some(silence) = suspect.silence(&usual, outage)
             {
                 silences.push((suspect.pattern, silence));
             }
