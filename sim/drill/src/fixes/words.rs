@@ -219,7 +219,7 @@ impl DrillAdvice {
         } else if self.tried_changes.is_empty() {
             "Rebound has no safe change to try for it.".to_owned()
         } else {
-            "No change that was tried improved it safely, and by at least 20%.".to_owned()
+            "No change that was tried for it improved it safely, and by at least 20%.".to_owned()
         }
     }
 }

@@ -36,6 +36,27 @@ impl PrimaryReference<'_> {
     }
 }
 
+/// Reports a container that announces its own address with a port on which it does not listen, such
+/// as the one that its host publishes. The names of the two settings begin with `prefix`.
+fn check_announced_port(settings: &ImportedSettings, prefix: &str, notes: &mut ImportNotes) {
+    let network = &settings.network;
+    let port = network.get(&format!("{prefix}-port"));
+    let (Some(facts), Some(port)) = (&settings.container, port) else {
+        return;
+    };
+
+    // Another address can be the host's, and a Service can forward to another port.
+    let is_own_address = network
+        .get(&format!("{prefix}-ip"))
+        .is_none_or(|address| facts.has_address(&address.value()));
+    if is_own_address && port.value() != "0" && !network.may_listen_on(&port.value()) {
+        notes.unknown(port.error(
+            "the server announces its container's address with a port on which it does not \
+             listen, but its peers reach it in the drill. Announce its own port.",
+        ));
+    }
+}
+
 impl DrillServers {
     /// Notes the problems of servers that run `version`.
     pub fn check_connectivity(
@@ -180,19 +201,15 @@ impl DrillServers {
         let servers = self.nodes.iter().map(|node| &node.settings);
 
         for settings in servers.clone() {
-            let network = &settings.network;
-            if has_sentinels
-                && settings.container.is_some()
-                && let Some(port) = network.get("replica-announce-port")
-                && port.value() != "0"
-                && network.get("replica-announce-ip").is_none()
-                && !network.may_listen_on(&port.value())
-            {
-                notes.unknown(port.error(
-                    "the server announces its container's address with a port on which it does \
-                 not listen, but Sentinel reaches it in the drill. Announce its own port.",
-                ));
+            if has_sentinels {
+                check_announced_port(settings, "replica-announce", notes);
             }
+            if self.mode == DeploymentMode::Cluster {
+                check_announced_port(settings, "cluster-announce", notes);
+            }
+        }
+        for sentinel in &self.sentinels {
+            check_announced_port(&sentinel.settings, "sentinel announce", notes);
         }
 
         let announces_address = |settings: &ImportedSettings| {

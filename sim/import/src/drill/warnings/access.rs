@@ -158,7 +158,16 @@ pub fn warnings(plan: &Plan) -> Vec<ImportWarning> {
             if fix.contains(setting) && !passwords.all_equal() {
                 fix = format!("Give all of them the same requirepass, and set `{setting}` to it");
             }
-            let text = format!("{problem}, so {}. {fix}.", login.consequence);
+            let is_primary = plan
+                .nodes
+                .iter()
+                .any(|node| node.name == from.name && node.replica_of.is_none());
+            let time = if is_primary {
+                format!(" once {} is a replica", from.name)
+            } else {
+                String::new()
+            };
+            let text = format!("{problem}, so {}{time}. {fix}.", login.consequence);
             let warning = ImportWarning::of_defect(DefectKind::Access, text);
             warnings.push(warning.about(&from.name).about(&to.name));
         }
