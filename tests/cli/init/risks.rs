@@ -263,9 +263,10 @@ fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
     assert_in_order(
         &text,
         &[
-            "Trade-off: `cluster-replica-validity-factor 0` (change 2)",
             "cut off loses",
+            "(changes",
             "Fix: `cluster-node-timeout 5000` (change 1)",
+            "Trade-off: `cluster-replica-validity-factor 0` (change 4)",
         ],
     );
     assert_in_order(

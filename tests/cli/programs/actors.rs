@@ -302,9 +302,13 @@ fn other_writes_do_not_end_the_outage_of_a_missing_script() {
 #[test]
 fn readonly_through_localhost_has_a_remedy() {
     let test = "test --version 9.1 --duration 5s --max-time 0 --failover planned";
-    for mode in each_in_ci(2, ["", "exits"]) {
+    let cases = [
+        ("", "Close the connection after a READONLY error"),
+        ("exits", "Catch the error"),
+    ];
+    for (mode, remedy) in each_in_ci(2, cases) {
         let command = format!("{test} -- python3 -S app.py keeps_connection {mode}");
         let text = output(&lab(&json!({})), &command, 1);
-        assert_in_order(&text, &["Close the connection after a READONLY error"]);
+        assert_in_order(&text, &[remedy]);
     }
 }

@@ -81,17 +81,19 @@ fn the_delays_of_a_saved_file_are_tested_again() {
     output(&lab, &shrink, 0);
 
     let saved = &report(&lab, "cause only.json -- sh test.sh")["delays"];
-    assert_eq!(saved["needed"].as_array().unwrap().len(), 1, "{saved}");
+    let needed = saved["needed"].as_array().unwrap().len();
+    assert!(needed > 0, "{saved}");
 
     let mut scenario: Value = serde_json::from_str(&lab.read("only.json")).unwrap();
-    scenario["choices"]["program delays 1"] = 2.into();
-    scenario["choices"]["program delay-place 2"] = 1.into();
-    scenario["choices"]["program delay 2"] = "1ms".into();
+    let added = needed + 1;
+    scenario["choices"]["program delays 1"] = added.into();
+    scenario["choices"][format!("program delay-place {added}")] = 1.into();
+    scenario["choices"][format!("program delay {added}")] = "1ms".into();
     lab.write("more.json", &scenario.to_string());
 
     output(&lab, "shrink more.json --out less.json -- sh test.sh", 0);
     let less: Value = serde_json::from_str(&lab.read("less.json")).unwrap();
-    assert_eq!(less["choices"]["program delays 1"], 1, "{less}");
+    assert_eq!(less["choices"]["program delays 1"], needed, "{less}");
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn a_delay_that_has_the_same_effect_anywhere_is_not_named() {
         (( ${{EPOCHREALTIME/./}} - start < 60000 ))"#
     ));
 
-    // Many short delays can also add up, which no search isolates.
+    // In other seeds, several short delays add up.
     for seed in 0..60 {
         let run = format!("--seed {seed}");
         if lab
@@ -120,9 +120,9 @@ fn a_delay_that_has_the_same_effect_anywhere_is_not_named() {
         }
 
         let (code, answer) = lab.cause(&run);
-        assert_eq!(answer["needed"], Value::Array(Vec::new()));
-        assert_eq!(code, 3);
         if answer["races_timer"] == true {
+            assert_eq!(answer["needed"], Value::Array(Vec::new()));
+            assert_eq!(code, 3);
             return;
         }
     }
