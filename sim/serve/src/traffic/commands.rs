@@ -112,17 +112,22 @@ impl ClientCommands {
         all
     }
 
-    /// Makes a command of each attempt that is not a resend, and numbers it within its client.
+    /// Makes a command of each attempt that continues none, and numbers it within its client.
     fn number_commands(&mut self) {
         for (id, attempt) in (0..).zip(&self.facts.attempts) {
             let resend = self.resends.get(&id);
+            let is_deferred = resend.is_some_and(|resend| resend.is_deferred);
             let mut index = resend.map_or(u32::MAX, |resend| {
                 self.command_indices[resend.earlier as usize]
             });
-            if let Some(command) = self.commands.get_mut(index as usize) {
+            if index == u32::MAX {
+                self.resends.remove(&id);
+            }
+
+            if !is_deferred && let Some(command) = self.commands.get_mut(index as usize) {
                 command.last = id;
             } else {
-                self.resends.remove(&id);
+                index = u32::MAX;
                 if attempt.outcome != AttemptOutcome::Withdrawn {
                     let client_commands =
                         &mut self.by_number[self.clients.owners[attempt.connection as usize]];
@@ -258,9 +263,23 @@ impl ClientCommands {
             .filter(|command| command.first != command.last)
     }
 
+    /// Returns each command that a [deferred](Resend::is_deferred) one may repeat, extended by that one.
+    pub(super) fn deferred_repeats(&self) -> impl Iterator<Item = ObservedCommand> {
+        let deferred = self.resends.iter().filter(|(_, resend)| resend.is_deferred);
+        deferred.filter_map(|(&id, resend)| {
+            Some(ObservedCommand {
+                last: self.command_of(id)?.last,
+                ..*self.command_of(resend.earlier)?
+            })
+        })
+    }
+
     /// Returns a command's attempts in order.
     pub(super) fn attempts_of(&self, command: &ObservedCommand) -> Vec<AttemptId> {
-        let earlier = |id: &AttemptId| Some(self.resends.get(id)?.earlier);
+        let earlier = |id: &AttemptId| {
+            let resend = self.resends.get(id)?;
+            (*id != command.first).then_some(resend.earlier)
+        };
         let mut attempts: Vec<_> = std::iter::successors(Some(command.last), earlier).collect();
         attempts.reverse();
         attempts

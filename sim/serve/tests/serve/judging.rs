@@ -138,6 +138,31 @@ fn a_refused_write_that_recurs_much_later_is_a_new_command() {
 }
 
 #[test]
+fn nobody_waits_for_a_write_that_recurs_long_after_other_work_has_resumed() {
+    for (other_work, again_at, found, served) in [
+        ("SET other v", 9_000, vec!["duplicate-write"], 2),
+        (
+            "SET other v",
+            25_000,
+            vec!["error-surfaced", "not-judged"],
+            2,
+        ),
+        ("", 25_000, vec!["duplicate-write", "stuck-client"], 1),
+    ] {
+        let mut script = replies_held();
+        let on = script.open(0, APP);
+        script.at(1_100).say(on, "INCR k");
+        script.at(1_900).act(ClientAction::Close { on });
+
+        let on = script.at(2_100).open(0, APP);
+        script.say(on, other_work);
+        let (run, _) = script.at(again_at).say(on, "INCR k").judge();
+        assert_eq!(checks(&run), found, "{other_work} {again_at}");
+        assert_eq!(run.commands.served, served, "{other_work} {again_at}");
+    }
+}
+
+#[test]
 fn commands_repeated_in_a_loop_are_not_resends() {
     let mut script = switch_over();
     let on = script.open(0, "");

@@ -66,7 +66,8 @@ impl JudgedResends {
         let delivered_again = deliveries::find_repeated(all);
         let mut judged = JudgedResends::default();
 
-        for command in all.resent_commands() {
+        let deferred: Vec<_> = all.deferred_repeats().collect();
+        for command in all.resent_commands().chain(&deferred) {
             // A second pop takes the next element, as asked. The first is judged as a lost pop.
             if all.facts.attempt(command.last).repeat_effect.consumes() {
                 continue;

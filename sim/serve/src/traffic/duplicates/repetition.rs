@@ -108,6 +108,14 @@ impl<'a> RepeatedCommand<'a> {
             .all(|id| self.all.resends[id].is_certain)
     }
 
+    /// Returns whether the client had long gone on to other work before one of the executions.
+    pub(super) fn is_deferred(&self) -> bool {
+        let resends = self.all.attempts_of(self.command).into_iter().skip(1);
+        resends
+            .map(|id| self.all.resends[&id])
+            .any(|resend| resend.is_deferred)
+    }
+
     pub(super) fn effect(&self) -> RepetitionEffect {
         if self.is_delivered_again {
             return RepetitionEffect::DeliveredAgain;

@@ -8,8 +8,8 @@ use super::replies::ChangedReply;
 use crate::observer::RequestAttempt;
 use crate::traffic::commands::ClientCommands;
 
-const UNCERTAIN: &str = "The client also repeats this request without a failure, so the second may \
-    be a duplicate or a new command. Make each request unique, or write REBOUND_CALLS, to find out.";
+const UNCERTAIN: &str = "so the second may be a duplicate or a new command. Make each request \
+    unique, or write REBOUND_CALLS, to find out.";
 
 fn text_of(all: &ClientCommands, request: ExternalRequestId) -> &str {
     all.facts.texts.request(request).unwrap_or_default()
@@ -39,7 +39,11 @@ pub(super) fn finding(
     }
 
     if !repeated.is_certain() {
-        sentences.push(UNCERTAIN.to_owned());
+        sentences.push(if repeated.is_deferred() {
+            format!("The client had long gone on to other work, {UNCERTAIN}")
+        } else {
+            format!("The client also repeats this request without a failure, {UNCERTAIN}")
+        });
         return sentences.join(" ");
     }
 

@@ -22,7 +22,7 @@ use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt, TrafficObserver
 /// The longest expected wait before a resend. valkey-swift waits 1.28 s.
 pub(super) const MAX_RESEND_DELAY: Duration = Duration::secs(2);
 
-/// The longest expected wait before a thread that has gone on resends a request after `READONLY`.
+/// The longest expected wait before a thread that has gone on resends a request.
 const MAX_DEFERRED_RESEND: Duration = Duration::secs(10);
 
 /// The limit on earlier attempts that are examined for one attempt, latest first.
@@ -37,6 +37,9 @@ pub(super) struct Resend {
     pub earlier: AttemptId,
     /// False if it may as well have been a new command.
     pub is_certain: bool,
+    /// True if its sender had long gone on to other work. It is then a command of its own, which
+    /// nobody has waited for, but which may still repeat the effect of the earlier one.
+    pub is_deferred: bool,
 }
 
 /// A sender, or else a connection, with one of its threads.
@@ -306,11 +309,13 @@ impl<'a> ResendFinder<'a> {
             let Some(is_certain) = self.certainty(earlier, later) else {
                 continue;
             };
+            let is_deferred = self.is_deferred(id, later);
             let found = Some((
                 index,
                 Resend {
                     earlier: id,
-                    is_certain,
+                    is_certain: is_certain && !is_deferred,
+                    is_deferred,
                 },
             ));
             if self.thread_of(earlier) == self.thread_of(later) {
@@ -322,6 +327,30 @@ impl<'a> ResendFinder<'a> {
         let (index, resend) = best?;
         candidates.remove(index);
         Some(resend)
+    }
+
+    /// Returns whether a thread sent a failed request again only long after it had resumed its other
+    /// work at the same node. A slow timer looks the same as a late retry.
+    fn is_deferred(&self, earlier_id: AttemptId, later: &RequestAttempt) -> bool {
+        let earlier = self.facts.attempt(earlier_id);
+        let thread = self.thread_of(earlier);
+
+        // A concurrent client goes on with other work while one of its callers backs off.
+        if later.begun.since(earlier.ended) <= MAX_DEFERRED_RESEND
+            || earlier.is_wait()
+            || self.ordinary.concurrent_threads.contains(&thread)
+            || self.is_in_one_call(earlier, later) == Some(true)
+        {
+            return false;
+        }
+
+        let node_of = |attempt: &RequestAttempt| self.facts.connection(attempt.connection).node;
+        self.facts.attempts[earlier_id as usize + 1..]
+            .iter()
+            .take_while(|other| other.begun + MAX_RESEND_DELAY < later.begun)
+            .filter(|other| self.thread_of(other) == thread && node_of(other) == node_of(later))
+            .filter(|other| ReadOrWrite::of(other.kind) == ReadOrWrite::of(later.kind))
+            .any(RequestAttempt::is_served)
     }
 
     /// Returns whether two identical attempts belong to one call, if the program's calls show that.

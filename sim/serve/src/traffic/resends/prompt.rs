@@ -100,6 +100,7 @@ impl<'a> IdenticalAttempts<'a> {
                     Resend {
                         earlier,
                         is_certain,
+                        is_deferred: false,
                     },
                     id,
                 )
