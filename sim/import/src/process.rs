@@ -87,6 +87,8 @@ pub struct ContainerFacts {
     pub updates_own_address: bool,
     /// Whether its image writes the current addresses of all nodes into that file.
     pub updates_peer_addresses: bool,
+    /// The addresses of the nodes that its image joins into a cluster.
+    pub created_members: Vec<String>,
     /// Whether its settings are a guess, which an unknown reports.
     pub is_uncertain: bool,
     /// Whether that is because of a script, so that no configuration file settles it.

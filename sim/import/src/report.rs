@@ -86,7 +86,7 @@ pub enum SettingSource {
     #[strum(to_string = "a writable file")]
     WritableFile,
     /// A file that the process cannot replace, or that is regenerated at each start.
-    #[strum(to_string = "a read-only or regenerated file")]
+    #[strum(to_string = "a file that is read-only, regenerated, or mounted without its directory")]
     ReadOnlyFile,
     /// The command line, or a variable of the image.
     #[strum(to_string = "its arguments")]

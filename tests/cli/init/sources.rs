@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use serde_json::{Value, json};
 
-use super::{init, lab, table, warnings};
+use super::{init, lab, names, table, warnings};
 use crate::program::Lab;
 
 const LOAD: &str = "--client redis-py --clients 1 --seeds 1 --set pace.closed.think=200ms";
@@ -49,6 +49,59 @@ fn a_role_is_fixed_unless_it_is_in_a_file_that_the_server_keeps() {
         assert_eq!(report["scenario"]["nodes"][0]["restarts_as"], role);
         assert_eq!(warnings(&report).contains("Fail back"), !role.is_null());
         assert_eq!(report["scenario"]["unknowns"], Value::Null);
+    }
+}
+
+#[test]
+fn only_releases_before_redis_6_0_9_save_a_role_in_a_file_that_is_a_mount_point() {
+    let lab = Lab::empty();
+    lab.write("one.conf", "appendonly yes\n");
+    lab.write("two.conf", "appendonly yes\nreplicaof one 6379\n");
+    lab.write("s.conf", "sentinel monitor mymaster one 6379 1\n");
+
+    for (tag, is_saved) in [
+        ("5", true),
+        ("6.0.8-alpine", true),
+        ("6.0.9", false),
+        ("6.0", false),
+        ("alpine", false),
+    ] {
+        let services = [("one", "server"), ("two", "server"), ("s", "sentinel")].map(|(name, program)| {
+            format!(
+                "  {name}:\n    image: redis:{tag}\n    command: redis-{program} /etc/r.conf\n    \
+                 volumes: [\"./{name}.conf:/etc/r.conf\"]\n"
+            )
+        });
+        lab.write("compose.yaml", &format!("services:\n{}", services.concat()));
+
+        let warnings = warnings(&init(&lab, "compose.yaml --drill all-pods-restart"));
+        for doubt in ["Fail back", "does not keep its sentinel.conf"] {
+            assert_eq!(warnings.contains(doubt), !is_saved, "{tag}: {warnings}");
+        }
+    }
+}
+
+#[test]
+fn the_creator_of_a_bitnami_cluster_is_a_node_only_if_it_may_list_itself() {
+    let lab = Lab::empty();
+
+    for (listed, nodes) in [
+        ("a b c", 3),
+        ("a,b,c", 3),
+        ("a b c creator", 4),
+        ("a b c 10.0.0.1:7004", 4),
+    ] {
+        let services = ["a", "b", "c", "creator"].map(|name| {
+            let creates = if name == "creator" { "yes" } else { "no" };
+            format!(
+                "  {name}:\n    image: bitnami/redis-cluster:7.2\n    environment: [\
+                 ALLOW_EMPTY_PASSWORD=yes, 'REDIS_NODES={listed}', REDIS_CLUSTER_CREATOR={creates}]\n"
+            )
+        });
+        lab.write("compose.yaml", &format!("services:\n{}", services.concat()));
+
+        let report = init(&lab, "compose.yaml --drill rolling-restart");
+        assert_eq!(names(&report["scenario"]).len(), nodes, "{listed}");
     }
 }
 

@@ -305,3 +305,19 @@ pub fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
 
     spec.image.is_bitnami && spec.image.name.contains("cluster") && is_enabled
 }
+
+/// Returns the addresses of the nodes that the container joins into a cluster, if it is the creator
+/// (`redis_cluster_create`, librediscluster.sh).
+pub fn created_members(spec: &ContainerSpec) -> Vec<String> {
+    let product = spec.image.product().to_ascii_uppercase();
+    let variable = |name: &str| {
+        let value = spec.variables.get(&format!("{product}_{name}"));
+        value.unwrap_or_default()
+    };
+
+    let is_cluster = spec.image.is_bitnami && spec.image.name.contains("cluster");
+    if !is_cluster || !is_yes(&variable("CLUSTER_CREATOR")) {
+        return Vec::new();
+    }
+    split_words(&variable("NODES").replace([',', ';'], " "))
+}

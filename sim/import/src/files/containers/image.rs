@@ -71,6 +71,20 @@ impl ContainerImage {
         self.resembles_official() && (is_redis_8 || is_listed(&self.name, "*-bundle *-stack*"))
     }
 
+    /// Returns whether `CONFIG REWRITE` overwrites the file in place, which also works on a mount
+    /// point. From Redis 6.0.9 on, `rewriteConfigOverwriteFile` (config.c) renames a new file instead.
+    pub fn rewrites_config_in_place(&self) -> bool {
+        let mut numbers = self
+            .tag
+            .split(['.', '-'])
+            .map_while(|part| part.parse().ok());
+        // A tag such as `6.0` stands for the last such release.
+        let release = [(); 3].map(|()| numbers.next().unwrap_or(u32::MAX));
+
+        let has_version = self.resembles_official() || self.is_bitnami;
+        has_version && self.product() == "redis" && release < [6, 0, 9]
+    }
+
     pub fn has_known_entry_point(&self) -> bool {
         self.is_plain() || self.is_from_bitnami
     }

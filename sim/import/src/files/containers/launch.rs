@@ -28,12 +28,18 @@ pub struct ContainerLaunch<'a> {
     pub is_uncertain: bool,
 }
 
+/// Returns whether a process can save the file at `path`. Unless it writes in place, it renames a new
+/// file, which fails on a mount point.
+fn can_save(path: &str, is_in_place: bool, files: &ContainerFiles<'_>) -> bool {
+    !files.is_read_only(path) && (is_in_place || !files.is_mount_point(path))
+}
+
 /// Returns the origins of those `paths` that another container could overwrite.
-fn shared_origins(paths: &[String], files: &ContainerFiles<'_>) -> Vec<String> {
+fn shared_origins(paths: &[String], is_in_place: bool, files: &ContainerFiles<'_>) -> Vec<String> {
     let is_shared = |path: &&String| {
         let (mount, _) = files.resolve(path);
-        let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
-        can_replace && mount.is_some_and(|mount| mount.kind != MountKind::Private)
+        can_save(path, is_in_place, files)
+            && mount.is_some_and(|mount| mount.kind != MountKind::Private)
     };
     let shared = paths.iter().filter(is_shared);
     shared.map(|path| files.origin(path)).collect()
@@ -257,6 +263,7 @@ impl ContainerLaunch<'_> {
         facts.directory.clone_from(&files.working_directory);
         facts.updates_own_address = files.updates_own_address;
         facts.updates_peer_addresses = bitnami::updates_peer_addresses(self.spec);
+        facts.created_members = bitnami::created_members(self.spec);
 
         let mut read = |path: &str| {
             if !path.contains('*') || files.exists(path) != Some(false) {
@@ -354,8 +361,7 @@ impl ContainerLaunch<'_> {
         let mut storages = files.mounts.iter().map(|mount| mount.storage);
         facts.lacks_any_volume =
             facts.is_pod && storages.all(|storage| storage != DataStorage::Persistent);
-        // A file is replaced by a rename, which fails on a mount point.
-        let can_replace = !files.is_read_only(path) && !files.is_mount_point(path);
+        let is_in_place = process.is_sentinel && self.spec.image.rewrites_config_in_place();
         let is_append_only = setting("appendonly", "no") == "yes";
 
         let mut written = paths.clone();
@@ -364,7 +370,7 @@ impl ContainerLaunch<'_> {
             let name = setting("appendfilename", "appendonly.aof");
             written.push(format!("{}/{folder}/{name}", facts.directory));
         }
-        facts.shared_files = shared_origins(&written, files);
+        facts.shared_files = shared_origins(&written, is_in_place, files);
 
         if !process.is_sentinel {
             return self.store_server_state(&paths, is_append_only, facts, files, notes);
@@ -383,7 +389,7 @@ impl ContainerLaunch<'_> {
         // whether the start script keeps it.
         let mut text = files.read_or_find(path).unwrap_or_default();
         facts.has_fresh_config = !text.concat().contains(REWRITE_MARK);
-        if can_replace && facts.missing_file.is_none() {
+        if can_save(path, is_in_place, files) && facts.missing_file.is_none() {
             text.append(&FileText::new(place, REWRITE_MARK));
             files.write(path, text);
         }
@@ -417,7 +423,7 @@ impl ContainerLaunch<'_> {
         }
 
         let is_kept = |path: &&String| {
-            if files.is_read_only(path) || files.is_mount_point(path) {
+            if !can_save(path, self.spec.image.rewrites_config_in_place(), files) {
                 return false;
             }
             let (mount, _) = files.resolve(path);

@@ -26,7 +26,7 @@ use itertools::Itertools;
 use crate::defect::DefectKind;
 use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, UnknownScope};
-use crate::process::ProcessConfig;
+use crate::process::{ContainerFacts, ProcessConfig};
 use crate::source::InputText;
 pub use files::{ContainerEntry, ContainerMount, path_below};
 pub use kubernetes::{DEFAULT_GRACE, embedded_files};
@@ -61,9 +61,33 @@ impl ServerPods {
                 pod.containers[0].place, pod.facts.workload
             ));
         }
+        found.remove_cluster_creators(notes);
         found.report_shared_files(notes);
         found.warn_of_saved_modules(notes);
         found
+    }
+
+    /// Removes each container that creates a cluster of other containers, and so is no node of it.
+    fn remove_cluster_creators(&mut self, notes: &mut ImportNotes) {
+        let containers = self.processes.iter().flat_map(|process| &process.container);
+        let is_outside = |creator: &&ContainerFacts| {
+            // An address that names no container may be a published port of the creator itself.
+            let is_other = |address: &String| {
+                !creator.has_address(address)
+                    && containers.clone().any(|facts| facts.has_address(address))
+            };
+            !creator.created_members.is_empty() && creator.created_members.iter().all(is_other)
+        };
+        let creators = containers.clone().filter(is_outside);
+
+        for host in creators.map(|facts| facts.host.clone()).collect_vec() {
+            notes.assume(format!("{host} only creates the cluster."));
+            self.pods.retain(|pod| pod.facts.host != host);
+            self.processes.retain(|process| {
+                let container = process.container.as_ref();
+                container.is_none_or(|facts| facts.host != host)
+            });
+        }
     }
 
     /// A process that restarts loads whatever was written last. Even a replica that never saves writes
