@@ -17,6 +17,6 @@ pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
 pub use rollout::PendingRollout;
 pub(crate) use runbook::{MODULE_CAVEAT, await_replication, manual};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
-pub use site::{ChangeSite, ModuleArguments, PlatformSteps, RestartNeed};
+pub use site::{ChangeSite, CommandRename, ModuleArguments, PlatformSteps, RestartNeed};
 pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};
 pub(crate) use topology::{lacks_volume, written_nodes};

@@ -7,7 +7,7 @@ use itertools::Itertools;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::site::{ChangeSite, ModuleArguments};
+use super::site::{ChangeSite, CommandRename, ModuleArguments};
 
 pub(crate) const MODULE_CAVEAT: &str = "Skip `CONFIG REWRITE` on a node that gets `--loadmodule` as an \
     argument, as in the Redis 8 image. Its next start would load the module twice, and fail.";
@@ -166,6 +166,7 @@ impl Runbook {
             self.require(STOP_RULE);
         }
         self.adapt_rewrites(site);
+        self.require_commands(site);
         self.require_permissions();
     }
 
@@ -196,11 +197,9 @@ impl Runbook {
         }
     }
 
-    /// Adds the precondition that the operator may send the commands of the steps. A node rejects the
-    /// rules for `SENTINEL`, so the Sentinels have their own list.
-    fn require_permissions(&mut self) {
-        let mut of_nodes = BTreeSet::new();
-        let mut of_sentinels = BTreeSet::new();
+    /// Returns the commands that the steps send to the Sentinels, or those for the nodes.
+    fn commands(&self, of_sentinels: bool) -> Vec<&str> {
+        let mut commands = Vec::new();
         for step in &self.steps {
             for action in &step.actions {
                 let target = if let RunbookAction::Confirm { on, .. } = action {
@@ -208,17 +207,43 @@ impl Runbook {
                 } else {
                     step.on
                 };
-                let rules = if target.is_sentinel() {
-                    &mut of_sentinels
-                } else {
-                    &mut of_nodes
-                };
-                rules.extend(action.commands().into_iter().filter_map(acl_rule));
+                if target.is_sentinel() == of_sentinels {
+                    commands.extend(action.commands());
+                }
             }
         }
+        commands
+    }
 
+    /// Adds a precondition for each command of the steps that the nodes have renamed or disabled.
+    fn require_commands(&mut self, site: &ChangeSite) {
+        for (name, rename) in &site.renamed_commands {
+            let is_that = |command: &&str| command.split(' ').next() == Some(name);
+            if !self.commands(false).iter().any(is_that) {
+                continue;
+            }
+
+            self.require(match rename {
+                CommandRename::Renamed => {
+                    format!(
+                        "Send `{name}` to the nodes under the name that `rename-command` gives it."
+                    )
+                }
+                CommandRename::Disabled => format!(
+                    "Do not begin while `rename-command` disables `{name}` on a node. These steps \
+                     need it, and Rebound has no tested steps without it."
+                ),
+            });
+        }
+    }
+
+    /// Adds the precondition that the operator may send the commands of the steps. A node rejects the
+    /// rules for `SENTINEL`, so the Sentinels have their own list.
+    fn require_permissions(&mut self) {
         let mut lists = Vec::new();
-        for (rules, processes) in [(of_nodes, "nodes"), (of_sentinels, "Sentinels")] {
+        for (of_sentinels, processes) in [(false, "nodes"), (true, "Sentinels")] {
+            let commands = self.commands(of_sentinels).into_iter();
+            let rules: BTreeSet<String> = commands.filter_map(acl_rule).collect();
             if !rules.is_empty() {
                 lists.push(format!("`{}` on the {processes}", rules.iter().join(" ")));
             }

@@ -1,5 +1,7 @@
 //! The facts about a deployment's own configuration on which the steps of a change depend.
 
+use std::collections::BTreeMap;
+
 use rebound_sim::scenario::Plan;
 
 use super::runbook::{RunbookAction, manual};
@@ -23,6 +25,13 @@ pub enum ModuleArguments {
     Absent,
     Unknown,
     Present,
+}
+
+/// The effect of `rename-command` on a command. Of several nodes, the greatest applies.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum CommandRename {
+    Renamed,
+    Disabled,
 }
 
 /// The way in which a platform brings edits to one process at a time, as sentences.
@@ -64,6 +73,8 @@ pub struct ChangeSite {
     pub has_sidecar_sentinels: Option<bool>,
     /// The command with which a container reaches its own server.
     pub cli: String,
+    /// The commands that some node lacks under their usual names, which are in upper case.
+    pub renamed_commands: BTreeMap<String, CommandRename>,
 }
 
 impl ChangeSite {
@@ -87,6 +98,7 @@ impl ChangeSite {
             keeps_data: !lacks_volume(plan),
             has_sidecar_sentinels: None,
             cli: "valkey-cli".to_owned(),
+            renamed_commands: BTreeMap::new(),
         }
     }
 

@@ -1,8 +1,10 @@
 //! The facts about the owner's containers and files that no single change depends on.
 
+use std::collections::BTreeMap;
+
 use itertools::Itertools;
 use rebound_advice::remedy::Remedy;
-use rebound_advice::steps::{ChangeSite, ModuleArguments, TopologyChange};
+use rebound_advice::steps::{ChangeSite, CommandRename, ModuleArguments, TopologyChange};
 use rebound_sim::scenario::Plan;
 
 use super::draft::EditedInputs;
@@ -67,6 +69,25 @@ fn module_arguments(draft: &EditedInputs, process: &ProcessConfig) -> ModuleArgu
     }
 }
 
+fn renamed_commands(draft: &EditedInputs) -> BTreeMap<String, CommandRename> {
+    let mut renamed = BTreeMap::new();
+    for directive in draft.processes(false).flat_map(|node| &node.directives) {
+        if directive.is("rename-command")
+            && let [old, new] = &directive.arguments[..]
+            && !old.eq_ignore_ascii_case(new)
+        {
+            let rename = if new.is_empty() {
+                CommandRename::Disabled
+            } else {
+                CommandRename::Renamed
+            };
+            let worst = renamed.entry(old.to_ascii_uppercase()).or_insert(rename);
+            *worst = rename.max(*worst);
+        }
+    }
+    renamed
+}
+
 /// Describes the deployment that runs with the `deployed` changes.
 pub fn describe(
     deployment: &ImportedDeployment,
@@ -82,6 +103,7 @@ pub fn describe(
     let containers = draft.containers(false).collect_vec();
     let mut site = ChangeSite::of(plan);
     site.cli = probe::cli_of(deployment, draft);
+    site.renamed_commands = renamed_commands(draft);
 
     if containers.is_empty() {
         let infos = &deployment.server_infos;

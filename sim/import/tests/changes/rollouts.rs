@@ -26,6 +26,27 @@ fn with_file(image: &str) -> OwnerProject {
 }
 
 #[test]
+fn steps_say_which_of_their_commands_the_nodes_have_renamed() {
+    for (line, expected) in [
+        ("CONFIG canary", Some("Send `CONFIG` to the nodes under")),
+        ("config \"\"", Some("disables `CONFIG`")),
+        ("CONFIG config", None),
+        ("FLUSHALL \"\"", None),
+    ] {
+        let file = format!("rename-command {line}\n");
+        let project = with_file("valkey/valkey:9.1").with_file("v.conf", &file);
+        let runbooks = project.runbooks(&[AOF]);
+
+        let mut preconditions = runbooks[0].preconditions.iter();
+        let found = preconditions.find(|text| text.contains("rename-command"));
+        assert_eq!(found.is_some(), expected.is_some(), "{line}: {found:?}");
+        if let Some((found, expected)) = found.zip(expected) {
+            assert!(found.contains(expected), "{found}");
+        }
+    }
+}
+
+#[test]
 fn pods_restart_once_for_all_changes_and_their_sentinels_are_then_reset() {
     let project = OwnerProject::new(&deployment("sidecars.yaml"));
     let text = text_of(&project.combined(&[AOF, TIMEOUT, RESYNC]));
