@@ -11,8 +11,8 @@ use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::{DisplayNames, Plan, TimelineAction};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::{
-    Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict, Message,
-    NodeId, ReplOp, ReplicationStatus, Reply, Role, ServerEvent,
+    Addr, Behaviour, Command, CommandKind, ErrorKind, FailoverState, Flags, Gate, GateVerdict,
+    Message, NodeId, ReplOp, ReplicationStatus, Reply, Role, ServerEvent,
 };
 
 /// A condensed story mentions a latency only from this value up.
@@ -273,7 +273,7 @@ impl EventSentenceWriter<'_> {
             GateVerdict::Redirected(gate, to) => {
                 append!(text, " and redirects it to ", to);
                 append!(text, ", because ", name, " is ", is, " and ");
-                return append_redirect_reason(gate, kind, status, node, text);
+                return append_redirect_reason(gate, to, kind, status, node, text);
             }
             GateVerdict::Postponed(gate) => {
                 append!(text, " and postpones it");
@@ -368,16 +368,24 @@ fn pause_comes_after(gate: Gate, behaviour: &Behaviour) -> bool {
 /// Appends the part of a redirect's reason that follows the node's role.
 fn append_redirect_reason(
     gate: Gate,
+    to: Addr,
     kind: CommandKind,
     status: ReplicationStatus,
     node: &TrackedNodeState,
     text: &mut DescriptionBuffer<'_>,
 ) {
+    let is_read = !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ);
     if gate == Gate::ClusterRedirect {
+        // After `READONLY`, a replica serves the reads of its own primary's slots (`getNodeByQuery`).
+        let is_own_shard = status.role == Role::Replica && node.is.primary == Some(to);
+        if is_read && is_own_shard {
+            return append!(text, "the connection has not sent READONLY");
+        }
         return append!(text, "its slot table says so");
     }
+
     append!(text, "the client sent CLIENT CAPA redirect");
-    if !kind.flags().any(Flags::WRITE) && kind.flags().any(Flags::READ) {
+    if is_read {
         append!(text, " and not READONLY");
     }
     if status.failover == FailoverState::InProgress && pause_comes_after(gate, node.behaviour) {

@@ -247,6 +247,26 @@ fn a_redirect_names_its_reason() {
 }
 
 #[test]
+fn only_a_read_at_a_replica_of_the_slots_owner_lacks_readonly() {
+    for (kind, owner, reason) in [
+        (CommandKind::Get, 1, "the connection has not sent READONLY"),
+        (CommandKind::Get, 0, "its slot table says so"),
+        (CommandKind::Set, 1, "its slot table says so"),
+    ] {
+        let moved = GateVerdict::Redirected(Gate::ClusterRedirect, Addr(owner));
+        let mut events = roles_at_start().to_vec();
+        events.extend([
+            role(OLD, Role::Replica, Some(Addr(1)), LinkState::Down),
+            issued(0, kind),
+            gate(OLD, (0, kind), moved, handing_over()),
+        ]);
+
+        let lines = story_of(&events);
+        assert!(lines[4].ends_with(reason), "{}", lines[4]);
+    }
+}
+
+#[test]
 fn long_runs_of_redirects_become_a_line() {
     let mut events = vec![issued(0, CommandKind::Set)];
     let redirected = GateVerdict::Redirected(Gate::StandaloneRedirect, Addr(1));
