@@ -51,7 +51,8 @@ pub struct ProgramReport {
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub approximated_calls: BTreeSet<String>,
     /// Other limits of its simulation.
-    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    // An empty list is written too, or the presence of the field would depend on the processor.
+    #[serde(default)]
     pub warnings: BTreeSet<String>,
     /// One entry for each time that it started. Only the result of a single run has them.
     #[doc(hidden)]
