@@ -35,7 +35,7 @@ fn twenty_seeds(criterion: &mut Criterion) {
 fn one_finding(criterion: &mut Criterion) {
     let plan = plan();
     let case = RunSpec {
-        behaviour: plan.behaviour,
+        version: plan.version,
         plan,
         seed: 0,
         schedule: None,

@@ -58,7 +58,7 @@ fn run(nodes: u64, version: &str, seconds: u64) -> Result<(), Box<dyn Error>> {
     let started = Instant::now();
     let plan = Arc::new(scenario::parse(&file.to_string(), "large-cluster.json")?);
     let mut messages = BusMessageCounter::default();
-    let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(0, &mut messages);
+    let report = ScenarioRunner::new(Arc::clone(&plan), plan.version).run(0, &mut messages);
     let took = started.elapsed();
     if let Some(stop) = &report.stopped {
         return Err(format!("{nodes} nodes exceed the budget: {stop:?}").into());

@@ -17,7 +17,7 @@ const FAILOVER: &str = r#"{
 fn one_command(criterion: &mut Criterion) {
     let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
     let options = ExploreOptions {
-        behaviour: plan.behaviour,
+        version: plan.version,
         plan: Arc::new(plan),
         asked: RequestedSearchBounds {
             clients: Some(1),

@@ -9,9 +9,6 @@
 //! way when runs become much cheaper. The count depends on the compiler and on the CPU's vector
 //! instructions, so set limits on the machine that checks them.
 
-// The macros generate undocumented items.
-#![allow(missing_docs)]
-
 use std::path::Path;
 use std::sync::Arc;
 
@@ -79,8 +76,8 @@ fn cluster() -> Value {
 fn warmed(scenario: Value, chain: u64) -> ScenarioRunner {
     let plan = scenario::parse(&scenario.to_string(), "scenario.json");
     let plan = plan.unwrap_or_else(|error| panic!("{error}"));
-    let behaviour = plan.behaviour;
-    let mut runner = ScenarioRunner::new(Arc::new(plan), behaviour);
+    let version = plan.version;
+    let mut runner = ScenarioRunner::new(Arc::new(plan), version);
     let report = runner.run(0, &mut NoTrace);
     let longest = report.hops.max_chain;
     assert!(

@@ -26,7 +26,7 @@ use rebound_engine::Time;
 use rebound_host::ServerBinarySelection;
 use rebound_net::TcpEvent;
 use rebound_sim::ScenarioRunner;
-use rebound_sim::scenario::{Plan, behaviour_named, parse};
+use rebound_sim::scenario::{Plan, parse, version_named};
 use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Behaviour, ClusterEvent, ServerEvent};
 use serde_json::json;
@@ -73,8 +73,8 @@ impl Sink for FailoverObserver<'_> {
     }
 }
 
-fn measure(plan: &Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) {
-    let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
+fn measure(plan: &Arc<Plan>, version: &'static Behaviour, seeds: u64) {
+    let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
     let run = |seed| {
         let mut seen = FailoverObserver {
             plan,
@@ -90,7 +90,7 @@ fn measure(plan: &Arc<Plan>, behaviour: &'static Behaviour, seeds: u64) {
         [rate, times[0], times[1], times[2]]
     };
     let runs: Vec<[f64; 4]> = (0..seeds).map(run).collect();
-    println!("{}, {seeds} seeds:", behaviour.name);
+    println!("{}, {seeds} seeds:", version.name);
     for (index, metric) in METRICS.iter().enumerate() {
         let mut values: Vec<f64> = runs.iter().map(|run| run[index]).collect();
         values.sort_by(f64::total_cmp);
@@ -110,7 +110,7 @@ fn main() -> Result<(), Box<dyn Error>> {
         "phases": {"faults_until": "52s", "load_until": "52s"},
     });
     let plan = Arc::new(parse(&file.to_string(), "large-cluster.json")?);
-    measure(&plan, behaviour_named(VERSION)?, MODEL_SEEDS);
+    measure(&plan, version_named(VERSION)?, MODEL_SEEDS);
     for server in env::split_paths(&server) {
         measure(
             &plan,

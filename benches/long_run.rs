@@ -19,7 +19,7 @@ fn main() {
     let plan = scenario::load(&given.map_or_else(own, PathBuf::from));
     let plan = Arc::new(plan.unwrap_or_else(|error| panic!("{error}")));
     let start = std::time::Instant::now();
-    let report = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour).run(1, &mut NoTrace);
+    let report = ScenarioRunner::new(Arc::clone(&plan), plan.version).run(1, &mut NoTrace);
     println!(
         "{}: {} events in {:.1?}, peak memory {}, trace {}",
         plan.name,

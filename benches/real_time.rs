@@ -55,16 +55,16 @@ fn main() -> Result<()> {
         from_library("anything-real-sentinel")?,
     ];
     for server in env::split_paths(&servers) {
-        let behaviour = ServerBinarySelection::new(server).behaviour()?;
-        println!("{}", behaviour.name);
+        let version = ServerBinarySelection::new(server).behaviour()?;
+        println!("{}", version.name);
         // The difference between two runs cancels start-up and idle time.
-        let [few, many] = [reads(1)?, reads(COMMANDS + 1)?].map(|plan| time(&plan, behaviour));
+        let [few, many] = [reads(1)?, reads(COMMANDS + 1)?].map(|plan| time(&plan, version));
         let turn = (many.real_seconds - few.real_seconds) / f64::from(COMMANDS);
         let (micros, ratio) = (turn * 1e6, turn / floor);
         println!("  a turn that serves one command: {micros:.1} µs, {ratio:.1} round trips");
         println!("  a run of one server: {:.0} ms", few.real_seconds * 1e3);
         for plan in &plans {
-            let run = time(plan, behaviour);
+            let run = time(plan, version);
             println!(
                 "  {}: {:.1} times real time, {:.0} ms a run, digest {:016x}",
                 plan.name,
@@ -73,7 +73,7 @@ fn main() -> Result<()> {
                 run.digest
             );
         }
-        let speed_up = speed_up_of_two_jobs(&plans[2], behaviour)?;
+        let speed_up = speed_up_of_two_jobs(&plans[2], version)?;
         println!("  two jobs instead of one: {speed_up:.2} times");
     }
     Ok(())
@@ -162,8 +162,8 @@ struct RunTime {
     digest: u64,
 }
 
-fn time(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> RunTime {
-    let mut runner = ScenarioRunner::new(Arc::clone(plan), behaviour);
+fn time(plan: &Arc<Plan>, version: &'static Behaviour) -> RunTime {
+    let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
     let mut digest = Xxh3::new();
     let mut runs: Vec<(f64, u64)> = (0..SEEDS)
         .map(|seed| {
@@ -183,12 +183,12 @@ fn time(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> RunTime {
 }
 
 /// Returns the ratio of the runs per second on two threads and on one. Each thread runs all seeds.
-fn speed_up_of_two_jobs(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> Result<f64> {
+fn speed_up_of_two_jobs(plan: &Arc<Plan>, version: &'static Behaviour) -> Result<f64> {
     let start = Instant::now();
-    let alone = time(plan, behaviour);
+    let alone = time(plan, version);
     let one_job = start.elapsed();
     let together = std::thread::scope(|scope| {
-        let jobs = [(); 2].map(|()| scope.spawn(|| time(plan, behaviour)));
+        let jobs = [(); 2].map(|()| scope.spawn(|| time(plan, version)));
         jobs.map(|job| job.join().map(|run| run.digest).ok())
     });
     let two_jobs = start.elapsed() - one_job;

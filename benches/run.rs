@@ -1,7 +1,7 @@
 //! Benchmarks of whole runs, and of a server and a client in isolation. Machines are noisy, so
 //! compare only results that were measured back to back.
 
-#[path = "../sim/model/tests/isolated_server/mod.rs"]
+#[path = "../sim/core/model/tests/isolated_server/mod.rs"]
 mod isolated_server;
 
 use std::hint::black_box;

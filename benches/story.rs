@@ -19,14 +19,14 @@ const FAILOVER: &str = r#"{
 fn every_record(criterion: &mut Criterion) {
     let plan = scenario::parse(FAILOVER, "failover.json").unwrap_or_else(|error| panic!("{error}"));
     let (plan, mut records, all) = (Arc::new(plan), Vec::new(), StoryFilter::all());
-    ScenarioRunner::new(plan.clone(), plan.behaviour).run(0, &mut records);
+    ScenarioRunner::new(plan.clone(), plan.version).run(0, &mut records);
     let mut group = criterion.benchmark_group("story");
     group
         .throughput(Throughput::Elements(records.len() as u64))
         .sample_size(20);
     group.bench_function("every record", |bench| {
         bench.iter(|| {
-            let (mut run, mut story) = (RunState::new(&plan, plan.behaviour), Story::default());
+            let (mut run, mut story) = (RunState::new(&plan, plan.version), Story::default());
             for record in &records {
                 run.observe(record);
                 story.render_each(&run, record, &all, |line| _ = black_box(line));

@@ -15,9 +15,9 @@ use rebound_sim::scenario::escape;
 use crate::arguments::paths::{CommandPaths, PathRole, role};
 use crate::arguments::{ProgramArguments, is_input_file, spellings};
 use crate::commands::{
-    audit, behaviours, bisect, cause, check, check_history, compare, completions, conform, drill,
-    explore, init, man, merge, mutate, policies, replay, report, run, scenarios, schema, serve,
-    shrink, sweep, test, tui,
+    audit, bisect, cause, check, check_history, compare, completions, conform, drill, explore,
+    init, libraries, man, merge, mutate, replay, report, run, scenarios, schema, serve, shrink,
+    sweep, test, tui, versions,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{
@@ -100,11 +100,9 @@ pub enum CliCommand {
     #[command(alias = "list")]
     Scenarios(scenarios::Arguments),
     /// List the server versions and remedies that can be simulated
-    #[command(name = "versions", aliases = ["behaviours", "behaviors"])]
-    Behaviours(behaviours::Arguments),
+    Versions(versions::Arguments),
     /// List the client libraries that can be simulated
-    #[command(name = "libraries", alias = "policies")]
-    Policies(policies::Arguments),
+    Libraries(libraries::Arguments),
     /// Print the JSON Schema of a file or output format
     Schema(schema::Arguments),
     /// Print a shell completion script

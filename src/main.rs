@@ -105,8 +105,8 @@ fn dispatch(command: CliCommand, out: &mut Output) -> Result<Exit, Failure> {
         CliCommand::Check(arguments) => commands::check::run(&arguments, out),
         CliCommand::CheckHistory(arguments) => commands::check_history::run(&arguments, out),
         CliCommand::Scenarios(arguments) => commands::scenarios::run(&arguments, out),
-        CliCommand::Behaviours(arguments) => commands::behaviours::run(&arguments, out),
-        CliCommand::Policies(arguments) => commands::policies::run(&arguments, out),
+        CliCommand::Versions(arguments) => commands::versions::run(&arguments, out),
+        CliCommand::Libraries(arguments) => commands::libraries::run(&arguments, out),
         CliCommand::Schema(arguments) => commands::schema::run(&arguments, out),
         CliCommand::Completions(arguments) => {
             commands::completions::run(&arguments, cli::command(), out)

@@ -20,7 +20,7 @@ jobs:
         # `histories`, whose data we may not distribute.
         steps: >-
           ${{ fromJSON(github.event.schedule == '47 2 * * 0' && '["arm", "dist", "gates", "largest_exploration"]' || '[
-            "slow_tests properties released_programs record_release",
+            "slow_tests properties record_release",
             "docs packages peers artefacts presets runners other_platforms",
             "instructions expectations reports profiles browser shards harms laws kept_seeds baselines bounces reshardings",
             "servers hosted conformance_report matrix",

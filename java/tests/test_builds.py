@@ -180,7 +180,7 @@ def test_spring_boot_fails_with_its_defaults_and_passes_with_the_recipe(tmp_path
     (shop / "pom.xml").write_text(before + version + after)
     defaults = maven(shop)
 
-    source = (ROOT / "sim/recipes/recipes/SpringBootRecipe.java").read_text()
+    source = (ROOT / "sim/jobs/recipes/recipes/SpringBootRecipe.java").read_text()
     (shop / "src/main/java/shop/SpringBootRecipe.java").write_text(f"package shop;\n{source}")
 
     assert statuses(maven(shop)) == {"anOrderNeedsAnItem": "passed", "noOrderIsLost": "passed"}

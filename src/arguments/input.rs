@@ -97,7 +97,7 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
             ReportFromCheckpoints::TabulatedComparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
-            ReportFromCheckpoints::Comparison(_) | _ => return Err(unsupported()),
+            ReportFromCheckpoints::Comparison(_) => return Err(unsupported()),
         })
     } else {
         read_and_recognise(path, piped, &name, expected)?

@@ -24,13 +24,13 @@ pub const SCENARIO_DIRECTORY: &str = "scenarios";
 /// A message that says what is wrong with the file.
 pub fn load(
     scenario: &Path,
-    behaviour: Option<&'static Behaviour>,
+    version: Option<&'static Behaviour>,
     overrides: &OverrideArguments,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
     let plan = load_plan(scenario, overrides)?;
-    let behaviour = behaviour.unwrap_or(plan.behaviour);
-    check_runnable(&plan, behaviour)?;
-    Ok((plan, behaviour))
+    let version = version.unwrap_or(plan.version);
+    check_runnable(&plan, version)?;
+    Ok((plan, version))
 }
 
 /// Loads a scenario for which the caller chooses the behaviours.
@@ -64,9 +64,9 @@ pub fn report_all(messages: impl Iterator<Item = String>) -> Failure {
 ///
 /// # Errors
 /// A message that names the step.
-pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), Failure> {
-    let Some(binaries) = behaviour.binaries() else {
-        return check_model_can_run(plan, behaviour, None);
+pub fn check_runnable(plan: &Plan, version: &'static Behaviour) -> Result<(), Failure> {
+    let Some(binaries) = version.binaries() else {
+        return check_model_can_run(plan, version, None);
     };
     if plan.name == NO_SCENARIO {
         return Err(Failure::usage(
@@ -93,12 +93,12 @@ pub fn check_runnable(plan: &Plan, behaviour: &'static Behaviour) -> Result<(), 
 /// unless a command without that option gives its own `advice`.
 pub fn check_model_can_run(
     plan: &Plan,
-    behaviour: &'static Behaviour,
+    version: &'static Behaviour,
     advice: Option<&str>,
 ) -> Result<(), Failure> {
     check_modelled("--set", &plan.overrides, advice)?;
     let refuse = |why: String| Failure::usage(format!("{}: {why}", plan.path));
-    plan.check_shutdown_options(behaviour).map_err(refuse)?;
+    plan.check_shutdown_options(version).map_err(refuse)?;
     let Some((place, why)) = plan.unsimulated_step() else {
         return Ok(());
     };
@@ -291,6 +291,6 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
 ///
 /// # Errors
 /// If a part is unknown. The message suggests the nearest name.
-pub fn behaviour_named(name: &str) -> Result<&'static Behaviour, Failure> {
-    scenario::behaviour_named(name).map_err(Failure::usage)
+pub fn version_named(name: &str) -> Result<&'static Behaviour, Failure> {
+    scenario::version_named(name).map_err(Failure::usage)
 }

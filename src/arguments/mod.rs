@@ -33,13 +33,13 @@ pub use advice::AdviceArgument;
 pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
-    SCENARIO_DIRECTORY, ScenarioSource, advise_init, behaviour_named, check_model_can_run,
-    check_runnable, load, load_plan, reject_configuration, report_all, warn_of_empty_sections,
+    SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_model_can_run, check_runnable, load,
+    load_plan, reject_configuration, report_all, version_named, warn_of_empty_sections,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;
 pub use programs::{ProgramArguments, is_input_file};
-pub use run::{BehaviourAndSetArguments, RunArguments, SeededRunArguments};
+pub use run::{RunArguments, SeededRunArguments, VersionAndSetArguments};
 pub use seeds::{SeedArguments, SeedRange, parse_seed_range, parse_shard};
 pub use servers::{ModelOrServerArguments, RealServerArguments};
 pub use trace::TraceHashArgument;

@@ -11,7 +11,7 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::valkey::{Architecture, Behaviour};
 
 use super::architecture::warn_if_foreign;
-use super::load::behaviour_named;
+use super::load::version_named;
 use super::{
     ModelOrServerArguments, OverrideArguments, ProgramArguments, TraceHashArgument, session,
 };
@@ -20,18 +20,18 @@ use crate::output::print_message;
 
 /// `--version` and `--set`, for commands that cannot run real servers.
 #[derive(Args, Clone)]
-pub struct BehaviourAndSetArguments {
+pub struct VersionAndSetArguments {
     /// The server version to simulate, such as 9.1 or 9.1+target-holds [default: the scenario's]
-    #[arg(long = "version", value_name = "NAME")]
-    pub behaviour: Option<String>,
+    #[arg(long, value_name = "NAME")]
+    pub version: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,
 }
 
-impl BehaviourAndSetArguments {
+impl VersionAndSetArguments {
     /// Returns the named behaviour, if any.
     pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
-        self.behaviour.as_deref().map(behaviour_named).transpose()
+        self.version.as_deref().map(version_named).transpose()
     }
 }
 
@@ -43,7 +43,7 @@ pub struct RunArguments {
     #[arg(required_unless_present = ProgramArguments::TRAILING, default_value = NO_SCENARIO, hide_default_value = true)]
     pub scenario: PathBuf,
     #[command(flatten)]
-    pub behaviour: ModelOrServerArguments,
+    pub version: ModelOrServerArguments,
     /// Replay the random choices saved by `run --record`
     #[arg(long, value_name = "FILE")]
     pub schedule: Option<PathBuf>,
@@ -92,10 +92,10 @@ impl RunArguments {
         if session::is_session(&self.scenario) {
             return self.load_session(seed);
         }
-        let mut target = self.behaviour.clone();
+        let mut target = self.version.clone();
         target.servers.stop_at = self.stop_at;
-        let (plan, behaviour) = target.load(&self.scenario)?;
-        let mut case = RunSpec::new(plan, behaviour, seed.unwrap_or(RunArguments::DEFAULT_SEED));
+        let (plan, version) = target.load(&self.scenario)?;
+        let mut case = RunSpec::new(plan, version, seed.unwrap_or(RunArguments::DEFAULT_SEED));
         if let Some(path) = &self.schedule {
             case.schedule = Some(read_schedule(path, &case)?);
         }
@@ -111,17 +111,17 @@ impl RunArguments {
     /// Loads a session. Its seed and behaviour are fixed, but the options may repeat them, as
     /// printed replay commands do.
     fn load_session(&self, seed: Option<u64>) -> Result<RunSpec, Failure> {
-        let behaviour = self.behaviour.find()?;
+        let version = self.version.find()?;
         let case = session::read(&self.scenario)?;
 
         if seed.is_some_and(|seed| seed != case.seed) {
             session::reject(&case, &format!("a seed other than {}", case.seed))?;
         }
-        if behaviour.is_some_and(|other| other.name != case.behaviour.name) {
-            let recorded = case.behaviour.name;
+        if version.is_some_and(|other| other.name != case.version.name) {
+            let recorded = case.version.name;
             session::reject(&case, &format!("a version other than {recorded}"))?;
         }
-        if self.behaviour.overrides.is_given() {
+        if self.version.overrides.is_given() {
             session::reject(&case, "--set")?;
         }
         if self.programs.is_given() || self.keep_files.is_some() {
@@ -136,7 +136,7 @@ impl RunArguments {
 
 fn read_schedule(path: &Path, case: &RunSpec) -> Result<RecordedRandomChoices, Failure> {
     let loaded = rebound_batch::schedule::read(path, case)?;
-    warn_if_foreign(Architecture::of_behaviour(&loaded.choices.behaviour));
+    warn_if_foreign(Architecture::of_version(&loaded.choices.version));
     for stream in &loaded.unconverted {
         print_message(&format!(
             "{}: no counterpart in this model version for stream {stream}",

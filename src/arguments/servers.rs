@@ -15,7 +15,7 @@ use rebound_sim::valkey::Behaviour;
 
 use super::OverrideArguments;
 use super::architecture::is_other_build;
-use super::load::{behaviour_named, load};
+use super::load::{load, version_named};
 use super::programs::warn_of_address_limits;
 use super::scripts::ScriptArguments;
 use crate::exit::Failure;
@@ -201,7 +201,7 @@ impl RealServerArguments {
             warn_of_address_limits();
         }
 
-        let mut behaviours = Vec::new();
+        let mut versions = Vec::new();
         for (number, programs) in (1..).zip(defaults.chunks(group)) {
             let mut selection = ServerBinarySelection::new(programs[0]);
             selection.alternatives = programs[1..].iter().map(PathBuf::from).collect();
@@ -224,21 +224,18 @@ impl RealServerArguments {
                     wait_for_debugger(at, servers)
                 })
             });
-            behaviours.push(selection.behaviour().map_err(Failure::usage)?);
+            versions.push(selection.behaviour().map_err(Failure::usage)?);
         }
 
-        self.warn_of_other_builds(&behaviours);
-        Ok(cache.get_or_init(|| behaviours).clone())
+        self.warn_of_other_builds(&versions);
+        Ok(cache.get_or_init(|| versions).clone())
     }
 
     /// Warns of each binary, module and script whose hash is not the one that `--build` recorded.
-    fn warn_of_other_builds(&self, behaviours: &[&Behaviour]) {
+    fn warn_of_other_builds(&self, versions: &[&Behaviour]) {
         // The hashes are consumed in order: for each behaviour its builds, then its scripts.
         let mut recorded = self.build.iter().map(|hash| hash.to_ascii_lowercase());
-        for launcher in behaviours
-            .iter()
-            .filter_map(|behaviour| behaviour.binaries())
-        {
+        for launcher in versions.iter().filter_map(|version| version.binaries()) {
             for (build, expected) in launcher.builds().iter().zip(&mut recorded) {
                 if is_other_build(&expected, &build.hash) {
                     print_message(&format!(
@@ -284,8 +281,8 @@ pub(super) const SEVERAL_SERVERS: &str = "--server PATH is given more than once:
 #[derive(Args, Clone)]
 pub struct ModelOrServerArguments {
     /// Server version (and remedies) to simulate; overrides the scenario
-    #[arg(long = "version", value_name = "NAME", conflicts_with = "servers")]
-    pub behaviour: Option<String>,
+    #[arg(long, value_name = "NAME", conflicts_with = "servers")]
+    pub version: Option<String>,
     #[command(flatten)]
     pub overrides: OverrideArguments,
     #[command(flatten)]
@@ -298,8 +295,8 @@ impl ModelOrServerArguments {
     /// # Errors
     /// If the name is unknown or a program cannot be hosted.
     pub fn find(&self) -> Result<Option<&'static Behaviour>, Failure> {
-        match &self.behaviour {
-            Some(name) => behaviour_named(name).map(Some),
+        match &self.version {
+            Some(name) => version_named(name).map(Some),
             None => self.servers.together(),
         }
     }

@@ -29,9 +29,9 @@ pub fn is_session(path: &Path) -> bool {
 /// do not repeat their recorded replies.
 pub fn to_case(session: RealClientRecording, file: &str) -> Option<(RunSpec, WireTrafficReport)> {
     let seed = session.setting.seed;
-    let behaviour = session.setting.behaviour;
+    let version = session.setting.version;
     let (plan, wire) = session.judge(file)?;
-    let case = RunSpec::new(plan, behaviour, seed);
+    let case = RunSpec::new(plan, version, seed);
     Some((case, wire))
 }
 

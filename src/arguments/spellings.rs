@@ -7,15 +7,11 @@ use clap::{Arg, Command, value_parser};
 /// The ID of `--out` in the commands that print their result.
 pub const REDIRECT: &str = "redirect";
 
-/// Other names of an option, which the help omits. Each applies unless another option has that name.
-const ALIASES: [(&str, &[&str]); 4] = [
-    ("version", &["behaviour", "behavior"]),
-    (
-        "versions",
-        &["behaviours", "behaviors", "behaviour", "version"],
-    ),
-    ("from", &["version"]),
-    ("seeds-per-scenario", &["seeds"]),
+/// Options, each with the name that other commands give it. The help omits that name.
+const ALIASES: [(&str, &str); 3] = [
+    ("versions", "version"),
+    ("from", "version"),
+    ("seeds-per-scenario", "seeds"),
 ];
 
 /// Adds the spellings to a subcommand.
@@ -32,15 +28,13 @@ pub fn add(mut command: Command) -> Command {
         command = command.arg(redirect);
     }
 
-    for (name, aliases) in ALIASES {
-        let free: Vec<&str> = aliases
-            .iter()
-            .copied()
-            .filter(|alias| is_free(&command, alias))
-            .collect();
+    for (name, alias) in ALIASES {
+        if !is_free(&command, alias) {
+            continue;
+        }
         command = command.mut_args(|option| {
             if option.get_long() == Some(name) {
-                option.aliases(free.iter().copied())
+                option.alias(alias)
             } else {
                 option
             }

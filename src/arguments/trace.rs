@@ -70,7 +70,7 @@ impl TraceHashArgument {
 
         let case = case.recorded()?;
         let found = case.run(&mut NoTrace)?.trace_hash;
-        let inputs = RunInputs::of(&case.plan, case.behaviour, case.seed);
+        let inputs = RunInputs::of(&case.plan, case.version, case.seed);
 
         let record = closest(&records, &found, &inputs);
         let saved = match record {
@@ -84,7 +84,7 @@ impl TraceHashArgument {
             let origin = saved_inputs
                 .map(|saved| saved.architecture)
                 .or(named_origin);
-            let is_real = case.plan.programs().is_some() || case.behaviour.binaries().is_some();
+            let is_real = case.plan.programs().is_some() || case.version.binaries().is_some();
             if is_real && warn_if_foreign(origin) {
                 return Ok(Some(comparison));
             }

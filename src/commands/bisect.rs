@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::bisect::{
-    BehaviourFindingRate, BisectAnalysis, BisectedBehaviour, BisectedVersionPair,
+    BisectAnalysis, BisectedVersion, BisectedVersionPair, VersionFindingRate,
 };
 use rebound_batch::{BisectOptions, Seeds};
 use rebound_sim::results::CheckId;
@@ -13,10 +13,10 @@ use rebound_sim::scenario::shell_word;
 use rebound_sim::valkey::{Behaviour, Remedy};
 
 use crate::arguments::{
-    BehaviourAndSetArguments, JobsArgument, SeedRange, check_model_can_run, check_parser,
-    load_plan, parse_seed_range,
+    JobsArgument, SeedRange, VersionAndSetArguments, check_model_can_run, check_parser, load_plan,
+    parse_seed_range,
 };
-use crate::commands::behaviours::rules::describe_change;
+use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, grouped, row, wrap, wrapped_row};
@@ -34,7 +34,7 @@ pub struct Arguments {
     #[arg(long, value_name = "N", conflicts_with = "seeds")]
     seed: Option<u64>,
     #[command(flatten)]
-    behaviour: BehaviourAndSetArguments,
+    version: VersionAndSetArguments,
     /// The check to investigate [default: that of the most harmful finding]
     #[arg(long, value_name = "CHECK", value_parser = check_parser())]
     check: Option<CheckId>,
@@ -44,9 +44,9 @@ pub struct Arguments {
 
 /// Bisects the scenario's finding and prints the report. The exit code says whether there was one.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let named = arguments.behaviour.find()?;
-    let plan = load_plan(&arguments.scenario, &arguments.behaviour.overrides)?;
-    let behaviour = named.unwrap_or(plan.behaviour);
+    let named = arguments.version.find()?;
+    let plan = load_plan(&arguments.scenario, &arguments.version.overrides)?;
+    let behaviour = named.unwrap_or(plan.version);
     let advice = "bisect runs only the model, but `rebound compare` can run several real builds";
     check_model_can_run(&plan, behaviour, Some(advice))?;
 
@@ -65,7 +65,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let options = BisectOptions {
         plan,
-        behaviour,
+        version: behaviour,
         seeds,
         check: arguments.check,
         threads: arguments.jobs.threads(),
@@ -87,7 +87,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 fn text(out: &Output, analysis: &BisectAnalysis, options: &BisectOptions, suggest: &str) -> String {
     let report = &analysis.report;
     let seeds = &options.seeds;
-    let under = format!("{} under {}", report.scenario, report.under.behaviour);
+    let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
         return format!("{under}, seeds {seeds}: nothing found\n");
     };
@@ -117,9 +117,9 @@ fn text(out: &Output, analysis: &BisectAnalysis, options: &BisectOptions, sugges
         text += &describe_rules(analysis, turn);
     }
 
-    let start = &report.under.behaviour;
+    let start = &report.under.version;
     text += &heading(&format!("Remedies, each added to {start}"));
-    text += &remedy_rows(analysis, options.behaviour);
+    text += &remedy_rows(analysis, options.version);
     text + &conclusion(analysis, suggest)
 }
 
@@ -128,9 +128,9 @@ fn conclusion(analysis: &BisectAnalysis, suggest: &str) -> String {
     let report = &analysis.report;
     let newest_first = report.versions.iter().rev();
     let rows = report.remedies.iter().chain(newest_first);
-    let cure = (rows.map(|row| analysis.runs_of(&row.behaviour))).find(|runs| runs.is_cured());
+    let cure = (rows.map(|row| analysis.runs_of(&row.version))).find(|runs| runs.is_cured());
 
-    let example = cure.unwrap_or(analysis.runs_of(&report.under.behaviour));
+    let example = cure.unwrap_or(analysis.runs_of(&report.under.version));
     let mut text = format!(
         "\nTo repeat a row, give its version to a sweep:\n  {}\n",
         example.command
@@ -148,7 +148,7 @@ fn conclusion(analysis: &BisectAnalysis, suggest: &str) -> String {
 
 /// Divides the remedies by their effect.
 fn remedy_rows(analysis: &BisectAnalysis, start: &Behaviour) -> String {
-    let runs = |row: &BehaviourFindingRate| analysis.runs_of(&row.behaviour);
+    let runs = |row: &VersionFindingRate| analysis.runs_of(&row.version);
     let remedies = analysis.report.remedies.iter();
     let (fixes, others): (Vec<_>, Vec<_>) = remedies.partition(|row| runs(row).is_cured());
     let (changes, others): (Vec<_>, Vec<_>) =
@@ -172,14 +172,14 @@ fn remedy_rows(analysis: &BisectAnalysis, start: &Behaviour) -> String {
 }
 
 /// Lists the remedy that each of the `tried` behaviours adds to `start`.
-fn remedy_names(tried: &[&BehaviourFindingRate], start: &Behaviour) -> String {
+fn remedy_names(tried: &[&VersionFindingRate], start: &Behaviour) -> String {
     if tried.is_empty() {
         return "none".to_owned();
     }
     tried
         .iter()
-        .filter_map(|rate| Behaviour::named(&rate.behaviour))
-        .flat_map(|behaviour| behaviour.remedies.iter())
+        .filter_map(|rate| Behaviour::named(&rate.version))
+        .flat_map(|version| version.remedies.iter())
         .filter(|remedy| !start.remedies.has(*remedy))
         .map(Remedy::name)
         .join(", ")
@@ -190,7 +190,7 @@ fn version_rows(analysis: &BisectAnalysis) -> String {
     let mut text = String::new();
     let mut has_other_form = false;
     for version in &report.versions {
-        let tried = analysis.runs_of(&version.behaviour);
+        let tried = analysis.runs_of(&version.version);
         let mut runs = format!("{} of {}", grouped(tried.runs), grouped(report.seeds));
         if tried.altered > 0 {
             runs += &format!(", {} more in another form", grouped(tried.altered));
@@ -199,7 +199,7 @@ fn version_rows(analysis: &BisectAnalysis) -> String {
         if tried.inconclusive > 0 {
             runs += &format!(", {} inconclusive", grouped(tried.inconclusive));
         }
-        text += &row(&version.behaviour, &runs);
+        text += &row(&version.version, &runs);
     }
 
     if has_other_form {
@@ -215,7 +215,7 @@ fn describe_rules(analysis: &BisectAnalysis, turn: &BisectedVersionPair) -> Stri
     let seeds = analysis.report.seeds;
     let with = &turn.with;
     let without = &turn.without;
-    let statement = |words: String, runs: &BisectedBehaviour| {
+    let statement = |words: String, runs: &BisectedVersion| {
         format!("{}        {}\n", wrap(&words, "      "), runs.command)
     };
 
@@ -241,7 +241,7 @@ fn describe_rules(analysis: &BisectAnalysis, turn: &BisectedVersionPair) -> Stri
 }
 
 /// Describes the `runs` of the affected `version` with a rule of the other one.
-fn describe_adoption(runs: &BisectedBehaviour, version: &str, seeds: u64) -> String {
+fn describe_adoption(runs: &BisectedVersion, version: &str, seeds: u64) -> String {
     let (state, number) = if runs.runs > 0 {
         ("still fails", runs.runs)
     } else if runs.altered > 0 {
@@ -255,7 +255,7 @@ fn describe_adoption(runs: &BisectedBehaviour, version: &str, seeds: u64) -> Str
 }
 
 /// Describes the `runs` of the unaffected `version` with a rule of the affected one.
-fn describe_reversal(runs: &BisectedBehaviour, version: &str, seeds: u64) -> String {
+fn describe_reversal(runs: &BisectedVersion, version: &str, seeds: u64) -> String {
     match (runs.runs, runs.altered) {
         (0, 0) => format!("reverting it does not break {version}:"),
         (0, altered) => {

@@ -119,7 +119,7 @@ fn text(analysis: &RootCauseAnalysis) -> String {
     let title = format!(
         "{} under {}, seed {}: root cause of {}, found at {}",
         report.scenario,
-        report.behaviour,
+        report.version,
         report.seed,
         report.same,
         instant(report.found_ns)

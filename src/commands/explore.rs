@@ -12,7 +12,7 @@ use rebound_explore::{
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{portable_file_name, shell_path};
 
-use crate::arguments::{BehaviourAndSetArguments, JobsArgument, load, one_of};
+use crate::arguments::{JobsArgument, VersionAndSetArguments, load, one_of};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
 use crate::progress;
@@ -25,7 +25,7 @@ pub struct Arguments {
     /// A scenario file, or the name of a built-in scenario
     scenario: PathBuf,
     #[command(flatten)]
-    behaviour: BehaviourAndSetArguments,
+    version: VersionAndSetArguments,
     /// Number of clients [default: as many as --states allows]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(0..=8))]
     clients: Option<u8>,
@@ -70,11 +70,11 @@ fn supported_check_parser() -> impl TypedValueParser<Value = CheckId> {
 
 /// Explores the scenario and saves the counterexamples. With `--browse`, serves its states instead.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let target = &arguments.behaviour;
-    let (plan, behaviour) = load(&arguments.scenario, target.find()?, &target.overrides)?;
+    let target = &arguments.version;
+    let (plan, version) = load(&arguments.scenario, target.find()?, &target.overrides)?;
     let options = ExploreOptions {
         plan,
-        behaviour,
+        version,
         asked: RequestedSearchBounds {
             clients: arguments.clients,
             commands: arguments.commands,
@@ -137,7 +137,7 @@ fn text(arguments: &Arguments, out: &Output, report: &ExploreReport) -> String {
     let mut text = format!(
         "{} under {}: {}\n",
         report.scenario,
-        report.behaviour,
+        report.version,
         describe_bounds(&report.bounds)
     );
 

@@ -1,7 +1,6 @@
 //! The subcommands. Each reads its arguments, calls the libraries and renders the result.
 
 pub mod audit;
-pub mod behaviours;
 pub mod bisect;
 pub mod cause;
 pub mod check;
@@ -12,10 +11,10 @@ pub mod conform;
 pub mod drill;
 pub mod explore;
 pub mod init;
+pub mod libraries;
 pub mod man;
 pub mod merge;
 pub mod mutate;
-pub mod policies;
 pub mod replay;
 mod replay_files;
 pub mod report;
@@ -27,3 +26,4 @@ pub mod shrink;
 pub mod sweep;
 pub mod test;
 pub mod tui;
+pub mod versions;

@@ -100,7 +100,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         out.json(&explained)?;
     } else {
         let replay = replay_line(&case, arguments.run.schedule.as_deref());
-        let requested = arguments.run.behaviour.behaviour.as_ref();
+        let requested = arguments.run.version.version.as_ref();
         // A hazard is a known harmful behaviour of released servers.
         let hazard = if has_body {
             out.with_spinner(&case.title(), || recognize_hazard(&case, report))?
@@ -114,7 +114,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             hazard,
             chart: chart.map_or(String::new(), |chart| chart::rows(&chart, MAX_CHART_NODES)),
             warnings: &warnings::of_run(&case, requested, report),
-            first_warning: model_limits::warning(&case.plan, &[case.behaviour]),
+            first_warning: model_limits::warning(&case.plan, &[case.version]),
             brief_warning: model_limits::brief_warning(&case.plan),
             extensions: explained.extensions.clone(),
             explanation: explained.explanation.clone(),
@@ -216,11 +216,11 @@ fn next_command(case: &RunSpec, report: &RunReport, replay: &str) -> Option<Stri
         Verdict::Clean => Some(format!(
             "To try other timings:\nrebound sweep {} --seeds 0..100 {}\n",
             case.plan.arguments(),
-            case.behaviour.options()
+            case.version.options()
         )),
         Verdict::Inconclusive if report.stopped.is_some() => None,
         Verdict::Flagged if case.schedule.is_none() => {
-            let cause = command_line::to_find_delays(&case.plan, case.seed, case.behaviour);
+            let cause = command_line::to_find_delays(&case.plan, case.seed, case.version);
             Some(format!("{cause}To see the events:\n{replay}\n"))
         }
         Verdict::Flagged | Verdict::Inconclusive => Some(format!("To see the events:\n{replay}\n")),

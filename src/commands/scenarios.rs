@@ -2,7 +2,7 @@
 
 use clap::Args;
 use rebound_engine::CompactSort;
-use rebound_sim::scenario::{ActionClass, Plan, TimelineAction, nearest, quoted, truncate};
+use rebound_sim::scenario::{Action, ActionClass, Plan, nearest, quoted, truncate};
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -73,8 +73,7 @@ enum ScenarioTopic {
 impl ScenarioTopic {
     fn of(plan: &Plan) -> ScenarioTopic {
         let actions = || plan.timeline.iter().flat_map(|item| item.action.parts());
-        let sends =
-            |wanted: fn(&Command) -> bool| actions().flat_map(TimelineAction::commands).any(wanted);
+        let sends = |wanted: fn(&Command) -> bool| actions().flat_map(Action::commands).any(wanted);
         if plan.cluster.is_some() {
             ScenarioTopic::Cluster
         } else if plan.sentinel.is_some() {
@@ -85,7 +84,7 @@ impl ScenarioTopic {
             let faults = || actions().chain(plan.faults.specs.iter().map(|spec| &spec.action));
             let has = |class| faults().any(|action| action.description().class == class);
             // A plain restart ends an outage, whereas one with another version is an upgrade.
-            let restarts = faults().any(|action| matches!(action, TimelineAction::Restart(_)));
+            let restarts = faults().any(|action| matches!(action, Action::Restart(_)));
             if has(ActionClass::ServerFault) || restarts {
                 ScenarioTopic::FailoverServerFault
             } else if has(ActionClass::NetworkFault) {

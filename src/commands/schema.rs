@@ -13,14 +13,14 @@ use rebound_sim::results::RecordedRandomChoices;
 use rebound_view::{RunStateReport, StoryLine};
 use schemars::schema_for;
 
-use crate::commands::behaviours::BehaviourList;
 use crate::commands::check_history::HistoriesReport;
 use crate::commands::conform::{ConformReport, LiveSupportList};
 use crate::commands::drill::InitReport;
-use crate::commands::policies::ClientPolicyList;
+use crate::commands::libraries::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
 use crate::commands::sweep::PrintedSearchReport;
+use crate::commands::versions::VersionList;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use crate::render::report::{CheckReport, PrintedSweepReport};
@@ -58,11 +58,9 @@ enum SchemaName {
     /// The output of `conform --list --format json`
     ConformList,
     /// The output of `versions --format json`
-    #[value(name = "versions", alias = "behaviours")]
-    Behaviours,
+    Versions,
     /// The output of `libraries --format json`
-    #[value(name = "libraries", alias = "policies")]
-    Policies,
+    Libraries,
     /// The output of `scenarios --format json`
     Scenarios,
     /// The output of `bisect --format json`
@@ -111,8 +109,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
         SchemaName::Conform => out.json(&schema_for!(ConformReport)),
         SchemaName::ConformList => out.json(&schema_for!(LiveSupportList)),
-        SchemaName::Behaviours => out.json(&schema_for!(BehaviourList)),
-        SchemaName::Policies => out.json(&schema_for!(ClientPolicyList)),
+        SchemaName::Versions => out.json(&schema_for!(VersionList)),
+        SchemaName::Libraries => out.json(&schema_for!(ClientPolicyList)),
         SchemaName::Scenarios => out.json(&schema_for!(ScenarioList)),
         SchemaName::Regressions => out.json(&schema_for!(RegressionFile)),
         SchemaName::Bisect => out.json(&schema_for!(rebound_batch::bisect::BisectAnalysis)),

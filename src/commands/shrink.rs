@@ -93,7 +93,7 @@ fn text(saved: Option<&Path>, case: &RunSpec, report: &ShrinkReport, quiet: bool
         text = format!(
             "{} under {}, seed {}: {}\n",
             report.scenario,
-            report.behaviour,
+            report.version,
             report.seed,
             if report.complete {
                 "minimised"
@@ -116,7 +116,7 @@ fn text(saved: Option<&Path>, case: &RunSpec, report: &ShrinkReport, quiet: bool
             // The minimised scenario does not depend on a seed, so any seed would do.
             text.push_str(&format!(
                 "rebound replay {path} --seed 1{}\n",
-                server_options(case.behaviour)
+                server_options(case.version)
             ));
         }
         None => text.push_str(&report.text()),

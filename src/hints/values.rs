@@ -7,7 +7,7 @@ use rebound_sim::scenario::{ScenarioOverride, shell_path, shell_word};
 
 use super::line::RejectedLine;
 use crate::arguments::paths::{PathRole, role};
-use crate::arguments::{ScenarioSource, advise_init, behaviour_named, is_input_file};
+use crate::arguments::{ScenarioSource, advise_init, is_input_file, version_named};
 use crate::writer::recognise;
 
 /// Handles `test python3 app.py`.
@@ -66,7 +66,7 @@ fn options_for(word: &str) -> &'static [&'static str] {
 
     if word.parse().is_ok_and(is_plain_setting) {
         &["--set"]
-    } else if word.parse::<u64>().is_err() && behaviour_named(word).is_ok() {
+    } else if word.parse::<u64>().is_err() && version_named(word).is_ok() {
         &["--version"]
     } else if word.starts_with(|char: char| char.is_ascii_digit()) {
         &["--seed", "--seeds"]

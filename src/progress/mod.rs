@@ -166,7 +166,7 @@ pub fn benchmark(
 /// Runs a comparison. The first Ctrl-C stops it, and gives a report of the finished seeds.
 pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar, Failure> {
     interrupts::enable_graceful_stop()?;
-    let each = (options.behaviours.len() * options.plans.len()) as u64;
+    let each = (options.versions.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
     let template = "{bar:24} {human_pos}/{human_len} runs  {per_sec}  ETA {eta}  {msg}";
     let show = |bar: &ProgressBar, progress: &CompareProgress| {
@@ -289,7 +289,7 @@ fn check_progress(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckPr
         bar.set_length(progress.of as u64);
         for item in &progress.failed {
             let scenario = escape(&item.scenario);
-            bar.println(format!("FAILED  {scenario} under {}", item.behaviour));
+            bar.println(format!("FAILED  {scenario} under {}", item.version));
         }
         (0, progress.judged as u64)
     }

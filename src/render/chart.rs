@@ -24,7 +24,7 @@ impl<'a> ChartCollector<'a> {
     pub fn new(case: &RunSpec, inner: Option<&'a mut dyn Sink>) -> ChartCollector<'a> {
         ChartCollector {
             outages: WorstOutages::new(&case.plan, inner),
-            builder: RunChartBuilder::new(&case.plan, case.behaviour),
+            builder: RunChartBuilder::new(&case.plan, case.version),
         }
     }
 

@@ -1,7 +1,7 @@
 //! The basic behaviour of each command, and the conformance of its output to its schema.
 
 use rebound_sim::client::PRESETS;
-use rebound_sim::valkey::{BEHAVIOURS, Remedy};
+use rebound_sim::valkey::{Remedy, VERSIONS};
 use serde_json::Value;
 
 use crate::program::{CANARY, CLEAN, Lab, SLOW, with_advice_in_ci};
@@ -248,7 +248,7 @@ fn a_recorded_schedule_gives_the_same_run() {
 }
 
 #[test]
-fn a_behaviour_is_chosen_by_name_or_alias() {
+fn a_version_is_chosen_by_name_or_alias() {
     let lab = Lab::new();
     let (_, by_alias) = lab.json(&["run", SLOW, "--version", "8.0"]);
     let (_, by_name) = lab.json(&["run", SLOW, "--version", "8.0.1"]);
@@ -349,7 +349,7 @@ fn a_combination_has_one_name() {
 }
 
 #[test]
-fn behaviours_are_those_of_the_model() {
+fn versions_are_those_of_the_model() {
     let lab = Lab::new();
     let (code, list) = lab.json(&["versions"]);
     assert_eq!(code, 0);
@@ -363,22 +363,22 @@ fn behaviours_are_those_of_the_model() {
         .filter(|line| line.starts_with("    "))
         .flat_map(str::split_whitespace)
         .collect();
-    let names: Vec<_> = BEHAVIOURS.iter().map(|behaviour| behaviour.name).collect();
+    let names: Vec<_> = VERSIONS.iter().map(|version| version.name).collect();
     assert_eq!(heading, names);
     let row = |gate: &str| -> Vec<&str> {
         let parts = table.lines().filter(|line| line.starts_with(gate));
         let cells = parts.flat_map(|line| line.split_whitespace().skip(1));
         cells.collect()
     };
-    for (index, behaviour) in BEHAVIOURS.iter().enumerate() {
+    for (index, version) in VERSIONS.iter().enumerate() {
         let listed = &list["behaviours"][index];
-        let gates: Vec<_> = behaviour.gates.iter().map(|gate| gate.name()).collect();
-        assert_eq!(listed["name"], behaviour.name);
+        let gates: Vec<_> = version.gates.iter().map(|gate| gate.name()).collect();
+        assert_eq!(listed["name"], version.name);
         assert_eq!(listed["gates"], Value::from(gates.clone()));
-        assert_eq!(listed["capa"], behaviour.capa);
+        assert_eq!(listed["capa"], version.capa);
         for (order, gate) in gates.iter().enumerate() {
             let order = (order + 1).to_string();
-            assert_eq!(row(gate)[index], order, "{gate} of {}", behaviour.name);
+            assert_eq!(row(gate)[index], order, "{gate} of {}", version.name);
         }
     }
     let remedies: Vec<_> = Remedy::ALL.into_iter().map(Remedy::name).collect();
@@ -436,17 +436,17 @@ fn behaviours_are_those_of_the_model() {
 }
 
 #[test]
-fn a_behaviour_lists_its_gates_under_its_name_and_its_aliases() {
+fn a_version_lists_its_gates_under_its_name_and_its_aliases() {
     let lab = Lab::empty();
-    for behaviour in each_in_ci(5, BEHAVIOURS.iter()) {
-        let detail = lab.run(&["versions", behaviour.name]).stdout;
-        assert!(detail.starts_with(behaviour.name), "{detail}");
+    for version in each_in_ci(5, VERSIONS.iter()) {
+        let detail = lab.run(&["versions", version.name]).stdout;
+        assert!(detail.starts_with(version.name), "{detail}");
 
-        for (index, gate) in behaviour.gates.iter().enumerate() {
+        for (index, gate) in version.gates.iter().enumerate() {
             let line = format!("  {}. {}\n", index + 1, gate.name());
             assert!(detail.contains(&line), "{detail}");
         }
-        for alias in behaviour.aliases {
+        for alias in version.aliases {
             assert_eq!(lab.run(&["versions", alias]).stdout, detail);
         }
     }

@@ -50,7 +50,7 @@ fn a_comparison_matches_its_schema_and_is_the_same_for_any_number_of_threads() {
 
 /// A single behaviour gets the same metrics as several, but no differences.
 #[test]
-fn a_single_behaviour_is_measured() {
+fn a_single_version_is_measured() {
     let lab = Lab::new();
     let arguments = ["compare", CLEAN, "--seeds", "0..2", "--versions", "8.1.3"];
     let (code, report) = lab.json(&arguments);
@@ -111,7 +111,7 @@ fn the_default_rows_suit_the_version_of_the_scenario() {
 }
 
 #[test]
-fn the_default_rows_repeat_no_behaviour() {
+fn the_default_rows_repeat_no_version() {
     let lab = Lab::empty();
     let candidate = write_swap(&lab, "8.0.0-rc1");
     let release = write_swap(&lab, "8.0.1");
@@ -388,12 +388,12 @@ fn quiet_prints_the_verdicts_alone() {
 fn a_finding_that_only_one_side_has_is_never_called_no_cost() {
     let lab = Lab::new();
     let (plain, fixed) = ("9.1", "9.1+idempotent-promotion");
-    for (behaviours, is_worse) in [
+    for (versions, is_worse) in [
         (format!("{fixed},{plain}"), true),
         (format!("{plain},{fixed}"), false),
     ] {
         let arguments = ["compare", "psync-reply-lost", "--seeds", "0..3"];
-        let ran = lab.run(&[&arguments[..], &["--versions", &behaviours]].concat());
+        let ran = lab.run(&[&arguments[..], &["--versions", &versions]].concat());
         let text = ran.stdout.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(
             text.contains("new: two-primaries (0 seeds to 3"),

@@ -292,7 +292,7 @@ fn a_bad_recording_does_not_stop_the_comparison_of_a_folder() {
     std::fs::create_dir(&folder).expect("a folder");
     let good = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/sim/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz"
+        "/sim/real/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz"
     );
     std::fs::copy(good, folder.join("good.jsonl.gz")).expect("a recording");
     std::fs::write(folder.join("bad.jsonl"), "{\"ev\": \"metal\"}\n").expect("a file");

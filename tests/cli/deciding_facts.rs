@@ -105,8 +105,8 @@ fn a_failover_that_waits_for_a_partition_has_not_stalled() {
 fn a_redirect_inside_multi_is_the_cause_of_lost_transactions() {
     let lab = Lab::empty();
     let scenario = input("transactions");
-    for behaviour in ["8.0.0-rc1", "merged"] {
-        let arguments = ["run", &scenario, "--version", behaviour, "--no-advice"];
+    for version in ["8.0.0-rc1", "merged"] {
+        let arguments = ["run", &scenario, "--version", version, "--no-advice"];
         let (code, report) = lab.json(&[&arguments[..], &FAIL_ON].concat());
         assert_eq!(code, 1);
         assert_servers_own_all(&report, "the commands inside MULTI with REDIRECT");

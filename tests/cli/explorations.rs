@@ -36,7 +36,7 @@ fn a_counterexample_replays_as_a_run() {
 }
 
 #[test]
-fn a_fixed_behaviour_has_no_counterexample() {
+fn a_fixed_version_has_no_counterexample() {
     let lab = Lab::new();
     let (code, report) = lab.json(&[&["explore", CLEAN][..], &SMALL].concat());
     assert_eq!(code, 0);

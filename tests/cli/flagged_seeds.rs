@@ -115,7 +115,7 @@ fn seeds_and_page(lab: &Lab, tally: &SweepTally) -> (Vec<u64>, String) {
         scenario: "canary",
         scenario_path: CANARY,
         scenario_hash: "0".repeat(32),
-        behaviour: "8.0.0-rc1",
+        version: "8.0.0-rc1",
         not_compared: None,
         seeds: 0..tally.verdicts().total(),
     });

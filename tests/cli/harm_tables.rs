@@ -51,10 +51,10 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
     );
     assert_valid(&lab, "compare", &report);
 
-    for behaviour in ["8.0.0-rc1", "state-check", "9.1"] {
+    for version in ["8.0.0-rc1", "state-check", "9.1"] {
         let run = json_of(
             &lab,
-            &format!("run kinds.yaml --seed 3 --version {behaviour} --no-advice"),
+            &format!("run kinds.yaml --seed 3 --version {version} --no-advice"),
         );
         let bounced = run["bounced_clients"].as_array().expect("clients");
         for expected in run["groups"].as_array().expect("groups") {
@@ -64,7 +64,7 @@ fn the_table_has_what_each_group_suffers_in_its_runs() {
                 client.split('/').next() == Some(name)
             };
 
-            let found = group(&report, behaviour, name);
+            let found = group(&report, version, name);
             assert_eq!(
                 found["bounced_clients"],
                 bounced.iter().filter(is_own).count()

@@ -40,17 +40,17 @@ fn the_defects_that_a_scenario_detects_are_listed() {
     assert_eq!(quiet.stdout, first);
     // A detected defect can be reproduced.
     let seed = broken[0]["seed"].as_str().expect("a seed");
-    let behaviour = "8.0.1 but never-promoted";
+    let version = "8.0.1 but never-promoted";
     let (code, run) = lab.json(&[
         "run",
         CLEAN,
         "--seed",
         seed,
         "--version",
-        behaviour,
+        version,
         "--no-advice",
     ]);
-    assert_eq!((code, &run["behaviour"]), (1, &Value::from(behaviour)));
+    assert_eq!((code, &run["behaviour"]), (1, &Value::from(version)));
 }
 
 #[test]

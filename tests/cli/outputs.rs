@@ -126,9 +126,9 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
             assert_eq!(ended.stderr.lines().count(), 1, "{line}: {}", ended.stderr);
         }
     }
-    let bless =
+    let keep =
         format!("{full} rebound check --scenarios own --keep | cat; exit ${{PIPESTATUS[0]}}");
-    let ended = lab.shell(&bless);
+    let ended = lab.shell(&keep);
     assert_eq!(ended.code, 2, "{}", ended.stderr);
     assert!(
         ended

@@ -223,8 +223,8 @@ fn every_output_replaces_an_empty_file_and_then_itself() {
         "scenarios clean-failover -o",
         "schema scenario -o",
         "schema regressions -o",
-        "policies lettuce -o",
-        "behaviours -o",
+        "libraries lettuce -o",
+        "versions -o",
         "completions bash -o",
         "completions zsh -o",
     ];

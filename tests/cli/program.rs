@@ -48,7 +48,8 @@ pub fn with_advice_in_ci<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
 
 /// Returns the text of a short recording that agrees with the model.
 pub fn recording() -> String {
-    let compressed = include_bytes!("../../sim/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz");
+    let compressed =
+        include_bytes!("../../sim/real/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz");
     std::io::read_to_string(GzDecoder::new(&compressed[..])).expect("a recording")
 }
 

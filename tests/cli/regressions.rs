@@ -1,4 +1,4 @@
-//! `rebound check`: expectations, regression seeds, and blessing them.
+//! `rebound check`: expectations, regression seeds, and keeping them.
 
 use std::sync::LazyLock;
 
@@ -25,10 +25,10 @@ fn every_expectation_is_one_item() {
         let file: Value = serde_json::from_str(&lab.read(&format!("scenarios/{scenario}.json")))
             .expect("the scenario is JSON");
         let expectations = file["expect"].as_array().expect("expectations");
-        let behaviours = expectations
+        let versions = expectations
             .iter()
             .map(|e| e["behaviours"].as_array().expect("behaviours").len());
-        assert_eq!(of(scenario), behaviours.sum::<usize>(), "{scenario}");
+        assert_eq!(of(scenario), versions.sum::<usize>(), "{scenario}");
     }
     let jobs = |n| lab.json(&[&arguments[..], &["--jobs", n]].concat());
     assert_eq!(jobs("1"), jobs("3"));
@@ -99,12 +99,12 @@ fn a_regression_passes_drifts_or_fails() {
 }
 
 #[test]
-fn blessing_makes_a_drifted_regression_pass() {
+fn keeping_makes_a_drifted_regression_pass() {
     let lab = Lab::new();
     with_regression(&lab, |entry| entry["trace_hash"] = json!(""));
-    let blessed = lab.run(&["check", "--scenarios", "kept", "--keep"]);
-    assert_eq!(blessed.code, 0);
-    assert!(blessed.stderr.contains("kept "), "{}", blessed.stderr);
+    let kept = lab.run(&["check", "--scenarios", "kept", "--keep"]);
+    assert_eq!(kept.code, 0);
+    assert!(kept.stderr.contains("kept "), "{}", kept.stderr);
     let before = lab.read("kept/regressions.json");
     assert_eq!(lab.json(&["check", "--scenarios", "kept"]).0, 0);
     let again = lab.run(&["check", "--scenarios", "kept", "--keep"]);
@@ -126,7 +126,7 @@ fn an_entry_of_another_model_version_says_so() {
 }
 
 #[test]
-fn a_blessed_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
+fn a_kept_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     let lab = Lab::empty();
     // Only seeds that draw the crash have a finding.
     let scenario = json!({

@@ -115,7 +115,7 @@ fn its_own_runs_match_those_of_the_other_commands() {
 }
 
 #[test]
-fn a_run_under_several_behaviours_shows_where_they_diverge() {
+fn a_run_under_several_versions_shows_where_they_diverge() {
     let lab = Lab::new();
     let ended = lab.run(&["report", SLOW, "--versions", "8.0.0-rc1,merged"]);
     let page = "reports/out/handover-slow-8.0.0-rc1-merged-seed-1.html";
@@ -179,7 +179,7 @@ fn earlier_reports_are_still_read() {
         .expect("an object")
         .remove("scenario_path");
     lab.write("sweep.json", &sweep.to_string());
-    let behaviours = [
+    let versions = [
         "compare",
         SLOW,
         "--seeds",
@@ -187,7 +187,7 @@ fn earlier_reports_are_still_read() {
         "--versions",
         "8.0.0-rc1,8.0.1",
     ];
-    let (_, mut compare) = lab.json(&behaviours);
+    let (_, mut compare) = lab.json(&versions);
     let scenario = &mut compare["scenarios"][0];
     scenario
         .as_object_mut()

@@ -50,12 +50,12 @@ fn last_line(text: &str) -> &str {
 #[test]
 #[ignore = "large: follows the printed commands from a sweep through two retests to wider sweeps"]
 fn printed_commands_lead_from_a_sweep_to_a_green_check_that_changes_no_file() {
-    let (lab, blessed) = lab_with_kept_seed();
+    let (lab, kept) = lab_with_kept_seed();
     let before = lab.read(FILE);
     let plain = lab.run(&["check"]).stdout;
     assert_eq!(last_line(&plain), "rebound check --version 9.1");
 
-    for printed in [&blessed, &plain] {
+    for printed in [&kept, &plain] {
         let ended = lab.shell(last_line(printed));
         let text = unwrapped(&ended);
         assert_eq!(ended.code, 0, "{text}");
@@ -328,7 +328,7 @@ fn the_printed_command_does_not_record_the_new_finding_of_another_seed() {
 }
 
 #[test]
-fn a_retest_needs_a_kept_seed_and_never_blesses() {
+fn a_retest_needs_a_kept_seed_and_never_keeps() {
     let lab = Lab::new();
     let nothing = lab.run(&["check", "--version", "9.1"]);
     assert_eq!(nothing.code, 4);

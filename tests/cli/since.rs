@@ -9,8 +9,8 @@ use crate::program::{CANARY, CLEAN, Lab, SLOW};
 fn nights() -> Lab {
     static REPORTS: LazyLock<[String; 2]> = LazyLock::new(|| {
         let lab = Lab::new();
-        ["8.0.0-rc1", "8.0.1"].map(|behaviour| {
-            let sweep = ["sweep", SLOW, "--seeds", "0..2", "--version", behaviour];
+        ["8.0.0-rc1", "8.0.1"].map(|version| {
+            let sweep = ["sweep", SLOW, "--seeds", "0..2", "--version", version];
             let options = ["--format", "json", "--no-advice"];
             lab.run(&[&sweep[..], &options].concat()).stdout
         })
@@ -29,19 +29,19 @@ const FINDING: &str = "bounce (hand-over), redirects A → B → A";
 #[test]
 fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
     let lab = nights();
-    let sweep = |behaviour: &str, more: &[&str]| {
-        let own = ["sweep", SLOW, "--seeds", "random:2", "--version", behaviour];
+    let sweep = |version: &str, more: &[&str]| {
+        let own = ["sweep", SLOW, "--seeds", "random:2", "--version", version];
         lab.run(&[&own[..], &["--no-advice"], more].concat())
     };
     let known = "--exit-zero-on-findings=known";
-    for (behaviour, since, code, course) in [
+    for (version, since, code, course) in [
         ("8.0.0-rc1", &["two"][..], 1, "new"),
         ("8.0.0-rc1", &["one", "two"], 1, "regressed"),
         ("8.0.0-rc1", &["two", "one"], 0, "ongoing"),
         ("8.0.1", &["one"], 0, "resolved"),
     ] {
         let since: Vec<&str> = since.iter().flat_map(|file| ["--since", file]).collect();
-        let ended = sweep(behaviour, &[&[known], &since[..]].concat());
+        let ended = sweep(version, &[&[known], &since[..]].concat());
         assert_eq!(ended.code, code, "{course}: {}", ended.stderr);
         let line = format!("\n    {course:<11}{FINDING}: ");
         assert!(ended.stdout.contains(&line), "{course}: {}", ended.stdout);
@@ -65,14 +65,14 @@ fn a_sweep_reports_new_findings_and_can_fail_on_those_alone() {
 #[test]
 fn ci_formats_report_the_status_of_findings() {
     let lab = nights();
-    let sweep = |behaviour: &str, since: &str| {
+    let sweep = |version: &str, since: &str| {
         let own = [
             "sweep",
             SLOW,
             "--seeds",
             "5..6",
             "--version",
-            behaviour,
+            version,
             "--since",
             since,
             "--no-advice",

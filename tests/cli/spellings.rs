@@ -184,7 +184,7 @@ fn names_stay_text_in_diagrams_tables_and_file_names() {
         mermaid.contains("#lt;b#gt;") && !mermaid.contains("%%"),
         "{mermaid}"
     );
-    let compare = "compare own/s --seeds 1 --behaviors v8.0.1,latest --table";
+    let compare = "compare own/s --seeds 1 --version v8.0.1,latest --table";
     let cell = format!("\n\"'{}\",9.1,", NAME.replace('"', "\"\""));
     assert!(output(&format!("{compare} csv")).contains(&cell));
     assert!(output(&format!("{compare} markdown")).contains("=a &lt;b&gt;&amp;"));

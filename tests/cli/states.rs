@@ -91,7 +91,7 @@ fn the_state_is_one_object_that_matches_its_schema() {
 }
 
 #[test]
-fn the_state_honours_the_behaviour_and_the_schedule() {
+fn the_state_honours_the_version_and_the_schedule() {
     let lab = Lab::new();
     let cured = lab.run(&with(&["--version", "merged", "--until", "2s"]));
     assert_eq!(cured.code, 0);

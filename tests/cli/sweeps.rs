@@ -103,15 +103,15 @@ fn a_sweep_agrees_with_its_runs() {
 #[test]
 fn seeds_give_the_same_traces_in_any_order() {
     let lab = Lab::light();
-    for (file, behaviour, seeds) in [
+    for (file, version, seeds) in [
         (CLEAN, "8.0.1", 0..6),
         (CANARY, "8.0.0-rc1", 0..4),
         (SLOW, "8.0.0-rc1", 0..3),
         (SLOW, "8.0.1", 0..4),
     ] {
         let plan = Arc::new(rebound_sim::scenario::load(&lab.path(file)).expect("a scenario"));
-        let behaviour = Behaviour::named(behaviour).expect("a behaviour");
-        let new = || ScenarioRunner::new(Arc::clone(&plan), behaviour);
+        let version = Behaviour::named(version).expect("a behaviour");
+        let new = || ScenarioRunner::new(Arc::clone(&plan), version);
         let mut used = new();
         let forward: Vec<_> = seeds
             .clone()

@@ -73,12 +73,9 @@ fn no_line_is_longer_than_the_terminal() {
 fn outputs_at_each_width_are_as_expected() {
     let lab = Lab::with_originals();
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cli/widths");
-    let behaviours = "--versions 8.0.0-rc1,state-check,merged,8.0.1";
+    let versions = "--versions 8.0.0-rc1,state-check,merged,8.0.1";
     let commands = [
-        (
-            "compare",
-            format!("compare {SLOW} --seeds 0..1 {behaviours}"),
-        ),
+        ("compare", format!("compare {SLOW} --seeds 0..1 {versions}")),
         ("run", format!("run {SLOW}")),
     ];
     let cases = commands

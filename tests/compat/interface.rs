@@ -128,7 +128,7 @@ fn commands_flags_and_values_remain() {
 }
 
 #[test]
-fn behaviours_remedies_and_policies_keep_their_names() {
+fn versions_remedies_and_policies_keep_their_names() {
     assert_no_breaks(|release| {
         let old = offered(release).names;
         old.difference(&names(release)).cloned().collect()

@@ -12,14 +12,14 @@ use rebound_batch::files;
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::{Plan, load};
 use rebound_sim::trace::NoTrace;
-use rebound_sim::valkey::{BEHAVIOURS, Behaviour};
-use rebound_sim::world::Runner;
+use rebound_sim::valkey::{Behaviour, VERSIONS};
+use rebound_sim::world::ScenarioRunner;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Scenarios that run under every behaviour. The others run under their own.
-const UNDER_EVERY_BEHAVIOUR: [&str; 3] = ["clean-failover", "cluster-failover", "sentinel-killed"];
+const UNDER_EVERY_VERSION: [&str; 3] = ["clean-failover", "cluster-failover", "sentinel-killed"];
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Digests {
@@ -34,14 +34,14 @@ impl Digests {
         let mut runs = BTreeMap::new();
         for file in scenario_files(&root().join("scenarios")).expect("the library") {
             let plan = Arc::new(load(&file).unwrap_or_else(|error| panic!("{error}")));
-            let mut behaviours = vec![plan.behaviour];
-            if UNDER_EVERY_BEHAVIOUR.contains(&plan.name.as_str()) {
-                behaviours.extend(BEHAVIOURS);
+            let mut versions = vec![plan.version];
+            if UNDER_EVERY_VERSION.contains(&plan.name.as_str()) {
+                versions.extend(VERSIONS);
             }
-            for behaviour in behaviours {
+            for version in versions {
                 let input = input_hash(&plan);
-                let key = format!("{} {} {input:016x}", plan.name, behaviour.name);
-                runs.insert(key, digest(&plan, behaviour));
+                let key = format!("{} {} {input:016x}", plan.name, version.name);
+                runs.insert(key, digest(&plan, version));
             }
         }
         let model = MODEL.parse().expect("a whole number");
@@ -88,8 +88,8 @@ fn input_hash(plan: &Plan) -> u64 {
 
 /// Covers the findings as well as the trace, because checkpoints of one model version are added up
 /// and a change to a check would corrupt the sums.
-fn digest(plan: &Arc<Plan>, behaviour: &'static Behaviour) -> String {
-    let run = Runner::new(Arc::clone(plan), behaviour).run(1, &mut NoTrace);
+fn digest(plan: &Arc<Plan>, version: &'static Behaviour) -> String {
+    let run = ScenarioRunner::new(Arc::clone(plan), version).run(1, &mut NoTrace);
     let result = (run.trace_hash, run.verdict, run.findings_total, run.causes);
     let json = serde_json::to_vec(&result).expect("serializable");
     format!("{:016x}", xxh3_64(&json))

@@ -24,7 +24,7 @@ fn scenarios_and_regression_files_run() {
         // The old primary accepts writes until Sentinel demotes it.
         let sentinel = release.report("run scenarios/sentinel.json --no-advice", 1);
         assert_eq!(checks(&sentinel), ["lost-write", "two-primaries"]);
-        // Exit code 6 is the same findings with another trace, which `--bless` resolves.
+        // Exit code 6 is the same findings with another trace, which `--keep` resolves.
         let checked = release.expect("check --scenarios scenarios -j 1", &[0, 6]);
         let names_model = checked
             .stdout
@@ -125,7 +125,7 @@ fn a_finding_of_an_earlier_release_is_known_and_another_is_new() {
             assert!(stdout.contains("ongoing    bounce"), "{stdout}");
             assert!(!stdout.contains("resolved"), "{stdout}");
         }
-        let line = format!("{sweep} --since sweep.json --behaviour 7.2.7");
+        let line = format!("{sweep} --since sweep.json --version 7.2.7");
         let stdout = release.expect(&line, &[1]).stdout;
         assert!(stdout.contains("new        error-surfaced"), "{stdout}");
         assert!(stdout.contains("resolved   bounce"), "{stdout}");

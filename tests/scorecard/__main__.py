@@ -28,7 +28,7 @@ def parse_options() -> argparse.Namespace:
     add("--cache", type=Path, default=CACHE, help="the folder of results")
     add("--cached", action="store_true", help="run nothing, and show the cached results")
     add("--page", type=Path, help="update this page's tables with the results of seed 1")
-    add("--table", type=Path, help="write the results of seed 1 as in sim/recipes/scorecard.tsv")
+    add("--table", type=Path, help="write the results of seed 1 as in sim/jobs/recipes/scorecard.tsv")
     add("--seed", type=int, default=1)
     add("--jobs", type=int, default=1)
     return parser.parse_args()

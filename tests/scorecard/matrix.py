@@ -10,7 +10,7 @@ from header import Header
 
 SCORECARD = Path(__file__).resolve().parent
 ROOT = SCORECARD.parents[1]
-RECIPES = ROOT / "sim/recipes/recipes"
+RECIPES = ROOT / "sim/jobs/recipes/recipes"
 TARGET = SCORECARD / "target"
 
 SETTINGS = ("defaults", "recipe")

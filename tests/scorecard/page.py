@@ -28,7 +28,7 @@ def write_page(page: Path, libraries: list[Library], lookup: Lookup) -> None:
 
 
 def write_table(file: Path, libraries: list[Library], lookup: Lookup) -> None:
-    """Writes sim/recipes/scorecard.tsv. A variant has a title, and shares another's recipe."""
+    """Writes sim/jobs/recipes/scorecard.tsv. A variant has a title, and shares another's recipe."""
     rows = [["recipe", "mode", "failover", "with the defaults", "with the recipe"]]
     for cell in list_cells([library for library in libraries if not library.title], 1):
         if cell.settings == "recipe" and cell.case not in HEALTHY:
@@ -41,7 +41,7 @@ def write_table(file: Path, libraries: list[Library], lookup: Lookup) -> None:
 
 
 def list_symptoms(outcome: Outcome) -> str:
-    """Returns the names of `ScoredOutcome` in sim/recipes/src/scorecard.rs."""
+    """Returns the names of `ScoredOutcome` in sim/jobs/recipes/src/scorecard.rs."""
     symptoms = set()
     for failure, workloads in outcome.failures.items():
         for workload in workloads:
@@ -67,7 +67,7 @@ def summary(libraries: list[Library], lookup: Lookup) -> str:
             with_recipe += f"; **fails {regressions} that the defaults survive**"
 
         rows.append([
-            f"[{library.label}](../sim/recipes/recipes/{library.recipe})",
+            f"[{library.label}](../sim/jobs/recipes/recipes/{library.recipe})",
             score([is_harmless(cell, lookup) for cell in healthy]),
             describe_bounds(library),
             score([survives(cell, lookup) for cell in defaults]),

@@ -176,7 +176,7 @@ def find_problems(
             rows[name] += rest
 
     problems = [
-        f"{name}: sim/client/src/presets/compared.rs should {'list' if name in rows else 'omit'} it"
+        f"{name}: sim/core/client/src/presets/compared.rs should {'list' if name in rows else 'omit'} it"
         for name, policy in policies.items()
         if policy["compared"] != (name in rows)
     ]

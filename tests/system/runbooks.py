@@ -4,7 +4,7 @@
 In most cases, each node and one Sentinel restart beside each step that changes something. Within a
 hand-over, the old primary does. The others replace whole pods, or begin with a node that is down or has no data.
 No write may be lost, the new settings must survive, and a replica must take over when the primary
-is killed at the end. sim/import/tests/changes/real_servers.rs writes the cases.
+is killed at the end. sim/jobs/import/tests/changes/real_servers.rs writes the cases.
 """
 
 import argparse

@@ -14,7 +14,7 @@ use crate::repository::{Source, packages, sources};
 type Graph = BTreeMap<String, BTreeSet<String>>;
 
 /// The folders of the modules whose parts must form no cycle either.
-const LAYERED: [&str; 1] = ["sim/host/src/hosted/"];
+const LAYERED: [&str; 1] = ["sim/real/host/src/hosted/"];
 
 #[test]
 #[ignore = "large: parses every source file of the workspace"]

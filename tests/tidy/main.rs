@@ -5,7 +5,6 @@
 // `syn` and `pulldown-cmark` have large enums, of which these tests need a few variants.
 #![allow(clippy::wildcard_enum_match_arm)]
 
-mod api;
 mod complaint;
 mod cycles;
 mod examples;

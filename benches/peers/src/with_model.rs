@@ -44,8 +44,8 @@ fn scenario_of(clients: u32) -> String {
 pub fn run(storm: Storm) -> Counts {
     let text = scenario_of(storm.clients);
     let plan = scenario::parse(&text, "storm").expect("the scenario is in order");
-    let behaviour = Behaviour::named("8.0.0-rc1").expect("a known behaviour");
-    let report = ScenarioRunner::new(Arc::new(plan), behaviour).run(storm.seed, &mut NoTrace);
+    let version = Behaviour::named("8.0.0-rc1").expect("a known behaviour");
+    let report = ScenarioRunner::new(Arc::new(plan), version).run(storm.seed, &mut NoTrace);
     let (served, redirects) = (report.commands.served, report.hops.total);
     Counts {
         thoughts: report.commands.issued,

@@ -12,8 +12,8 @@ pub(super) const TARGET: Target = Target {
     body,
     is_valid: |text| parse(text).is_ok(),
     files: &[
-        ("sim/conform/tests/recordings/8.0.1", "", ".jsonl.gz"),
-        ("sim/conform/tests/recordings/9.1.2", "S6", ".jsonl.gz"),
+        ("sim/real/conform/tests/recordings/8.0.1", "", ".jsonl.gz"),
+        ("sim/real/conform/tests/recordings/9.1.2", "S6", ".jsonl.gz"),
     ],
     generate: Vec::new,
     cases: 120,
@@ -35,15 +35,15 @@ fn body(text: &str) {
 /// Compares a recording with the model. Comparisons that usually run hundreds of seeds run only
 /// one, since all seeds share the scenario.
 fn compare(lines: &[RecordingFileLine]) -> Result<(), String> {
-    let behaviour = Behaviour::named("8.0.1").expect("a version");
+    let version = Behaviour::named("8.0.1").expect("a version");
     let has_sentinels =
         |line: &RecordingFileLine| matches!(line.event, RecordedEvent::Sentinels { .. });
     let compared = if lines.iter().any(has_sentinels) {
-        sentinels::histories(lines, behaviour, 0..1, |_| ()).map(drop)
+        sentinels::histories(lines, version, 0..1, |_| ()).map(drop)
     } else if cluster::has_topology(lines) {
-        cluster::histories(lines, behaviour, 1).map(drop)
+        cluster::histories(lines, version, 1).map(drop)
     } else {
-        compare_recording(lines, behaviour).map(|agreement| drop(agreement.table()))
+        compare_recording(lines, version).map(|agreement| drop(agreement.table()))
     };
     compared.map_err(|error| error.to_string())
 }

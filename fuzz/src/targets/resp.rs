@@ -8,7 +8,7 @@ use rebound_serve::{
     ClientAction, RealClientRecording, RequestReader, ServeEndReason, SessionConfig,
     TimedClientSocketAction,
 };
-use rebound_sim::scenario::{Plan, behaviour_named, parse};
+use rebound_sim::scenario::{Plan, parse, version_named};
 use rebound_sim::trace::Record;
 use rebound_sim::world::ScenarioRunner;
 use rebound_view::{RunState, Story, StoryFilter};
@@ -27,9 +27,9 @@ pub(super) const TARGET: Target = Target {
 };
 
 const DIALOGUES: [&str; 4] = [
-    include_str!("../../../sim/serve/tests/serve/dialogues/data.txt"),
-    include_str!("../../../sim/serve/tests/serve/dialogues/connections.txt"),
-    include_str!("../../../sim/serve/tests/serve/dialogues/scripts.txt"),
+    include_str!("../../../sim/real/serve/tests/serve/dialogues/data.txt"),
+    include_str!("../../../sim/real/serve/tests/serve/dialogues/connections.txt"),
+    include_str!("../../../sim/real/serve/tests/serve/dialogues/scripts.txt"),
     "a> INFO\na> COMMAND\na> CLUSTER NODES\na> CLUSTER SHARDS\na> SENTINEL REPLICAS mymaster\na> TIME",
 ];
 
@@ -148,10 +148,9 @@ pub(super) fn session(text: &str) -> RealClientRecording {
         action: ClientAction::End(ServeEndReason::Stopped),
     });
     steps.sort_by_key(|step| step.at_ns);
-    let behaviour =
-        behaviour_named(draw.entry::<&str>(&["6.2", "7.2.7", "8.0.0-rc1", "8.0.1", "9.1"]));
+    let version = version_named(draw.entry::<&str>(&["6.2", "7.2.7", "8.0.0-rc1", "8.0.1", "9.1"]));
     let plan = Arc::clone(draw.entry(&*PLANS));
-    let setting = SessionConfig::new(plan, behaviour.expect("a version"), seed, None);
+    let setting = SessionConfig::new(plan, version.expect("a version"), seed, None);
     RealClientRecording::play(setting.expect("no group"), steps)
         .expect("steps in order")
         .0
@@ -160,13 +159,13 @@ pub(super) fn session(text: &str) -> RealClientRecording {
 /// Checks a session and formats its story. Returns false if the replies differ from the recorded
 /// ones.
 pub(super) fn replays_identically(session: RealClientRecording) -> bool {
-    let (behaviour, seed) = (session.setting.behaviour, session.setting.seed);
+    let (version, seed) = (session.setting.version, session.setting.seed);
     let Some((plan, _)) = session.judge("session.json") else {
         return false;
     };
-    let (mut run, mut story) = (RunState::new(&plan, behaviour), Story::default());
+    let (mut run, mut story) = (RunState::new(&plan, version), Story::default());
     let mut records: Vec<Record> = Vec::new();
-    ScenarioRunner::new(plan, behaviour).run(seed, &mut records);
+    ScenarioRunner::new(plan, version).run(seed, &mut records);
     let filter = StoryFilter::all();
     for record in &records {
         run.observe(record);

@@ -32,7 +32,7 @@ fn body(text: &str) {
     let Some(plan) = small_plan(text) else {
         return;
     };
-    let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.behaviour);
+    let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.version);
     runner.run(1, &mut StorySink::new(&plan, text.len().is_multiple_of(8)));
     let (report, decided) = runner.record(2, &mut NoTrace);
     let schedule: Schedule = decided.into_iter().collect();
@@ -54,7 +54,7 @@ impl StorySink {
     /// Creates a sink for the full or the condensed story.
     fn new(plan: &Arc<Plan>, full: bool) -> StorySink {
         StorySink {
-            run: RunState::new(plan, plan.behaviour),
+            run: RunState::new(plan, plan.version),
             story: Story::default(),
             filter: if full {
                 StoryFilter::all()
@@ -101,7 +101,7 @@ pub(super) fn foreign_plans() -> &'static [Arc<Plan>] {
 
 /// Runs a scenario from a schedule, once with each fallback for choices that it lacks.
 pub(super) fn follow(schedule: &Schedule, plan: &Arc<Plan>) {
-    let mut runner = ScenarioRunner::new(Arc::clone(plan), plan.behaviour);
+    let mut runner = ScenarioRunner::new(Arc::clone(plan), plan.version);
     for unnamed in [ReplayFallback::Calm, ReplayFallback::Seeded] {
         runner.follow_or(1, schedule, unnamed, &mut NoTrace);
     }

@@ -42,7 +42,7 @@ fn states() -> Vec<String> {
     sweep(&swept, &mut ()).expect("a sweep");
     let compared = CompareOptions {
         resume: Some(path("comparison")),
-        ..CompareOptions::new(vec![Arc::clone(&plan)], vec![plan.behaviour], Seeds(0..2))
+        ..CompareOptions::new(vec![Arc::clone(&plan)], vec![plan.version], Seeds(0..2))
     };
     compare(&compared, &mut ()).expect("a comparison");
     let read = |path: PathBuf| std::fs::read_to_string(path).expect("a state");

@@ -3,7 +3,7 @@
 
 use rebound_batch::{Seeds, Shard};
 use rebound_engine::{Duration, RandomChoiceName};
-use rebound_sim::scenario::{behaviour_named, parse_command, reword_serde_error};
+use rebound_sim::scenario::{parse_command, reword_serde_error, version_named};
 use rebound_sim::valkey::AddressBook;
 
 use super::{MB, Target, assert_explained};
@@ -50,7 +50,7 @@ const EXAMPLES: [&str; 26] = [
 fn body(text: &str) {
     let mut addresses = AddressBook::new([("old".to_owned(), 6379), ("new".to_owned(), 6380)]);
     explained(parse_command(text, &mut addresses));
-    explained(behaviour_named(text));
+    explained(version_named(text));
     if let Some(span) = explained(Duration::parse(text)) {
         let _ = span.to_string();
     }

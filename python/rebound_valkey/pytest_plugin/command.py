@@ -18,11 +18,8 @@ PRIVATE_CACHE = "--override-ini=cache_dir=$TMPDIR/pytest-cache"
 # The options of `rebound test` that take one value, and so cannot be given twice.
 SINGLE_OPTIONS = {
     f"--{name.replace('_', '-')}"
-    for name in (*marker.OPTIONS, "mode", "keep", "version", "behaviour")
+    for name in (*marker.OPTIONS, "mode", "keep", "version")
 }
-
-# Two names of one option, so that either replaces the other.
-VERSION_OPTIONS = {"--version", "--behaviour"}
 
 
 def for_test(config: pytest.Config, test: IsolatedTest) -> list[str]:
@@ -75,8 +72,6 @@ def _start(config: pytest.Config, deployment: str | None, options: list[str]) ->
 
 def _override(earlier: list[str], later: list[str]) -> list[str]:
     replaced = SINGLE_OPTIONS & {word.partition("=")[0] for word in later}
-    if replaced & VERSION_OPTIONS:
-        replaced |= VERSION_OPTIONS
 
     kept = []
     words = iter(earlier)

@@ -56,7 +56,7 @@ pub fn add(
 
         let own_warning = warnings.iter().find(|warning| {
             warning.scenario == item.plan.path
-                && warning.behaviour == item.behaviour.name
+                && warning.version == item.version.name
                 && warning.seed == judged.item.seeds
         });
         if let Some(warning) = own_warning {
@@ -89,7 +89,7 @@ fn to_ci_case(item: &RegressionTask, judged: &RegressionTaskResult) -> CiCase {
         Some(seed) if differs => Some(Reproducer {
             seed,
             plan: Arc::clone(&item.plan),
-            behaviour: item.behaviour,
+            version: item.version,
             checks: forbidden_checks(item),
         }),
         _ => None,
@@ -165,7 +165,7 @@ fn pending_case(item: &RegressionTask) -> CiCase {
         ..CiCase::pending(
             subject,
             SourceLocation::from(&item.location),
-            item.behaviour.name,
+            item.version.name,
             seeds,
         )
     }

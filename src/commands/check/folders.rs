@@ -37,9 +37,9 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
                     .parent()
                     .filter(|parent| *parent != Path::new(""))
                     .unwrap_or(Path::new("."));
-                // The scenarios that `test` and `audit` save are blessed in place, without --seed.
+                // The scenarios that `test` and `audit` save are kept in place, without --seed.
                 let has_entries =
-                    regression_file(parent).exists() || (arguments.bless && !keeps_seeds);
+                    regression_file(parent).exists() || (arguments.keep && !keeps_seeds);
                 let folder = if has_entries && arguments.scenarios.is_none() {
                     parent
                 } else {
@@ -60,8 +60,8 @@ pub fn select(arguments: &Arguments) -> Result<BTreeMap<PathBuf, Vec<PathBuf>>, 
         }
     }
 
-    let changes_run = arguments.target.behaviour.is_some() || arguments.target.overrides.is_given();
-    if arguments.bless && changes_run && !(keeps_seeds && whole.is_empty()) {
+    let changes_run = arguments.target.version.is_some() || arguments.target.overrides.is_given();
+    if arguments.keep && changes_run && !(keeps_seeds && whole.is_empty()) {
         return Err(Failure::usage(
             "with --keep, --version and --set describe one run to keep: expected \
              `rebound check SCENARIO --keep --seed N`",
@@ -85,8 +85,8 @@ fn implied_folders(arguments: &Arguments) -> Vec<&Path> {
 
     if !default.exists() {
         vec![test_folder]
-    } else if arguments.bless {
-        // Blessing a folder keeps every failure in it, so that must not be a side effect.
+    } else if arguments.keep {
+        // Keeping a folder keeps every failure in it, so that must not be a side effect.
         vec![default]
     } else {
         vec![default, test_folder]

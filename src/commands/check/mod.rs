@@ -36,7 +36,7 @@ use crate::render::text::{programs, retest};
 
 /// Arguments of `rebound check`.
 #[derive(Args)]
-#[command(mut_arg("behaviour", |option| option.help("Retest the kept seeds on this server version; with --keep, add a seed under it")))]
+#[command(mut_arg("version", |option| option.help("Retest the kept seeds on this server version; with --keep, add a seed under it")))]
 pub struct Arguments {
     /// Scenario files, built-in names or folders
     #[arg(value_name = "SCENARIO")]
@@ -55,14 +55,14 @@ pub struct Arguments {
     passed: bool,
     /// Keep the current results in regressions.json. With real servers or programs, also add
     /// flagged seeds, and the seeds of scenarios that an audit has saved
-    #[arg(long = "keep", alias = "bless", conflicts_with = "fail_on")]
-    bless: bool,
+    #[arg(long, conflicts_with = "fail_on")]
+    keep: bool,
     /// Run the kept seeds with this --server, --set or program, and report which findings are gone,
     /// remain or are new. --version implies it
-    #[arg(long, conflicts_with = "bless")]
+    #[arg(long, conflicts_with = "keep")]
     retest: bool,
     /// With --keep, add this seed of SCENARIO. In a folder, add it wherever it is flagged; repeatable
-    #[arg(long = "seed", value_name = "N", requires = "bless")]
+    #[arg(long = "seed", value_name = "N", requires = "keep")]
     seeds_to_keep: Vec<u64>,
     #[command(flatten)]
     fail_on: FailOnArgument,
@@ -78,7 +78,7 @@ pub struct Arguments {
 
 impl Arguments {
     fn mode(&self) -> CheckMode {
-        let names_version = self.target.behaviour.is_some() && !self.bless;
+        let names_version = self.target.version.is_some() && !self.keep;
         if self.retest || names_version {
             CheckMode::Retest
         } else {
@@ -140,14 +140,14 @@ fn check_folder(
         folder: folder.clone(),
         seeds_per_scenario: arguments.seeds_per_scenario,
         threads: arguments.jobs.threads(),
-        bless: arguments.bless,
+        keep: arguments.keep,
     };
 
     let target = &arguments.target;
     let mut servers = target.servers.together()?;
     // `test` takes its server from PATH, so its seeds need no --server either.
     if servers.is_none()
-        && target.behaviour.is_none()
+        && target.version.is_none()
         && let Some(name) = RegressionFile::server_of_tests(&regression_file(&options.folder))
     {
         servers = RealServerArguments::installed(name)?;
@@ -169,7 +169,7 @@ fn check_folder(
         program_groups: arguments.programs.groups()?.collect(),
         attach_programs: Some(&attach_programs),
         scenarios,
-        behaviour: target.find()?,
+        version: target.find()?,
         built_in: BuiltInScenario::texts(),
         seeds_to_keep: &arguments.seeds_to_keep,
         fail_on: arguments.fail_on.owners(),
@@ -179,7 +179,7 @@ fn check_folder(
         CheckMode::Recorded => {
             let (checks, omissions, changes) = progress::check(&options, &subject, out)
                 .map_err(|error| report_broken(error, ci_report))?;
-            print_blessed(arguments, &checks, folder, servers.is_some());
+            print_kept(arguments, &checks, folder, servers.is_some());
             cases::add(ci_report, &checks.items, &changes, &omissions.warnings);
             cases::add_skipped(ci_report, &omissions.skipped);
 
@@ -221,20 +221,20 @@ fn report_broken(error: RegressionCheckError, ci_report: &mut CiReport) -> Failu
 }
 
 /// Lists the entries that `--keep` has written in `folder`.
-fn print_blessed(
+fn print_kept(
     arguments: &Arguments,
     checks: &RegressionCheckResults,
     folder: &Path,
     has_servers: bool,
 ) {
-    for entry in &checks.blessed {
+    for entry in &checks.kept {
         print_message(&format!(
             "kept {} under {}, seed {}: {} (before: {})",
-            entry.scenario, entry.behaviour, entry.seeds, entry.found, entry.expected
+            entry.scenario, entry.version, entry.seeds, entry.found, entry.expected
         ));
     }
 
-    if !checks.blessed.is_empty() && !arguments.seeds_to_keep.is_empty() {
+    if !checks.kept.is_empty() && !arguments.seeds_to_keep.is_empty() {
         let with = if has_servers || arguments.programs.is_given() {
             " and the same servers and programs"
         } else {
@@ -296,7 +296,7 @@ fn check_and_print(
     if mode == CheckMode::Recorded
         && report.items.is_empty()
         && names_only_servers
-        && !arguments.bless
+        && !arguments.keep
         && files.any(|file| RegressionFile::has_seeds_of_model(&file))
     {
         mode = CheckMode::Retest;
@@ -346,7 +346,7 @@ fn check_and_print(
                 "a retest cannot judge a finding that is also gone under the kept version"
             } else if mode == CheckMode::Retest {
                 "an untested seed cannot show that its findings are gone"
-            } else if arguments.bless {
+            } else if arguments.keep {
                 "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
             } else {
                 "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"

@@ -6,7 +6,7 @@ use rebound_sim::scenario::shell_path;
 
 use super::Arguments;
 use super::text::is_still_flagged;
-use crate::commands::behaviours::newer_release;
+use crate::commands::versions::newer_release;
 
 /// The most commands that a report suggests.
 pub const MAX_COMMANDS: usize = 3;
@@ -19,21 +19,21 @@ pub fn for_flagged_seeds(
     items: &[(RegressionTask, RegressionTaskResult)],
 ) -> Vec<String> {
     let flagged = items.iter().filter(|(task, result)| {
-        let is_modelled = task.behaviour.binaries().is_none() && task.plan.programs().is_none();
+        let is_modelled = task.version.binaries().is_none() && task.plan.programs().is_none();
         is_modelled && is_still_flagged(&result.item)
     });
 
     let mut retests = Vec::new();
     let mut searches = Vec::new();
     for (task, _) in flagged {
-        match newer_release(task.behaviour) {
+        match newer_release(task.version) {
             Some(release) => {
                 retests.push(format!("{} {}", same_check(arguments), release.options()))
             }
             None => searches.push(format!(
                 "rebound compare {} --suggest --versions {}",
                 task.plan.arguments(),
-                task.behaviour.name
+                task.version.name
             )),
         }
     }

@@ -17,9 +17,9 @@ pub fn verify(arguments: &Arguments) -> Result<(), Failure> {
     let [path] = &arguments.paths[..] else {
         return Err(misuse());
     };
-    let (plan, behaviour) = arguments.target.load(path)?;
+    let (plan, version) = arguments.target.load(path)?;
     let seed = saved_seed_of(&plan).ok_or_else(misuse)?;
 
     let plan = arguments.programs.apply(plan)?;
-    arguments.trace.verify(&RunSpec::new(plan, behaviour, seed))
+    arguments.trace.verify(&RunSpec::new(plan, version, seed))
 }

@@ -68,7 +68,7 @@ pub fn text(
             "{}  {} under {}, {kind} {}: expected {}\n",
             out.paint(style, word),
             escape(&item.scenario),
-            item.behaviour,
+            item.version,
             item.seeds,
             escape(&item.expected)
         ));

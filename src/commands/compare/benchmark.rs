@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::coverage::watch_patch;
 use super::{Arguments, TableFormat};
 use crate::arguments::{
-    RealServerArguments, behaviour_named, check_runnable, load_plan, parse_wall_time,
+    RealServerArguments, check_runnable, load_plan, parse_wall_time, version_named,
 };
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
@@ -42,7 +42,7 @@ pub struct BenchmarkArguments {
     labels: Vec<String>,
     /// Run only these failovers: a name such as cluster/crash, either half of such a name, or a
     /// scenario file
-    #[arg(long = "failover", alias = "case", conflicts_with = "scenarios", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
+    #[arg(long = "failover", conflicts_with = "scenarios", value_name = "NAMES", value_delimiter = ',', help_heading = HEADING)]
     cases: Vec<String>,
     /// Exit with 1 if a failover is slower by more than this, or newly loses writes, bounces or fails to
     /// recover
@@ -159,7 +159,7 @@ fn options(arguments: &Arguments) -> Result<BenchmarkOptions, Failure> {
         .zip(&builds)
         .map(|(label, build)| BenchmarkedBuild {
             label,
-            behaviour: build.name,
+            version: build.name,
         });
     Ok(BenchmarkOptions {
         cases,
@@ -208,9 +208,9 @@ fn builds(
     servers: &RealServerArguments,
 ) -> Result<Vec<&'static Behaviour>, Failure> {
     let modelled = arguments
-        .behaviours
+        .versions
         .iter()
-        .map(|name| behaviour_named(name.trim()));
+        .map(|name| version_named(name.trim()));
     let mut builds: Vec<_> = modelled.try_collect()?;
     builds.extend(servers.each()?);
 
@@ -238,7 +238,7 @@ fn builds(
 fn labels(arguments: &Arguments, build_count: usize) -> Result<Vec<String>, Failure> {
     let given = &arguments.benchmark.labels;
     if given.is_empty() {
-        return Ok([arguments.behaviours.clone(), arguments.servers.paths()].concat());
+        return Ok([arguments.versions.clone(), arguments.servers.paths()].concat());
     }
 
     let has_empty_label = given.iter().any(String::is_empty);
@@ -328,7 +328,7 @@ fn prepare_built_in(
             Arc::make_mut(&mut trial.plan).path =
                 format!("{DEFAULT_FOLDER}/{}-{hash:08x}.json", deployment.name);
         }
-        check_runnable(&trial.plan, trial.behaviour)?;
+        check_runnable(&trial.plan, trial.version)?;
     }
     Ok(prepared)
 }

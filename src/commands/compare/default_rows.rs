@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::checkpointed_behaviours;
-use rebound_sim::scenario::{Plan, TimelineAction, behaviour_named};
-use rebound_sim::valkey::{BaseVersion, Behaviour, Command, MembershipSubcommand, Remedy};
+use rebound_batch::compare::checkpointed_versions;
+use rebound_sim::scenario::{Action, Plan, version_named};
+use rebound_sim::valkey::{Base, Behaviour, Command, MembershipSubcommand, Remedy};
 
-use crate::commands::behaviours::{latest_release, newer_release};
+use crate::commands::versions::{latest_release, newer_release};
 
 /// The release candidate with the redirect loop of Valkey issue 821, and the fixes proposed for it.
 const ISSUE_821_ROWS: [&str; 5] = [
@@ -44,7 +44,7 @@ impl ScenarioTraits {
     fn of(plan: &Plan) -> ScenarioTraits {
         let runs = |is_wanted: fn(&Command) -> bool| {
             plan.actions().any(|action| {
-                matches!(action, TimelineAction::Operator(_, commands) if commands.iter().any(is_wanted))
+                matches!(action, Action::Operator(_, commands) if commands.iter().any(is_wanted))
             })
         };
         let has_cluster = plan.cluster.is_some();
@@ -128,9 +128,9 @@ impl ScenarioTraits {
 /// them. No two rows have the same rules.
 pub fn for_scenarios(plans: &[Arc<Plan>]) -> Vec<&'static Behaviour> {
     let traits: Vec<ScenarioTraits> = plans.iter().map(|plan| ScenarioTraits::of(plan)).collect();
-    let own = plans.iter().map(|plan| plan.behaviour);
+    let own = plans.iter().map(|plan| plan.version);
     let others = (plans.iter().zip(&traits))
-        .flat_map(|(plan, traits)| alternatives(plan.behaviour, traits))
+        .flat_map(|(plan, traits)| alternatives(plan.version, traits))
         .filter(|row| (plans.iter()).all(|plan| plan.check_shutdown_options(row).is_ok()));
 
     let mut rows: Vec<&'static Behaviour> = Vec::new();
@@ -152,7 +152,7 @@ fn alternatives(own: &'static Behaviour, traits: &ScenarioTraits) -> Vec<&'stati
     // The remedies for issue 821 change the hand-over of `FAILOVER`. Neither a cluster nor this
     // version's Sentinel sends that command.
     let is_managed = traits.has_cluster || traits.has_sentinel;
-    if own.base == BaseVersion::V8_0_0Rc1 && (traits.runs_failover || !is_managed) {
+    if own.base == Base::V8_0_0Rc1 && (traits.runs_failover || !is_managed) {
         rows.extend(ISSUE_821_ROWS.into_iter().filter_map(Behaviour::named));
     }
 
@@ -174,13 +174,13 @@ fn with_remedies(version: &Behaviour, remedies: &[Remedy]) -> Option<&'static Be
     for remedy in remedies {
         name += &format!("+{}", remedy.name());
     }
-    behaviour_named(&name).ok()
+    version_named(&name).ok()
 }
 
 /// Returns the rows of the checkpoint at `path`, if an earlier release has begun it with its own
 /// default. The command that wrote it must still resume it.
 pub fn of_former_checkpoint(path: &Path) -> Option<Vec<&'static Behaviour>> {
-    if checkpointed_behaviours(path)? != FORMER_ROWS {
+    if checkpointed_versions(path)? != FORMER_ROWS {
         return None;
     }
     FORMER_ROWS.into_iter().map(Behaviour::named).collect()

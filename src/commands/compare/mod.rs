@@ -15,7 +15,7 @@ use std::sync::Arc;
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
 use rebound_batch::CompareOptions;
-use rebound_batch::compare::{Metric, ScenarioComparison, TabulatedComparison, check_behaviours};
+use rebound_batch::compare::{Metric, ScenarioComparison, TabulatedComparison, check_versions};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -23,7 +23,7 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::ci::CiSummaryArgument;
 use crate::arguments::{
     JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, SeedArguments,
-    behaviour_named, check_runnable, load_plan,
+    check_runnable, load_plan, version_named,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
@@ -55,8 +55,8 @@ pub struct Arguments {
     seeds: Option<SeedArguments>,
     /// The server versions to compare, with any remedies; the first is the baseline [default:
     /// the scenario's version, the newest release, and the remedies that apply]
-    #[arg(long = "versions", value_name = "NAME,…", value_delimiter = ',')]
-    behaviours: Vec<String>,
+    #[arg(long, value_name = "NAME,…", value_delimiter = ',')]
+    versions: Vec<String>,
     /// Write the results as an HTML report
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
@@ -136,7 +136,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     // Real servers follow the modelled versions that `--versions` names, if any.
     let real = real_servers(arguments)?;
     let real = real.into_iter().map(|real| real.name.to_owned());
-    let names: Vec<String> = arguments.behaviours.iter().cloned().chain(real).collect();
+    let names: Vec<String> = arguments.versions.iter().cloned().chain(real).collect();
 
     if arguments.side_by_side && arguments.scenarios.len() < 2 {
         return Err(Failure::usage(
@@ -145,13 +145,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
 
     if arguments.changes_scenario() || arguments.side_by_side {
-        let chosen = names.iter().map(|name| behaviour_named(name.trim()));
+        let chosen = names.iter().map(|name| version_named(name.trim()));
         let chosen: Vec<_> = chosen.try_collect()?;
         let (comparison, warnings) = variants::run(arguments, &chosen, out)?;
         return arguments.finish(comparison, &warnings, None, out);
     }
 
-    compare_behaviours(arguments, &names, out)
+    compare_versions(arguments, &names, out)
 }
 
 /// Returns a behaviour for each `--server`. If a scenario changes versions, it chooses among the
@@ -172,7 +172,7 @@ fn real_servers(arguments: &Arguments) -> Result<Vec<&'static Behaviour>, Failur
 }
 
 /// Runs each scenario under each of the behaviours `names`, or else under the default ones.
-fn compare_behaviours(
+fn compare_versions(
     arguments: &Arguments,
     names: &[String],
     out: &mut Output,
@@ -185,7 +185,7 @@ fn compare_behaviours(
     let named = if names.is_empty() {
         Vec::new()
     } else {
-        behaviours(names)?
+        versions(names)?
     };
     let plans = plans(
         &arguments.scenarios,
@@ -194,13 +194,13 @@ fn compare_behaviours(
         &named,
     )?;
     let behaviours = if named.is_empty() {
-        default_behaviours(&plans, resume.as_deref())?
+        default_versions(&plans, resume.as_deref())?
     } else {
         named
     };
     let options = CompareOptions {
         plans,
-        behaviours,
+        versions: behaviours,
         seeds,
         part_of,
         threads: arguments.jobs.threads(),
@@ -230,12 +230,12 @@ fn compare_behaviours(
             "The comparison {stopped}. It lacks the other seeds, and any scenario that had not begun."
         ));
     } else if names.is_empty() && !out.quiet() {
-        notice = default_rows::note(&options.behaviours).map(str::to_owned);
+        notice = default_rows::note(&options.versions).map(str::to_owned);
     }
 
     let versions = SimulatedVersions {
-        simulated: &options.behaviours,
-        requested: &arguments.behaviours,
+        simulated: &options.versions,
+        requested: &arguments.versions,
     };
     let scenarios = options
         .plans
@@ -261,7 +261,7 @@ fn warnings_of(
     versions: SimulatedVersions<'_>,
     scenario: &ScenarioComparison,
 ) -> Vec<String> {
-    let of_results = scenario.behaviours.iter().flat_map(|column| {
+    let of_results = scenario.versions.iter().flat_map(|column| {
         let writes = WriteCounts {
             lost: rows::sum(column, Metric::LostWrites),
             duplicated: rows::sum(column, Metric::DuplicateWrites),
@@ -340,7 +340,7 @@ impl TableFormatArgument {
         summary.write(|| format!("{notice}{}\n", markdown()))?;
 
         let scenarios = report.scenarios.iter();
-        let mut columns = scenarios.flat_map(|scenario| &scenario.behaviours);
+        let mut columns = scenarios.flat_map(|scenario| &scenario.versions);
         Ok(if columns.any(|column| column.verdicts.inconclusive > 0) {
             Exit::Inconclusive
         } else {
@@ -350,44 +350,44 @@ impl TableFormatArgument {
 }
 
 /// Looks up the named behaviours and checks that they can be compared.
-pub fn behaviours(
+pub fn versions(
     names: impl IntoIterator<Item: AsRef<str>>,
 ) -> Result<Vec<&'static Behaviour>, Failure> {
-    let find = |name: &str| behaviour_named(name.trim());
-    let behaviours: Vec<_> = names
+    let find = |name: &str| version_named(name.trim());
+    let versions: Vec<_> = names
         .into_iter()
         .map(|name| find(name.as_ref()))
         .try_collect()?;
-    check_behaviours(&behaviours)?;
-    Ok(behaviours)
+    check_versions(&versions)?;
+    Ok(versions)
 }
 
 /// Returns the behaviours of a comparison that names none, and checks that `plans` can run under
 /// them. `resume` is the comparison's checkpoint.
-pub fn default_behaviours(
+pub fn default_versions(
     plans: &[Arc<Plan>],
     resume: Option<&Path>,
 ) -> Result<Vec<&'static Behaviour>, Failure> {
-    let behaviours = resume
+    let versions = resume
         .and_then(default_rows::of_former_checkpoint)
         .unwrap_or_else(|| default_rows::for_scenarios(plans));
-    for (plan, behaviour) in plans.iter().cartesian_product(&behaviours) {
-        check_runnable(plan, behaviour)?;
+    for (plan, version) in plans.iter().cartesian_product(&versions) {
+        check_runnable(plan, version)?;
     }
-    Ok(behaviours)
+    Ok(versions)
 }
 
-/// Loads the scenarios and checks that each can run under all `behaviours`.
+/// Loads the scenarios and checks that each can run under all `versions`.
 pub fn plans(
     scenarios: &[PathBuf],
     overrides: &OverrideArguments,
     programs: &ProgramArguments,
-    behaviours: &[&'static Behaviour],
+    versions: &[&'static Behaviour],
 ) -> Result<Vec<Arc<Plan>>, Failure> {
     let plans = scenarios.iter().map(|path| {
         let plan = load_plan(path, overrides)?;
-        for behaviour in behaviours {
-            check_runnable(&plan, behaviour)?;
+        for version in versions {
+            check_runnable(&plan, version)?;
         }
         programs.apply(plan)
     });

@@ -8,7 +8,7 @@ use super::harm_table;
 use crate::output::{Output, Style};
 use crate::render::text::comparison::conclusion::{conclusion, sentences};
 use crate::render::text::comparison::harms::too_few_seeds_note;
-use crate::render::text::format::{behaviour_options, unvalidated_row};
+use crate::render::text::format::{unvalidated_row, version_options};
 use crate::render::text::summary::{paragraph, warnings};
 
 /// Returns the text for one scenario.
@@ -23,13 +23,13 @@ pub fn text(
     text += &harm_table::terminal(out, harms);
     text += &format!("\n{}", paragraph(&conclusion(scenario, Some(harms)), ""));
 
-    for (behaviour, words) in sentences(scenario, Some(harms)) {
-        let hanging = paragraph(&format!("{behaviour}: {words}"), "    ");
+    for (version, words) in sentences(scenario, Some(harms)) {
+        let hanging = paragraph(&format!("{version}: {words}"), "    ");
         // Cutting two spaces from the first line gives a hanging indent.
         text += &hanging[2..];
     }
-    for column in &scenario.behaviours {
-        if let Ok(real) = Behaviour::of_results(&column.behaviour)
+    for column in &scenario.versions {
+        if let Ok(real) = Behaviour::of_results(&column.version)
             && real.binaries().is_some()
         {
             text += &format!("  {} is {}\n", real.name, escape(&real.options()));
@@ -58,7 +58,7 @@ pub fn text(
 
 /// Returns the command that shows the first behaviour that is not clean.
 fn next_command(scenario: &ScenarioComparison) -> Option<String> {
-    let mut columns = scenario.behaviours.iter();
+    let mut columns = scenario.versions.iter();
     let flagged = columns
         .clone()
         .find_map(|column| Some((column, column.worst_seed.as_ref()?)));
@@ -71,6 +71,6 @@ fn next_command(scenario: &ScenarioComparison) -> Option<String> {
     Some(format!(
         "rebound run {} --seed {seed} {}",
         scenario_arguments(&scenario.scenario_path, &scenario.overrides),
-        behaviour_options(&column.behaviour)
+        version_options(&column.version)
     ))
 }

@@ -30,9 +30,9 @@ fn method_footnote(report: &CompareReport) -> String {
 /// The top left cell of the table of checks.
 const FLAGGED_BY: &str = "runs flagged by";
 
-fn behaviour_names(scenario: &ScenarioComparison) -> Vec<&str> {
-    let columns = scenario.behaviours.iter();
-    columns.map(|column| column.behaviour.as_str()).collect()
+fn version_names(scenario: &ScenarioComparison) -> Vec<&str> {
+    let columns = scenario.versions.iter();
+    columns.map(|column| column.version.as_str()).collect()
 }
 
 /// Returns the text for a terminal. `warnings` has a list for each scenario, or is empty.
@@ -65,7 +65,7 @@ fn verbose_paragraphs(
     report: &CompareReport,
     scenario: &ScenarioComparison,
 ) -> Vec<String> {
-    let names = behaviour_names(scenario);
+    let names = version_names(scenario);
     let mut parts = vec![text_table(out, "", &names, &figures(scenario))];
     let flagged_by = flagged_by(scenario);
     if !flagged_by.is_empty() {
@@ -94,12 +94,12 @@ fn verbose_paragraphs(
 pub fn verdicts(report: &CompareReport) -> String {
     let mut text = String::new();
     for scenario in &report.scenarios {
-        for column in &scenario.behaviours {
+        for column in &scenario.versions {
             let verdicts = &column.verdicts;
             text.push_str(&format!(
                 "{} under {}, seeds {}: {} clean, {} flagged ({}{}), {} inconclusive\n",
                 scenario.scenario,
-                column.behaviour,
+                column.version,
                 report.seeds,
                 grouped(verdicts.clean),
                 grouped(verdicts.flagged),
@@ -153,7 +153,7 @@ pub fn markdown(comparison: &TabulatedComparison) -> String {
     let mut parts = Vec::new();
     for (scenario, harms) in report.scenarios.iter().zip(&comparison.tables) {
         let title = escape(&scenario.scenario);
-        let names = behaviour_names(scenario);
+        let names = version_names(scenario);
         parts.push(format!("## {title}, seeds {}\n", report.seeds));
         parts.push(harm_table::markdown(harms));
         if let Some(change) = largest_change(scenario) {
@@ -200,9 +200,9 @@ pub(super) fn markdown_table(corner: &str, names: &[&str], rows: &[ComparisonRow
 pub fn csv(report: &CompareReport) -> String {
     let mut text = "scenario,behaviour,figure,statistic,value\n".to_owned();
     for scenario in &report.scenarios {
-        for column in &scenario.behaviours {
+        for column in &scenario.versions {
             let mut line = |figure: &str, statistic: &str, value: String| {
-                let cells = [&scenario.scenario, &column.behaviour, figure, statistic];
+                let cells = [&scenario.scenario, &column.version, figure, statistic];
                 let cells = cells.map(csv_field).join(",");
                 text.push_str(&format!("{cells},{value}\n"));
             };

@@ -15,7 +15,7 @@ use crate::render::text::summary::warnings::SimulatedVersions;
 
 pub const DEFAULT_SEEDS: Seeds = Seeds(0..10);
 
-/// Runs the comparison, and returns its report with the warnings about its scenarios. `behaviours`
+/// Runs the comparison, and returns its report with the warnings about its scenarios. `versions`
 /// are those that the options select.
 pub fn run(
     arguments: &Arguments,
@@ -37,8 +37,8 @@ pub fn run(
     let warnings =
         (variants.iter().zip(&comparison.report.scenarios)).map(|(variant, scenario)| {
             let versions = SimulatedVersions {
-                simulated: &[variant.behaviour],
-                requested: &arguments.behaviours,
+                simulated: &[variant.version],
+                requested: &arguments.versions,
             };
             warnings_of(&variant.plan, versions, scenario)
         });
@@ -47,7 +47,7 @@ pub fn run(
 }
 
 /// Rejects the options that apply only to a comparison of behaviours.
-fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(), Failure> {
+fn check_options(arguments: &Arguments, versions: &[&Behaviour]) -> Result<(), Failure> {
     let mode = match (&arguments.vary, arguments.suggest) {
         (Some(_), _) => "--vary",
         (None, true) => "--suggest",
@@ -58,7 +58,7 @@ fn check_options(arguments: &Arguments, behaviours: &[&Behaviour]) -> Result<(),
             "changes one scenario, but {} are given",
             arguments.scenarios.len()
         )
-    } else if behaviours.len() > 1 {
+    } else if versions.len() > 1 {
         "runs under one version: expected one name in --versions, or one --server PATH".to_owned()
     } else if (arguments.seeds.as_ref()).is_some_and(|seeds| seeds.resume.is_some()) {
         "keeps no checkpoint: leave out --resume and --shard".to_owned()
@@ -78,9 +78,9 @@ fn scenario_variants(
     chosen: Option<&'static Behaviour>,
 ) -> Result<Vec<ScenarioVariant>, Failure> {
     let variant = |label: String, plan: Arc<Plan>| -> Result<ScenarioVariant, Failure> {
-        let behaviour = chosen.unwrap_or(plan.behaviour);
-        check_runnable(&plan, behaviour)?;
-        Ok(ScenarioVariant::new(label, plan, behaviour))
+        let version = chosen.unwrap_or(plan.version);
+        check_runnable(&plan, version)?;
+        Ok(ScenarioVariant::new(label, plan, version))
     };
     let load = |path| {
         arguments
@@ -104,7 +104,7 @@ fn scenario_variants(
     let plan = load(&arguments.scenarios[0])?;
     let changes = parse_values(vary).map_err(|why| Failure::usage(format!("--vary: {why}")))?;
     // Real servers also take the settings that the model lacks.
-    if chosen.is_none_or(|behaviour| behaviour.binaries().is_none()) {
+    if chosen.is_none_or(|version| version.binaries().is_none()) {
         check_modelled("--vary", &changes, None)?;
     }
 
@@ -112,7 +112,7 @@ fn scenario_variants(
         let changed = plan
             .with_overrides_of("--vary", std::slice::from_ref(change))
             .map_err(|error| Failure::usage(error.to_string()))?;
-        if chosen.is_some() && changed.behaviour.name != plan.behaviour.name {
+        if chosen.is_some() && changed.version.name != plan.version.name {
             return Err(Failure::usage(
                 "--vary changes the version, which --versions and --server override: leave out \
                  one of them",

@@ -207,8 +207,8 @@ impl LiveRunJob<'_> {
 
         // The envelope is the set of model runs with which a live run is compared. All jobs with
         // this scenario and behaviour share it.
-        let behaviour = self.binary.behaviour;
-        let key = (self.plan.path.clone(), behaviour.name);
+        let version = self.binary.version;
+        let key = (self.plan.path.clone(), version.name);
         let envelope = lock(envelopes)
             .entry(key)
             .or_insert_with(|| Arc::new(Mutex::new(trial.envelope())))
@@ -218,8 +218,7 @@ impl LiveRunJob<'_> {
         // With `--seed`, the live run also confirms or refutes the model's findings for that seed.
         let findings = match arguments.seed {
             Some(seed) => {
-                let model =
-                    ScenarioRunner::new(self.plan.clone(), behaviour).run(seed, &mut NoTrace);
+                let model = ScenarioRunner::new(self.plan.clone(), version).run(seed, &mut NoTrace);
                 verdict::judge_findings(&model, &run.judged)
             }
             None => Vec::new(),

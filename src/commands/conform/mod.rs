@@ -24,7 +24,7 @@ use rebound_sim::valkey::Behaviour;
 use hosted::VirtualTimeServerBinaries;
 use report::ConformResults;
 
-use crate::arguments::{OverrideArguments, behaviour_named};
+use crate::arguments::{OverrideArguments, version_named};
 use crate::exit::{Exit, Failure};
 use crate::interrupts;
 use crate::output::{Output, print_message};
@@ -74,8 +74,8 @@ pub struct Arguments {
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     /// Compare with this version of the model, whatever the server reports; can be repeated
-    #[arg(long = "version", value_name = "NAME")]
-    behaviour: Vec<String>,
+    #[arg(long, value_name = "NAME")]
+    version: Vec<String>,
     /// Run each scenario at least K times; in real time, 5 or more compare distributions too
     #[arg(long, value_name = "K", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     repeat: u32,
@@ -101,13 +101,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         return list::run(&arguments.scenarios, &arguments.folder, out);
     }
 
-    let forced = arguments.behaviour.iter().map(|name| behaviour_named(name));
+    let forced = arguments.version.iter().map(|name| version_named(name));
     let forced = forced.collect::<Result<Vec<_>, _>>()?;
     let mut results = if arguments.recording.is_empty() {
         run_servers(arguments, &forced, out)?
     } else {
         ConformResults {
-            runs: recorded::run(&arguments.recording, single_behaviour(&forced)?)?,
+            runs: recorded::run(&arguments.recording, single_version(&forced)?)?,
             ..ConformResults::default()
         }
     };
@@ -171,7 +171,7 @@ fn run_servers(
         }
     }
 
-    single_behaviour(forced)?;
+    single_version(forced)?;
     end_servers_on_signals(|| {
         print_message("stopped: the servers were shut down and their folders removed");
     })?;
@@ -189,7 +189,7 @@ fn locate_server(given: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// Returns the value of `--version` where only one is possible.
-fn single_behaviour(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
+fn single_version(forced: &[&'static Behaviour]) -> Result<Option<&'static Behaviour>, Failure> {
     if forced.len() > 1 {
         return Err(Failure::usage(
             "--version is given more than once: expected one for recordings and in real time",

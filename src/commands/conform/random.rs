@@ -137,7 +137,7 @@ impl LiveRandomScenarioJob<'_> {
         let mut smallest = MinimisedMismatchScenario {
             stories: LiveAndModelEvents::collect(
                 &plan(&scenario, self.seed)?,
-                self.binary.behaviour,
+                self.binary.version,
                 confirmed.last_run.run.as_ref(),
             ),
             scenario,

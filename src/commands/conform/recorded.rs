@@ -49,12 +49,12 @@ pub fn run(
     let mut series = ClusterRecordingGroup::default();
     for file in files {
         match compare(&file.path, forced) {
-            Ok((run, lines, behaviour)) => {
+            Ok((run, lines, version)) => {
                 if !series.accepts(&run.agreement) {
                     series.compare(runs.last_mut());
                 }
                 if cluster::has_topology(&lines) {
-                    series.add(&run.agreement, lines, behaviour);
+                    series.add(&run.agreement, lines, version);
                 }
                 runs.push(run);
             }
@@ -88,9 +88,9 @@ impl ClusterRecordingGroup {
         &mut self,
         of: &ModelAgreement,
         lines: Vec<RecordingFileLine>,
-        behaviour: &'static Behaviour,
+        version: &'static Behaviour,
     ) {
-        self.key = Some((of.label.clone(), of.variant.clone(), behaviour));
+        self.key = Some((of.label.clone(), of.variant.clone(), version));
         self.recordings.push(lines);
     }
 
@@ -98,10 +98,10 @@ impl ClusterRecordingGroup {
     /// series.
     fn compare(&mut self, last: Option<&mut ConformRun>) {
         let recordings = std::mem::take(&mut self.recordings);
-        if let Some((_, _, behaviour)) = self.key.take()
+        if let Some((_, _, version)) = self.key.take()
             && let Some(last) = last
             && recordings.len() > 1
-            && let Ok(observed) = cluster::compare_recordings(&recordings, behaviour)
+            && let Ok(observed) = cluster::compare_recordings(&recordings, version)
         {
             last.agreement.observations.extend(observed);
         }
@@ -120,8 +120,8 @@ fn unreadable_entry(file: &Path, why: String) -> ConformRun {
         file,
         ModelAgreement {
             label: escape(&name),
-            version: "not read".to_owned(),
-            behaviour: "nothing",
+            version_line: "not read".to_owned(),
+            version: "nothing",
             scenario: "no".to_owned(),
             variant: "comparison".to_owned(),
             n: 0,
@@ -180,13 +180,13 @@ fn compare(
     let shown = file.display();
     let text = read_text(file).map_err(|error| format!("cannot read {shown}: {error}"))?;
     let lines = parse(&text).map_err(|error| format!("{shown}: {error}"))?;
-    let behaviour = match forced {
-        Some(behaviour) => behaviour,
-        None => recorded_behaviour(&lines).map_err(|why| format!("{shown}: {why}"))?,
+    let version = match forced {
+        Some(version) => version,
+        None => recorded_version(&lines).map_err(|why| format!("{shown}: {why}"))?,
     };
     let agreement =
-        compare_recording(&lines, behaviour).map_err(|error| format!("{shown}: {error}"))?;
-    Ok((ConformRun::new(file, agreement), lines, behaviour))
+        compare_recording(&lines, version).map_err(|error| format!("{shown}: {error}"))?;
+    Ok((ConformRun::new(file, agreement), lines, version))
 }
 
 fn read_text(file: &Path) -> std::io::Result<String> {
@@ -201,7 +201,7 @@ fn read_text(file: &Path) -> std::io::Result<String> {
 }
 
 /// Returns the behaviour for the recording's label, or else for its server's version line.
-fn recorded_behaviour(lines: &[RecordingFileLine]) -> Result<&'static Behaviour, String> {
+fn recorded_version(lines: &[RecordingFileLine]) -> Result<&'static Behaviour, String> {
     let meta = lines.first().map(|line| &line.event);
     let Some(RecordedEvent::Meta { label, version, .. }) = meta else {
         return Err("does not start with a \"meta\" line; expected a recording".to_owned());

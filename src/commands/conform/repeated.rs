@@ -25,7 +25,8 @@ pub struct LiveVsModelStatistics {
     /// The server's short version name.
     label: String,
     /// The behaviour that it was compared with.
-    behaviour: &'static str,
+    #[serde(rename = "behaviour")]
+    version: &'static str,
     /// The scenario's name.
     scenario: String,
     /// The number of live runs.
@@ -49,7 +50,7 @@ impl LiveVsModelStatistics {
         LiveVsModelStatistics {
             source: run.source.clone(),
             label: run.agreement.label.clone(),
-            behaviour: run.agreement.behaviour,
+            version: run.agreement.version,
             scenario: run.agreement.variant.clone(),
             runs: real_runs.unwrap_or(1) as u32,
             observations: run.agreement.observations.clone(),
@@ -77,7 +78,7 @@ impl LiveVsModelStatistics {
         };
         let title = format!(
             "{word}  {} {DRIVEN}-{}, {} runs together, against {}",
-            self.label, self.scenario, self.runs, self.behaviour
+            self.label, self.scenario, self.runs, self.version
         );
 
         if full || self.verdict() != LiveVsModelStatsVerdict::Agrees {
@@ -134,7 +135,7 @@ impl RepeatedRunCollector {
         };
 
         let observations = match self.seed {
-            None => compare(plan, binary.behaviour, &runs),
+            None => compare(plan, binary.version, &runs),
             Some(_) => {
                 not_compared("with --seed, clients make the same choices in every run".to_owned())
             }
@@ -142,7 +143,7 @@ impl RepeatedRunCollector {
         let together = LiveVsModelStatistics {
             source: binary.path.display().to_string(),
             label: binary.label.clone(),
-            behaviour: binary.behaviour.name,
+            version: binary.version.name,
             scenario: plan.name.clone(),
             runs: self.repeat,
             observations,

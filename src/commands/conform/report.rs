@@ -212,14 +212,14 @@ impl ConformReport {
             text.push_str(&format!(
                 "kind  {} against {}, {}: --random seeds {}\n",
                 kind.label,
-                kind.behaviour,
+                kind.version,
                 kind.kind,
                 kind.seeds.iter().join(", ")
             ));
         }
 
         let same_model = |left: &InjectedDefectResult, right: &InjectedDefectResult| {
-            left.label == right.label && left.behaviour == right.behaviour
+            left.label == right.label && left.version == right.version
         };
         for defects in self.defects.chunk_by(same_model) {
             let mut table = AlignedTable::new(2, [Left, Left]).min_widths(&[27]);
@@ -241,7 +241,7 @@ impl ConformReport {
                 "{} detects {detected} of {} in {}\n",
                 defects[0].label,
                 count(defects.len() as u64, "defect"),
-                defects[0].behaviour
+                defects[0].version
             ));
         }
         text
@@ -252,14 +252,14 @@ impl ConformRun {
     fn title(&self) -> String {
         let agreement = &self.agreement;
         match &self.distributions {
-            None => format!("{}, against {}", agreement.title(), agreement.behaviour),
+            None => format!("{}, against {}", agreement.title(), agreement.version),
             Some(compared) => format!(
                 "{} {}, {} against {} of {}",
                 agreement.label,
                 agreement.variant,
                 count(compared.real_runs as u64, "run"),
                 compared.model_runs,
-                agreement.behaviour
+                agreement.version
             ),
         }
     }

@@ -39,16 +39,11 @@ fn story_filter(plan: &Plan) -> StoryFilter {
 }
 
 /// Runs `seed` and returns its events, with times that count from `begins`.
-fn story(
-    plan: &Arc<Plan>,
-    begins: Time,
-    behaviour: &'static Behaviour,
-    seed: u64,
-) -> Vec<StoryLine> {
+fn story(plan: &Arc<Plan>, begins: Time, version: &'static Behaviour, seed: u64) -> Vec<StoryLine> {
     let mut filter = story_filter(plan);
     filter.from = begins;
-    let mut sink = NarratingSink::new(plan, behaviour, filter, Vec::new());
-    ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut sink);
+    let mut sink = NarratingSink::new(plan, version, filter, Vec::new());
+    ScenarioRunner::new(plan.clone(), version).run(seed, &mut sink);
     let mut lines = sink.finish();
     for line in &mut lines {
         line.at_ns = line.at_ns.saturating_sub(begins.0);
@@ -57,13 +52,13 @@ fn story(
 }
 
 impl LiveAndModelEvents {
-    /// Collects the events of `live`, if there is a live run, and of the model under `behaviour`.
+    /// Collects the events of `live`, if there is a live run, and of the model under `version`.
     pub fn collect(
         plan: &Arc<Plan>,
-        behaviour: &'static Behaviour,
+        version: &'static Behaviour,
         live: Option<&LiveRunResult>,
     ) -> LiveAndModelEvents {
-        let mut real = NarratingSink::new(plan, behaviour, story_filter(plan), Vec::new());
+        let mut real = NarratingSink::new(plan, version, story_filter(plan), Vec::new());
         for record in live.iter().flat_map(|live| &live.records) {
             real.record(record);
         }
@@ -71,7 +66,7 @@ impl LiveAndModelEvents {
         let (later, begins) = after_warm_up(plan);
         LiveAndModelEvents {
             real: real.finish(),
-            model: story(&Arc::new(later), begins, behaviour, 0),
+            model: story(&Arc::new(later), begins, version, 0),
             seed: 0,
         }
     }

@@ -8,7 +8,7 @@ use rebound_conform::live::{LiveError, LiveRunResult, ServerBinary, drive, verdi
 use rebound_conform::recording::DRIVEN;
 use rebound_conform::{ComparedAspect, ModelAgreement, ReferenceModelRuns};
 use rebound_sim::scenario::Plan;
-use rebound_sim::sentinel::SentinelRelease;
+use rebound_sim::sentinel::Release;
 
 /// The initial number of simulated runs that a live run is compared with.
 const SEEDS: u64 = 20;
@@ -39,9 +39,9 @@ impl LiveScenarioRunner<'_> {
         let mut plan = (**self.plan).clone();
         if let Some(sentinel) = &mut plan.sentinel {
             // Live Sentinels use the same binary as the servers.
-            sentinel.config.release = SentinelRelease::of_server(&self.binary.label);
+            sentinel.config.release = Release::of_server(&self.binary.label);
         }
-        ReferenceModelRuns::new(Arc::new(plan), self.binary.behaviour, SEEDS)
+        ReferenceModelRuns::new(Arc::new(plan), self.binary.version, SEEDS)
     }
 
     /// Executes run number `n`, and repeats it until its timing is accurate.
@@ -82,8 +82,8 @@ impl LiveScenarioRunner<'_> {
     pub fn agreement(&self, n: u32, observations: Vec<ComparedAspect>) -> ModelAgreement {
         ModelAgreement {
             label: self.binary.label.clone(),
-            version: self.binary.version.clone(),
-            behaviour: self.binary.behaviour.name,
+            version_line: self.binary.version_line.clone(),
+            version: self.binary.version.name,
             scenario: DRIVEN.to_owned(),
             variant: self.plan.name.clone(),
             n,

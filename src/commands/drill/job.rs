@@ -198,7 +198,7 @@ impl DrillJob<'_> {
     ) -> Result<DrillEnding, Failure> {
         for (trial, _) in prepared.drills.iter().flat_map(|(_, built)| built) {
             if rehearsal.settings.servers.is_none() && trial.obstacle().is_none() {
-                check_model_can_run(&trial.plan, trial.behaviour, None)?;
+                check_model_can_run(&trial.plan, trial.version, None)?;
             }
         }
 

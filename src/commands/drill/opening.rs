@@ -180,7 +180,7 @@ fn guess_behind(extreme: &Variation, plan: &Plan) -> Option<(String, &'static st
         let replicas = replicas_of(plan, NodeId(0)).count() as u64;
         Some((count(replicas, "replica"), "--replicas"))
     } else if matches!(extreme, Variation::Version(_)) {
-        Some((format!("version {}", plan.behaviour.name), "--from"))
+        Some((format!("version {}", plan.version.name), "--from"))
     } else {
         None
     }

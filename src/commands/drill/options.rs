@@ -46,7 +46,7 @@ pub struct RehearsalArguments {
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=MAX_CLIENTS.into()))]
     pub clients: Option<u32>,
     /// The version that the servers run [default: that of INFO or the image, or the latest]
-    #[arg(long, value_name = "VERSION", aliases = ["behaviour", "behavior"])]
+    #[arg(long, value_name = "VERSION")]
     pub from: Option<String>,
     /// The version that rolling-upgrade installs [default: the latest of the same product]
     #[arg(long, value_name = "VERSION")]

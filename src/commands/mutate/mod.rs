@@ -10,7 +10,7 @@ use rebound_sim::scenario::defect_named;
 use rebound_sim::valkey::InjectedDefect;
 
 use crate::arguments::{
-    BehaviourAndSetArguments, JobsArgument, ProgramArguments, SeedRange, parse_seed_range,
+    JobsArgument, ProgramArguments, SeedRange, VersionAndSetArguments, parse_seed_range,
 };
 use crate::commands::compare::plans;
 use crate::exit::{Exit, Failure};
@@ -27,7 +27,7 @@ pub struct Arguments {
     #[arg(long, value_name = "A..B", value_parser = parse_seed_range)]
     seeds: Option<SeedRange>,
     #[command(flatten)]
-    behaviour: BehaviourAndSetArguments,
+    version: VersionAndSetArguments,
     /// Inject only these defects, such as pause-lifted-early
     #[arg(long, value_name = "DEFECT,…", value_delimiter = ',', value_parser = defect_named)]
     broken: Vec<InjectedDefect>,
@@ -41,7 +41,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         [] => InjectedDefect::ALL.to_vec(),
         _ => arguments.broken.clone(),
     };
-    let overrides = &arguments.behaviour.overrides;
+    let overrides = &arguments.version.overrides;
     overrides.parse_modelled()?;
     let options = MutateOptions {
         plans: plans(
@@ -50,7 +50,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             &ProgramArguments::default(),
             &[],
         )?,
-        behaviour: arguments.behaviour.find()?,
+        version: arguments.version.find()?,
         seeds: arguments
             .seeds
             .clone()

@@ -35,7 +35,7 @@ fn describe_unmutated_failure(
     format!(
         "{} under {}, seeds {seeds}: {}\n{}{}",
         scenario.scenario,
-        scenario.behaviour,
+        scenario.version,
         out.paint(Style::Bad, "fails its expectations without any defect"),
         wrap(&format!("expected {}", words(&scenario.expected)), "  "),
         wrap(&format!("found {}", words(&scenario.unexpected)), "  ")
@@ -50,7 +50,7 @@ fn single_scenario(out: &Output, scenario: &ScenarioMutationResults, seeds: &str
     let mut text = format!(
         "{} under {}, seeds {seeds}: {} detected, {} survived, {} not reached\n",
         scenario.scenario,
-        scenario.behaviour,
+        scenario.version,
         number(MutantOutcome::Noticed),
         number(MutantOutcome::Unseen),
         number(MutantOutcome::NotReached)

@@ -30,7 +30,7 @@ pub fn show(
     out: &mut Output,
 ) -> Result<(), Failure> {
     let mut sink = StateSnapshotSink {
-        run: RunState::new(&case.plan, case.behaviour),
+        run: RunState::new(&case.plan, case.version),
         until: filter.until,
     };
     let again = out.with_spinner(&case.title(), || case.run(&mut sink))?;
@@ -95,7 +95,7 @@ fn text(out: &Output, state: &RunStateReport, report: &RunReport, all: bool) -> 
         text.push_str(&format!(
             "{} under {}, seed {}, at {}: {} so far; the run is {}\n\n",
             state.scenario,
-            state.behaviour,
+            state.version,
             state.seed,
             instant(state.at_ns),
             count(state.records, "record"),

@@ -13,20 +13,16 @@ pub fn default_stem(document: &ReportDocument) -> String {
     let name = match document {
         ReportDocument::Run(run) => {
             let run = &run.report;
-            format!("{}-{}-seed-{}", run.scenario, run.behaviour, run.seed)
+            format!("{}-{}-seed-{}", run.scenario, run.version, run.seed)
         }
         ReportDocument::SideBySide(beside) => {
-            let behaviours = beside
-                .runs
-                .iter()
-                .map(|run| &run.report.behaviour)
-                .join("-");
+            let versions = beside.runs.iter().map(|run| &run.report.version).join("-");
             let first = &beside.runs[0].report;
-            format!("{}-{behaviours}-seed-{}", first.scenario, first.seed)
+            format!("{}-{versions}-seed-{}", first.scenario, first.seed)
         }
         ReportDocument::Sweep(sweep, ..) => format!(
             "{}-{}-seeds-{}-{}",
-            sweep.scenario, sweep.behaviour, sweep.seeds.from, sweep.seeds.to
+            sweep.scenario, sweep.version, sweep.seeds.from, sweep.seeds.to
         ),
         ReportDocument::Compare(comparison) => {
             let compare = &comparison.report;

@@ -54,15 +54,15 @@ pub struct Arguments {
     )]
     seeds: Option<SeedRange>,
     #[command(flatten)]
-    behaviour: ModelOrServerArguments,
+    version: ModelOrServerArguments,
     /// Show the run under each of these server versions; with --seeds, compare them
     #[arg(
         long = "versions",
         value_name = "NAME,…",
         value_delimiter = ',',
-        conflicts_with_all = ["behaviour", "servers"]
+        conflicts_with_all = ["version", "servers"]
     )]
-    behaviours: Option<Vec<String>>,
+    versions: Option<Vec<String>>,
     /// The scenario file for a run's JSON [default: the one with that name next to the JSON or in
     /// scenarios/]
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
@@ -70,7 +70,7 @@ pub struct Arguments {
     #[command(flatten)]
     window: TimeWindowArguments,
     /// Find the root cause, as `rebound cause` does, and mark it in the diagram
-    #[arg(long, conflicts_with_all = ["seeds", "behaviours"])]
+    #[arg(long, conflicts_with_all = ["seeds", "versions"])]
     cause: bool,
     #[command(flatten)]
     jobs: JobsArgument,
@@ -188,14 +188,14 @@ impl Arguments {
         first_given(&[
             ("--seed", self.seed.is_some()),
             ("--seeds", self.seeds.is_some()),
-            ("--version", self.behaviour.behaviour.is_some()),
-            ("--versions", self.behaviours.is_some()),
+            ("--version", self.version.version.is_some()),
+            ("--versions", self.versions.is_some()),
             ("a program", self.programs.is_given()),
             ("--jobs", self.jobs.is_given()),
             // With `--scenario`, it says how the finished run was started.
             (
                 "--set",
-                self.behaviour.overrides.is_given() && self.scenario.is_none(),
+                self.version.overrides.is_given() && self.scenario.is_none(),
             ),
         ])
     }
@@ -270,7 +270,7 @@ fn add_diagram(
         let window = arguments.window.window()?;
         let named = arguments.scenario.as_deref();
         let title = format!("{}, seed {}", run.report.scenario, run.report.seed);
-        let overrides = &arguments.behaviour.overrides;
+        let overrides = &arguments.version.overrides;
         let redraw = || redraw::redraw(*run, path, named, overrides, window);
         let drawn = out.with_spinner(&title, redraw)?;
         return Ok(ReportDocument::Run(Box::new(drawn)));

@@ -7,7 +7,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_sim::scenario::{Plan, SCENARIO_EXTENSIONS};
 use rebound_view::TimeWindow;
 
-use crate::arguments::{OverrideArguments, behaviour_named, load};
+use crate::arguments::{OverrideArguments, load, version_named};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::render::report::run::{RunPageData, capture};
@@ -59,21 +59,21 @@ pub fn redraw(
     };
 
     // `details` is the diagram's data, or else the reason why the page has no diagram.
-    let behaviour = behaviour_named(&report.behaviour);
+    let version = version_named(&report.version);
     let not_found = format!(
         "The scenario ({}.json, hash {}) was found neither next to the report nor in \
              scenarios/: name it with --scenario FILE, and repeat any --set, to draw the run.",
         report.scenario, report.scenario_hash
     );
-    let details = match (plan, behaviour, report.seed.parse::<u64>()) {
+    let details = match (plan, version, report.seed.parse::<u64>()) {
         _ if !stored.extensions.programs.is_empty() => Err(
             "The run had programs, which a stored result never starts: give `rebound report` the \
              scenario, the seed and the programs to draw it."
                 .to_owned(),
         ),
         (None, ..) => Err(not_found),
-        (Some(plan), Ok(behaviour), Ok(seed)) => {
-            let case = RunSpec::new(plan, behaviour, seed);
+        (Some(plan), Ok(version), Ok(seed)) => {
+            let case = RunSpec::new(plan, version, seed);
             let again = capture(&case, window)?;
             let is_original = has_stored_hash(&case.plan);
             let is_same_run = again.report.trace_hash == report.trace_hash
@@ -109,7 +109,7 @@ pub fn redraw(
         (Some(plan), ..) if !has_stored_hash(&plan) => Err(not_found),
         (Some(_), ..) => Err(format!(
             "This Rebound has no version {} or cannot read seed {}.",
-            report.behaviour, report.seed
+            report.version, report.seed
         )),
     };
     Ok(RunPageData { details, ..stored })

@@ -38,12 +38,12 @@ pub fn run(
                 "several scenarios need a seed range to be compared: expected --seeds A..B",
             ));
         };
-        return match &arguments.behaviours {
+        return match &arguments.versions {
             None => run_document(arguments, scenario.clone(), out),
             Some(names) => side_by_side_document(arguments, scenario, names, out),
         };
     };
-    match (&scenarios[..], &arguments.behaviours) {
+    match (&scenarios[..], &arguments.versions) {
         ([scenario], None) => sweep_document(arguments, scenario, seeds, out),
         (_, _) => comparison_document(arguments, &scenarios, seeds, out),
     }
@@ -55,17 +55,17 @@ fn sweep_document(
     seeds: Seeds,
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let (plan, behaviour) = arguments.behaviour.load(scenario)?;
+    let (plan, version) = arguments.version.load(scenario)?;
     let options = SweepOptions {
-        behaviour,
+        version,
         threads: arguments.jobs.threads(),
         detail: true,
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
     let (swept, extensions) = progress::sweep(&options, out)?;
     let versions = SimulatedVersions {
-        simulated: &[behaviour],
-        requested: arguments.behaviour.behaviour.as_slice(),
+        simulated: &[version],
+        requested: arguments.version.version.as_slice(),
     };
     let finished = FinishedSweep::new(&options, &swept.report, &extensions, None, &[]);
     let notes = SweepPageNotes {
@@ -85,24 +85,24 @@ fn comparison_document(
     seeds: Seeds,
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let mut behaviours = match (&arguments.behaviours, arguments.behaviour.find()?) {
-        (Some(names), _) => compare::behaviours(names)?,
-        (None, Some(behaviour)) => vec![behaviour],
+    let mut versions = match (&arguments.versions, arguments.version.find()?) {
+        (Some(names), _) => compare::versions(names)?,
+        (None, Some(version)) => vec![version],
         (None, None) => Vec::new(),
     };
     let plans = compare::plans(
         scenarios,
-        &arguments.behaviour.overrides,
+        &arguments.version.overrides,
         &arguments.programs,
-        &behaviours,
+        &versions,
     )?;
-    if behaviours.is_empty() {
-        behaviours = compare::default_behaviours(&plans, None)?;
+    if versions.is_empty() {
+        versions = compare::default_versions(&plans, None)?;
     }
 
     let options = CompareOptions {
         threads: arguments.jobs.threads(),
-        ..CompareOptions::new(plans, behaviours, seeds)
+        ..CompareOptions::new(plans, versions, seeds)
     };
     let result = progress::compare(&options, out)?;
     if result.runs < result.of {
@@ -128,9 +128,9 @@ pub fn check(
     }
     let others = [
         ("--seed", arguments.seed.is_some()),
-        ("--version", arguments.behaviour.behaviour.is_some()),
+        ("--version", arguments.version.version.is_some()),
         ("a program", arguments.programs.is_given()),
-        ("--versions", arguments.behaviours.is_some()),
+        ("--versions", arguments.versions.is_some()),
     ];
     if let Some(option) = first_given(&others).or(arguments.diagram_option()) {
         return Err(Failure::usage(format!(
@@ -156,7 +156,7 @@ pub fn check(
         threads: arguments.jobs.threads(),
         ..RegressionCheckOptions::new(folder)
     };
-    let target = &arguments.behaviour;
+    let target = &arguments.version;
     let (servers, overrides) = target.servers.single_with(&target.overrides)?;
     let subject = CheckSubject {
         servers,
@@ -184,8 +184,8 @@ fn side_by_side_document(
     names: &[String],
     out: &Output,
 ) -> Result<ReportDocument, Failure> {
-    let behaviours = compare::behaviours(names)?;
-    if behaviours.len() < 2 {
+    let versions = compare::versions(names)?;
+    if versions.len() < 2 {
         return Err(Failure::usage(format!(
             "--versions shows runs under several versions: expected at least two, found {}; \
              for one, use --version",
@@ -194,11 +194,11 @@ fn side_by_side_document(
     }
     let window = arguments.window.window()?;
     let seed = arguments.seed.unwrap_or(RunArguments::DEFAULT_SEED);
-    let (plan, _) = load(scenario, None, &arguments.behaviour.overrides)?;
+    let (plan, _) = load(scenario, None, &arguments.version.overrides)?;
     let plan = arguments.programs.apply(plan)?;
-    let cases = behaviours
+    let cases = versions
         .into_iter()
-        .map(|behaviour| RunSpec::new(plan.clone(), behaviour, seed).recorded());
+        .map(|version| RunSpec::new(plan.clone(), version, seed).recorded());
     let cases = cases.collect::<Result<Vec<_>, _>>()?;
     let runs = out.with_spinner(&cases[0].title(), || SideBySideRuns::new(&cases, window))?;
     Ok(ReportDocument::SideBySide(Box::new(runs)))
@@ -212,7 +212,7 @@ fn run_document(
 ) -> Result<ReportDocument, Failure> {
     let run = RunArguments {
         scenario,
-        behaviour: arguments.behaviour.clone(),
+        version: arguments.version.clone(),
         schedule: None,
         stop_at: None,
         keep_files: None,

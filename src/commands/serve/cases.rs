@@ -15,7 +15,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
     let verdict = report.verdict.name();
     ci_report.heading = format!(
         "{} under {}, with real clients: {verdict}",
-        report.scenario, report.behaviour
+        report.scenario, report.version
     );
     ci_report.figures = RunOrSweepMetrics::of_run(report).named();
 
@@ -23,14 +23,14 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
     let base = CiCase::pending(
         CiAssertionKind::Verdict,
         place,
-        &report.behaviour,
+        &report.version,
         format!("seed {}", run.seed),
     );
     let mut push = |case: CiCase, checks: &[CheckId]| {
         let reproducer = (case.status != CiCaseStatus::Passed).then(|| Reproducer {
             seed: run.seed,
             plan: Arc::clone(&run.plan),
-            behaviour: run.behaviour,
+            version: run.version,
             checks: checks.to_vec(),
         });
         ci_report.cases.push(CiCase { reproducer, ..case });

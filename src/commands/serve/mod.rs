@@ -50,7 +50,7 @@ pub struct Arguments {
     #[arg(last = true)]
     program: Vec<OsString>,
     #[command(flatten)]
-    behaviour: ModelOrServerArguments,
+    version: ModelOrServerArguments,
     /// Determines the scenario's delays, losses and faults
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = RunArguments::DEFAULT_SEED)]
     seed: u64,
@@ -144,9 +144,9 @@ fn serve(
     out: &mut Output,
 ) -> Result<(ServeOutcome, Option<Failure>), Failure> {
     let is_stopped = stop_requests()?;
-    let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
+    let (plan, version) = arguments.version.load(&arguments.scenario)?;
     let group = arguments.group.as_deref();
-    let setting = SessionConfig::new(Arc::clone(&plan), behaviour, arguments.seed, group);
+    let setting = SessionConfig::new(Arc::clone(&plan), version, arguments.seed, group);
     let options = ServeOptions {
         port: arguments.port,
         pace: arguments.pace,
@@ -162,7 +162,7 @@ fn serve(
     if arguments.program.is_empty() && out.json_wanted() {
         out.json_line(&addresses)?;
     } else if arguments.program.is_empty() || is_narrating {
-        let title = format!("{} under {}", plan.name, behaviour.name);
+        let title = format!("{} under {}", plan.name, version.name);
         out.text(&text::addresses(&title, &addresses))?;
     }
     out.flush()?;

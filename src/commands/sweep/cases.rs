@@ -23,7 +23,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
     ci_report.heading = format!(
         "{} under {}, seeds {}: {}",
         finished.report.scenario,
-        finished.report.behaviour,
+        finished.report.version,
         finished.seeds,
         finished.verdict().name()
     );
@@ -35,7 +35,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
     }
     let warning = finished
         .plan
-        .and_then(|plan| model_limits::warning(plan, &[finished.behaviour]));
+        .and_then(|plan| model_limits::warning(plan, &[finished.version]));
     if let Some(warning) = warning {
         ci_report.figures.insert(0, ("warning", warning));
     }
@@ -185,7 +185,7 @@ impl FinishedSweep<'_> {
         Some(Reproducer {
             seed,
             plan: Arc::clone(plan),
-            behaviour: self.behaviour,
+            version: self.version,
             checks,
         })
     }
@@ -193,6 +193,6 @@ impl FinishedSweep<'_> {
     fn pending_case(&self) -> CiCase {
         let place = SourceLocation::of(self.path());
         let seeds = format!("seeds {}", self.seeds);
-        CiCase::pending(CiAssertionKind::Verdict, place, self.behaviour.name, seeds)
+        CiCase::pending(CiAssertionKind::Verdict, place, self.version.name, seeds)
     }
 }

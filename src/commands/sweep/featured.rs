@@ -28,9 +28,7 @@ impl FeaturedRun {
     pub fn of(finished: &FinishedSweep<'_>) -> Option<FeaturedRun> {
         let seed = featured_seed(finished)?;
         let plan = Arc::clone(finished.plan?);
-        let case = RunSpec::new(plan, finished.behaviour, seed)
-            .recorded()
-            .ok()?;
+        let case = RunSpec::new(plan, finished.version, seed).recorded().ok()?;
 
         let mut worst = WorstOutages::new(&case.plan, None);
         let (report, extensions) = case.run_extended(&mut worst).ok()?;

@@ -26,7 +26,7 @@ use crate::render::text::summary::warnings::SimulatedVersions;
 pub struct FinishedSweep<'a> {
     /// The scenario. A merged sweep lacks it if the file is missing or has changed.
     pub plan: Option<&'a Arc<Plan>>,
-    pub behaviour: &'static Behaviour,
+    pub version: &'static Behaviour,
     /// The behaviour's name on the command line, if it was given there.
     pub requested: Option<String>,
     /// The requested seeds. A sweep that was stopped has run fewer.
@@ -54,7 +54,7 @@ impl<'a> FinishedSweep<'a> {
     ) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: Some(&options.plan),
-            behaviour: options.behaviour,
+            version: options.version,
             requested: None,
             seeds: &options.seeds,
             extensions,
@@ -73,7 +73,7 @@ impl<'a> FinishedSweep<'a> {
     ) -> FinishedSweep<'a> {
         FinishedSweep {
             plan: sweep.plan.as_ref(),
-            behaviour: sweep.behaviour,
+            version: sweep.version,
             requested: None,
             seeds: &sweep.seeds,
             extensions: &sweep.extensions,
@@ -100,7 +100,7 @@ impl<'a> FinishedSweep<'a> {
 
     pub fn versions(&self) -> SimulatedVersions<'_> {
         SimulatedVersions {
-            simulated: std::slice::from_ref(&self.behaviour),
+            simulated: std::slice::from_ref(&self.version),
             requested: self.requested.as_slice(),
         }
     }
@@ -120,11 +120,11 @@ impl<'a> FinishedSweep<'a> {
     /// Returns the command that replays `seed`, or the reason why it cannot be replayed.
     pub fn replay(&self, seed: u64) -> String {
         match (model_notice(&self.report.model), self.plan) {
-            (None, Some(plan)) => replay_command(plan, self.behaviour, seed),
+            (None, Some(plan)) => replay_command(plan, self.version, seed),
             (None, None) if self.has_programs() => format!(
                 "rebound replay {} --seed {seed} {}",
                 scenario_arguments(&self.path(), &self.report.overrides),
-                self.behaviour.options()
+                self.version.options()
             ),
             (None, None) => format!("Replaying seed {seed} needs the original scenario file."),
             (Some(notice), _) => format!("Seed {seed} is flagged. This result {notice}."),
@@ -162,7 +162,7 @@ impl<'a> FinishedSweep<'a> {
             "{} {} under {}",
             ci_report.command,
             self.path(),
-            self.behaviour.name
+            self.version.name
         );
         cases::add(ci_report, self, fix.as_ref());
 

@@ -44,7 +44,7 @@ pub struct Arguments {
     #[command(flatten)]
     seeds: SeedArguments,
     #[command(flatten)]
-    behaviour: ModelOrServerArguments,
+    version: ModelOrServerArguments,
     #[command(flatten)]
     jobs: JobsArgument,
     /// Run every seed twice and compare
@@ -91,11 +91,11 @@ fn sweep_and_print(
 ) -> Result<Exit, Failure> {
     // With `--shard`, `part_of` is the whole range, of which `seeds` is one part.
     let (seeds, part_of) = arguments.seeds.resolve()?;
-    let (plan, behaviour) = load(arguments, ci_report)?;
+    let (plan, version) = load(arguments, ci_report)?;
     let earlier = arguments.baseline.load(&plan.name)?;
     let options = SweepOptions {
         plan,
-        behaviour,
+        version,
         seeds,
         part_of,
         threads: arguments.jobs.threads(),
@@ -111,7 +111,7 @@ fn sweep_and_print(
     let finished = FinishedSweep {
         timing: arguments.timing,
         fail_on: arguments.fail_on.owners(),
-        requested: arguments.behaviour.behaviour.clone(),
+        requested: arguments.version.version.clone(),
         ..FinishedSweep::new(
             &options,
             &result.report,
@@ -134,7 +134,7 @@ fn load(
     arguments: &Arguments,
     ci_report: &mut CiReport,
 ) -> Result<(Arc<Plan>, &'static Behaviour), Failure> {
-    let behaviour = arguments.behaviour.find()?;
+    let version = arguments.version.find()?;
     let mut broken = |place, message: String| {
         let case = CiCase::broken(CiAssertionKind::File, place, message.clone());
         ci_report.cases.push(case);
@@ -149,8 +149,8 @@ fn load(
     let plan = (source.load()).map_err(|errors| report_all(errors.into_iter().map(locate)))?;
     crate::arguments::warn_of_empty_sections(&plan);
 
-    let plan = arguments.behaviour.overrides.apply(&plan)?;
-    let behaviour = behaviour.unwrap_or(plan.behaviour);
-    crate::arguments::check_runnable(&plan, behaviour)?;
-    Ok((arguments.programs.apply(Arc::new(plan))?, behaviour))
+    let plan = arguments.version.overrides.apply(&plan)?;
+    let version = version.unwrap_or(plan.version);
+    crate::arguments::check_runnable(&plan, version)?;
+    Ok((arguments.programs.apply(Arc::new(plan))?, version))
 }

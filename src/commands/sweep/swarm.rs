@@ -62,7 +62,7 @@ pub struct PrintedSearchReport<'a> {
 /// Runs the search, saves its findings, and prints them with the figures of a sweep.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
-    let (plan, behaviour) = arguments.behaviour.load(&arguments.scenario)?;
+    let (plan, version) = arguments.version.load(&arguments.scenario)?;
     let plan = arguments.programs.apply(plan)?;
     let earlier = arguments.baseline.load(&plan.name)?;
     let swarm = &arguments.swarm;
@@ -72,7 +72,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 
     let (seeds, _) = arguments.seeds.resolve()?;
     let options = FaultSearchOptions {
-        behaviour,
+        version,
         plan,
         seeds,
         budget: swarm.budget,
@@ -89,7 +89,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
 
     let mut sweep = SweepOptions::new(options.plan.clone(), options.seeds.clone());
-    sweep.behaviour = options.behaviour;
+    sweep.version = options.version;
     if result.complete {
         // A search that `--until-covered` ended is complete with the seeds that it ran.
         let first = options.seeds.0.start;
@@ -143,7 +143,7 @@ fn save_failure(
             Ok(()) => format!(
                 "a run failed; repeat it with: rebound run {} --seed {seed}{}",
                 finished.arguments_of_variant(&path),
-                server_options(finished.behaviour)
+                server_options(finished.version)
             ),
             Err(error) => format!(
                 "a run with seed {seed} failed and was not saved: {}",
@@ -227,7 +227,7 @@ fn text(
     let mut text = format!(
         "{} under {}, searched with seeds {}: {}\n",
         report.sweep.scenario,
-        report.sweep.behaviour,
+        report.sweep.version,
         finished.seeds,
         verdict(out, finished.verdict())
     );
@@ -327,17 +327,17 @@ fn render_commands(
                 text.push_str(&format!(
                     "rebound run {path} --seed {}{}\n",
                     way.run_seed,
-                    server_options(finished.behaviour)
+                    server_options(finished.version)
                 ));
             }
         }
         None => {
             text.push_str("To save a scenario for each finding:\n");
             let path = scenario_arguments(&finished.path(), &finished.report.overrides);
-            let behaviour = finished.behaviour.options();
+            let version = finished.version.options();
             let budget = arguments.swarm.budget;
             text.push_str(&format!(
-                "rebound sweep {path} {behaviour} --swarm --budget {budget} --seeds {} \
+                "rebound sweep {path} {version} --swarm --budget {budget} --seeds {} \
                  --keep finds\n",
                 finished.seeds
             ));

@@ -41,7 +41,7 @@ pub fn text(
     let mut layout = OneScreenReport::default();
     layout.required(format!(
         "{}, seeds {}: {}{}\n",
-        programs::subject(&report.scenario, &report.behaviour),
+        programs::subject(&report.scenario, &report.version),
         finished.seeds,
         verdict(out, finished.verdict()),
         excuse(
@@ -151,16 +151,16 @@ fn add_next_commands(
 
     layout.required(format!("\n{}", fix::next_command(fix)));
     let scenario = plan.arguments();
-    let options = finished.behaviour.options();
+    let options = finished.version.options();
     let explain =
         format!("To explain seed {seed}:\nrebound run {scenario} --seed {seed} {options}\n");
     if !is_flagged {
         return layout.required(explain);
     }
     layout.optional(PartRank::NextCommand, explain);
-    layout.required(command_line::to_find_delays(plan, seed, finished.behaviour));
+    layout.required(command_line::to_find_delays(plan, seed, finished.version));
 
-    if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.behaviour) {
+    if let Some(keep) = command_line::to_keep_seed(plan, seed, finished.version) {
         let mut commands = format!("To keep it for CI:\n{keep}\n");
         if let Some(release) = fix.and_then(FindingFix::plain_upgrade) {
             commands += &format!("To test it on the fix:\nrebound check --version {release}\n");

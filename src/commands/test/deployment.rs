@@ -14,7 +14,7 @@ use crate::output::print_message;
 
 /// Returns the user's drill or a built-in deployment, with the changes of `--set`.
 pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
-    let overrides = &arguments.behaviour.overrides;
+    let overrides = &arguments.version.overrides;
     let platform = arguments.managed.platform;
 
     if let Some(path) = &arguments.drill {
@@ -47,7 +47,7 @@ pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
 
 /// Returns the servers that the options select, or else those in `PATH`.
 pub fn servers(arguments: &Arguments) -> Result<Option<&'static Behaviour>, Failure> {
-    if let Some(selected) = arguments.behaviour.find()? {
+    if let Some(selected) = arguments.version.find()? {
         return Ok(Some(selected));
     }
     if let Some(valkey) = RealServerArguments::installed("valkey-server")? {

@@ -114,7 +114,7 @@ pub struct Arguments {
     #[command(flatten)]
     jobs: JobsArgument,
     #[command(flatten)]
-    behaviour: ModelOrServerArguments,
+    version: ModelOrServerArguments,
     #[command(flatten)]
     formats: CiArguments,
     #[command(flatten)]
@@ -172,7 +172,7 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
         return Err(Failure::usage("--duration: expected 5s to 20m"));
     }
 
-    let overrides = &arguments.behaviour.overrides;
+    let overrides = &arguments.version.overrides;
     let mut plan = deployment::plan(arguments)?;
     let mut programs = arguments.programs.clone();
     if let Some(password) = overrides.password() {
@@ -187,21 +187,21 @@ fn test_options(arguments: &Arguments) -> Result<(TestOptions, WrappedCommand), 
     }
 
     let without_steps = Arc::new(plan.with_steps(|_| false));
-    let behaviour = deployment::servers(arguments)?.unwrap_or(plan.behaviour);
+    let version = deployment::servers(arguments)?.unwrap_or(plan.version);
     // Several binaries are accepted only for a plan that changes versions, so the check of real
     // servers needs the drill's own steps.
-    let checked_plan = if behaviour.binaries().is_some() {
+    let checked_plan = if version.binaries().is_some() {
         &plan
     } else {
         &without_steps
     };
-    check_runnable(checked_plan, behaviour)?;
+    check_runnable(checked_plan, version)?;
 
     let command = WrappedCommand::new(&arguments.runner, programs)?;
     let programs = command.programs.each_alone(&without_steps)?;
     let deployment = TestDeployment {
         plan,
-        behaviour,
+        version,
         duration: arguments.duration,
     };
     let failovers = selection::resolve(&arguments.failover, &deployment)?;

@@ -128,7 +128,7 @@ fn add_cases(ci_report: &mut CiReport, report: &OnRequestReport) {
         ..CiCase::pending(
             CiAssertionKind::Survives(failover),
             SourceLocation::of(&report.file),
-            report.behaviour,
+            report.version,
             format!("seed {}", report.seed),
         )
     };

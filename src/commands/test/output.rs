@@ -111,7 +111,7 @@ fn case(
         ..CiCase::pending(
             CiAssertionKind::Survives(result.failover.name()),
             place,
-            &report.behaviour,
+            &report.version,
             format!("seed {}", report.seed),
         )
     }

@@ -113,7 +113,7 @@ mod tests {
         };
         CiCase {
             status,
-            behaviour: Some("8.0.1".to_owned()),
+            version: Some("8.0.1".to_owned()),
             expected: "100% clean".to_owned(),
             ..CiCase::broken(CiAssertionKind::Expectation, place, "a, b: c".to_owned())
         }

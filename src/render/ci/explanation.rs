@@ -26,7 +26,7 @@ use crate::render::text::table::TextAlign::{Left, Right};
 pub struct Reproducer {
     pub seed: u64,
     pub plan: Arc<Plan>,
-    pub behaviour: &'static Behaviour,
+    pub version: &'static Behaviour,
     /// The checks that must have no finding, with the most relevant first.
     pub checks: Vec<CheckId>,
 }
@@ -68,7 +68,7 @@ const AFTER: usize = 10;
 impl Reproducer {
     /// Returns the `rebound replay` command for the run.
     pub fn replay(&self) -> String {
-        replay_command(&self.plan, self.behaviour, self.seed)
+        replay_command(&self.plan, self.version, self.seed)
     }
 
     /// Repeats the run and explains its most relevant finding, if it has one.
@@ -76,7 +76,7 @@ impl Reproducer {
     /// # Errors
     /// If the model panics.
     pub fn explain(&self) -> Result<Option<FindingExplanation>, Error> {
-        let case = RunSpec::new(Arc::clone(&self.plan), self.behaviour, self.seed).recorded()?;
+        let case = RunSpec::new(Arc::clone(&self.plan), self.version, self.seed).recorded()?;
         let (report, focus) = focus::run(&case)?;
         let rank = |finding: &Finding| self.checks.iter().position(|check| *check == finding.check);
         let findings = report.worst_first().into_iter();
@@ -100,7 +100,7 @@ impl Reproducer {
             steps: Vec::new(),
         };
         let mut sink =
-            NarratingSink::with_focus(&case.plan, self.behaviour, filter, focus.as_ref(), picker);
+            NarratingSink::with_focus(&case.plan, self.version, filter, focus.as_ref(), picker);
         case.run(&mut sink)?;
         Ok(Some(sink.finish().into_explanation()))
     }

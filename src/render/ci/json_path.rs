@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{ActionKind, ActionTarget, HostRole, Plan, StepTiming, TimelineAction};
+use rebound_sim::scenario::{Action, ActionKind, ActionTarget, HostRole, Plan, StepTiming};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::ServerEvent;
 
@@ -46,7 +46,7 @@ pub fn origin(plan: &Plan, record: &Record) -> Option<String> {
 }
 
 /// Returns whether `event` can be the start of `action`, its end or the reply to it.
-fn can_cause(action: &TimelineAction, event: &Event) -> bool {
+fn can_cause(action: &Action, event: &Event) -> bool {
     match *event {
         Event::Fault { of, from, .. } => {
             let is_target = match action.target() {
@@ -62,7 +62,7 @@ fn can_cause(action: &TimelineAction, event: &Event) -> bool {
         }
         Event::Node(node, ServerEvent::Operator { command, .. }) => {
             let mut commands = action.commands().iter();
-            matches!(action, TimelineAction::Operator(to, _) if *to == node)
+            matches!(action, Action::Operator(to, _) if *to == node)
                 && commands.any(|sent| sent.kind() == command)
         }
         Event::Node(..) | Event::Net(_) | Event::Client(..) | Event::Sentinel { .. } => false,

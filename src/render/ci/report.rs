@@ -142,7 +142,7 @@ pub struct CiCase {
     /// The scenario's file, as [`SourceLocation::file`] has it.
     pub scenario: String,
     /// The behaviour, if the case has runs.
-    pub behaviour: Option<String>,
+    pub version: Option<String>,
     /// The seeds as text, such as `seeds 0..20`, if the case has runs.
     pub seeds: Option<String>,
     pub status: CiCaseStatus,
@@ -220,15 +220,15 @@ impl CiCase {
     /// The label of a detail that is a replay command.
     pub const REPLAY: &str = "replay";
 
-    /// Returns a case about the runs of `seeds` under `behaviour`, without a result yet.
+    /// Returns a case about the runs of `seeds` under `version`, without a result yet.
     pub fn pending(
         subject: CiAssertionKind,
         place: SourceLocation,
-        behaviour: &str,
+        version: &str,
         seeds: String,
     ) -> CiCase {
         CiCase {
-            behaviour: Some(behaviour.to_owned()),
+            version: Some(version.to_owned()),
             seeds: Some(seeds),
             ..CiCase::broken(subject, place, String::new())
         }
@@ -244,7 +244,7 @@ impl CiCase {
             subject,
             scenario: place.file.clone(),
             place,
-            behaviour: None,
+            version: None,
             seeds: None,
             status: CiCaseStatus::Broken,
             expected: String::new(),
@@ -306,8 +306,8 @@ impl CiCase {
             CiAssertionKind::File => "can be read".to_owned(),
             CiAssertionKind::Command => "runs to its end".to_owned(),
         };
-        match &self.behaviour {
-            Some(behaviour) => format!("{what} under {behaviour}"),
+        match &self.version {
+            Some(version) => format!("{what} under {version}"),
             None => what,
         }
     }
@@ -315,8 +315,8 @@ impl CiCase {
     /// Returns the scenario, behaviour and seeds on one line.
     pub fn context(&self) -> String {
         let mut text = escape(&self.scenario);
-        if let Some(behaviour) = &self.behaviour {
-            text.push_str(&format!(" under {behaviour}"));
+        if let Some(version) = &self.version {
+            text.push_str(&format!(" under {version}"));
         }
         if let Some(seeds) = &self.seeds {
             text.push_str(&format!(", {seeds}"));

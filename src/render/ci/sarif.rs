@@ -181,7 +181,7 @@ fn sarif_result(rule: CiRule, case: &CiCase) -> SarifResult {
         }
     };
     property("scenario", &case.scenario);
-    property("behaviour", case.behaviour.as_deref().unwrap_or_default());
+    property("behaviour", case.version.as_deref().unwrap_or_default());
     property("seeds", case.seeds.as_deref().unwrap_or_default());
     if let Some(reproducer) = &case.reproducer {
         property("seed", &reproducer.seed.to_string());
@@ -269,7 +269,7 @@ mod tests {
         };
         let mut case = CiCase {
             status: CiCaseStatus::Failed,
-            behaviour: Some("8.0.1".to_owned()),
+            version: Some("8.0.1".to_owned()),
             ..CiCase::broken(CiAssertionKind::Expectation, place, "found".to_owned())
         };
         let first = fingerprint(CiRule::Expectation, &case);
@@ -277,7 +277,7 @@ mod tests {
         case.place.position = Some((9, 1));
         case.found = "something else".to_owned();
         assert_eq!(fingerprint(CiRule::Expectation, &case), first);
-        case.behaviour = Some("8.1".to_owned());
+        case.version = Some("8.1".to_owned());
         assert_ne!(fingerprint(CiRule::Expectation, &case), first);
     }
 

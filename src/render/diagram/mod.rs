@@ -54,8 +54,7 @@ pub fn print(
         focus.narrow(text::max_nodes(&options, case.names().width()));
     }
 
-    let mut builder =
-        DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus.as_ref());
+    let mut builder = DiagramBuilder::with_focus(&case.plan, case.version, filter, focus.as_ref());
     let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
     check_identical(case.seed, first, &again)?;
 
@@ -100,7 +99,7 @@ pub fn story_svg(
     rows: usize,
 ) -> Result<StoryImages, Failure> {
     let filter = StoryFilter::story(client.into_iter().collect());
-    let mut builder = DiagramBuilder::with_focus(&case.plan, case.behaviour, filter, focus);
+    let mut builder = DiagramBuilder::with_focus(&case.plan, case.version, filter, focus);
     case.run(&mut builder)?;
     let diagram = builder.finish(report, None);
 

@@ -187,10 +187,10 @@ type NumberedCheckItem<'a> = (usize, &'a ScenarioTestResult);
 
 /// Renders the table of scenarios by behaviours. Each cell links to its worst item.
 fn render_matrix(report: &CheckReport) -> Markup {
-    let behaviours: Vec<_> = report
+    let versions: Vec<_> = report
         .items
         .iter()
-        .map(|item| &*item.behaviour)
+        .map(|item| &*item.version)
         .unique()
         .collect();
     let scenarios: Vec<_> = report
@@ -206,14 +206,12 @@ fn render_matrix(report: &CheckReport) -> Markup {
         .into_group_map_by(|(_, item)| &*item.scenario);
 
     let table = Table::new("Scenarios and versions").text("Scenario");
-    let mut table = behaviours.iter().copied().fold(table, Table::text).wide();
+    let mut table = versions.iter().copied().fold(table, Table::text).wide();
     for scenario in &scenarios {
         let items = &items[scenario];
         let mut cells = vec![Cell::text(scenario)];
-        for behaviour in &behaviours {
-            let matching = items
-                .iter()
-                .filter(|(_, item)| item.behaviour == *behaviour);
+        for version in &versions {
+            let matching = items.iter().filter(|(_, item)| item.version == *version);
             let worst = matching.min_by_key(|(_, item)| outcome_sort_key(item.outcome));
             cells.push(match worst {
                 Some((number, item)) => {
@@ -229,7 +227,7 @@ fn render_matrix(report: &CheckReport) -> Markup {
     markup!(
         "<details>\n<summary>{} under {}</summary>\n{}</details>\n",
         count(scenarios.len() as u64, "scenario"),
-        count(behaviours.len() as u64, "version"),
+        count(versions.len() as u64, "version"),
         table.render()
     )
 }
@@ -348,7 +346,7 @@ fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {
         outcome_name(item.outcome),
         outcome_badge(item.outcome),
         item.scenario,
-        item.behaviour,
+        item.version,
         kind,
         item.seeds,
         html::facts(&facts.collect::<Vec<_>>())

@@ -6,7 +6,7 @@ use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::{Plan, scenario_arguments, shell_word};
 use rebound_sim::valkey::Behaviour;
 
-use crate::render::text::format::{behaviour_options, scenario_file};
+use crate::render::text::format::{scenario_file, version_options};
 
 /// Returns the shell words for a report's scenario. `path` is empty in reports from older versions.
 pub fn scenario(path: &str, name: &str, overrides: &[String]) -> String {
@@ -19,24 +19,24 @@ pub fn scenario_of(report: &SweepReport) -> String {
 }
 
 /// Returns `rebound COMMAND` for a seed. `scenario` is the result of [`scenario`].
-pub fn for_seed(command: &str, scenario: &str, seed: &str, behaviour: &str) -> String {
+pub fn for_seed(command: &str, scenario: &str, seed: &str, version: &str) -> String {
     format!(
         "rebound {command} {scenario} --seed {} {}",
         shell_word(seed),
-        behaviour_options(behaviour)
+        version_options(version)
     )
 }
 
 /// Returns the command that keeps a seed as a regression seed, if a file or the library has its
 /// scenario.
-pub fn to_keep_seed(plan: &Plan, seed: u64, behaviour: &Behaviour) -> Option<String> {
+pub fn to_keep_seed(plan: &Plan, seed: u64, version: &Behaviour) -> Option<String> {
     let has_scenario = plan.name != NO_SCENARIO && plan.path != "-" && plan.session().is_none();
     if !has_scenario {
         return None;
     }
 
     let scenario = plan.arguments();
-    let options = behaviour.options();
+    let options = version.options();
     Some(format!(
         "rebound check {scenario} --keep --seed {seed} {options}"
     ))
@@ -47,18 +47,18 @@ pub fn to_keep(case: &RunSpec, report: &RunReport) -> Option<String> {
     if report.verdict != Verdict::Flagged || case.schedule.is_some() {
         return None;
     }
-    to_keep_seed(&case.plan, case.seed, case.behaviour)
+    to_keep_seed(&case.plan, case.seed, case.version)
 }
 
 /// Returns the command that searches the delays of a seed, with its heading. Returns nothing unless
 /// the program starts its own servers.
-pub fn to_find_delays(plan: &Plan, seed: u64, behaviour: &Behaviour) -> String {
+pub fn to_find_delays(plan: &Plan, seed: u64, version: &Behaviour) -> String {
     if !plan.is_self_contained() {
         return String::new();
     }
 
     let scenario = plan.arguments();
-    let options = behaviour.options();
+    let options = version.options();
     format!(
         "To find the delay that the failure needs:\nrebound cause {scenario} --seed {seed} {options}\n"
     )

@@ -10,7 +10,7 @@ use crate::render::html::{self, Cell, Table, markup};
 use crate::render::text::format::count;
 
 /// A row with more behaviours than this shows only their number.
-const MAX_NAMED_BEHAVIOURS: usize = 6;
+const MAX_NAMED_VERSIONS: usize = 6;
 
 /// One page in the index.
 pub struct ReportIndexEntry {
@@ -42,7 +42,7 @@ pub fn page(pages: &[ReportIndexEntry]) -> String {
         verdict: None,
         result: number,
         seeds: String::new(),
-        behaviours: Vec::new(),
+        versions: Vec::new(),
     };
     metadata.insert_into(&page)
 }
@@ -58,8 +58,8 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
             .collect();
     };
 
-    let behaviours = match metadata.behaviours.len() {
-        0..=MAX_NAMED_BEHAVIOURS => metadata.behaviours.join(", "),
+    let versions = match metadata.versions.len() {
+        0..=MAX_NAMED_VERSIONS => metadata.versions.join(", "),
         more => count(more as u64, "version"),
     };
     let result = match metadata.verdict {
@@ -79,6 +79,6 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
         Cell::text(&metadata.kind),
         Cell::html(result),
         Cell::text(&metadata.seeds),
-        Cell::text(&behaviours),
+        Cell::text(&versions),
     ]
 }

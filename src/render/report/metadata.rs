@@ -30,7 +30,8 @@ pub struct ReportIndexColumns {
     pub result: String,
     /// A seed, or a range of them.
     pub seeds: String,
-    pub behaviours: Vec<String>,
+    #[serde(rename = "behaviours")]
+    pub versions: Vec<String>,
 }
 
 impl ReportIndexColumns {
@@ -44,20 +45,20 @@ impl ReportIndexColumns {
                     verdict: Some(report.verdict),
                     result: format!("{}{}", report.verdict.name(), found_by(report)),
                     seeds: report.seed.clone(),
-                    behaviours: vec![report.behaviour.clone()],
+                    versions: vec![report.version.clone()],
                 }
             }
             ReportDocument::SideBySide(beside) => {
                 let reports = || beside.runs.iter().map(|run| &run.report);
                 let mut verdicts =
-                    reports().map(|run| format!("{} {}", run.behaviour, run.verdict.name()));
+                    reports().map(|run| format!("{} {}", run.version, run.verdict.name()));
                 let worst = reports().min_by_key(|run| rank_from_worst(run.verdict));
                 ReportIndexColumns {
                     kind,
                     verdict: worst.map(|run| run.verdict),
                     result: verdicts.join(", "),
                     seeds: worst.map_or(String::new(), |run| run.seed.clone()),
-                    behaviours: reports().map(|run| run.behaviour.clone()).collect(),
+                    versions: reports().map(|run| run.version.clone()).collect(),
                 }
             }
             ReportDocument::Sweep(report, ..) => ReportIndexColumns {
@@ -65,7 +66,7 @@ impl ReportIndexColumns {
                 verdict: Some(sweep::verdict(report)),
                 result: sweep_result(report),
                 seeds: report.seeds.to_string(),
-                behaviours: vec![report.behaviour.clone()],
+                versions: vec![report.version.clone()],
             },
             ReportDocument::Compare(comparison) => of_comparison(kind, &comparison.report),
             ReportDocument::Check(report) => of_check(kind, report),
@@ -74,7 +75,7 @@ impl ReportIndexColumns {
                 verdict: Some(report.verdict),
                 result: report.verdict.name().to_owned(),
                 seeds: report.seed.clone(),
-                behaviours: vec![report.behaviour.clone()],
+                versions: vec![report.version.clone()],
             },
             ReportDocument::Audit(report) => {
                 let (verdict, result) = audit::verdict(report);
@@ -84,7 +85,7 @@ impl ReportIndexColumns {
                     verdict: Some(verdict),
                     result: result.to_owned(),
                     seeds: report.seeds.to_string(),
-                    behaviours: builds.cloned().collect(),
+                    versions: builds.cloned().collect(),
                 }
             }
         }
@@ -132,10 +133,10 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
         report
             .scenarios
             .iter()
-            .flat_map(|scenario| &scenario.behaviours)
+            .flat_map(|scenario| &scenario.versions)
     };
     if let Some(variants) = &report.variants {
-        let behaviours: BTreeSet<&String> = columns().map(|column| &column.behaviour).collect();
+        let versions: BTreeSet<&String> = columns().map(|column| &column.version).collect();
         return ReportIndexColumns {
             kind,
             verdict: None,
@@ -144,18 +145,18 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
                 None => count(variants.rows.len() as u64, "variant"),
             },
             seeds: report.seeds.to_string(),
-            behaviours: behaviours.into_iter().cloned().collect(),
+            versions: versions.into_iter().cloned().collect(),
         };
     }
 
     let first = report.scenarios.first();
-    let behaviours = first.map_or(&[][..], |scenario| &scenario.behaviours);
-    let names: Vec<String> = behaviours
+    let versions = first.map_or(&[][..], |scenario| &scenario.versions);
+    let names: Vec<String> = versions
         .iter()
-        .map(|column| column.behaviour.clone())
+        .map(|column| column.version.clone())
         .collect();
     let is_clean = |name: &&String| {
-        let mut matching = columns().filter(|column| column.behaviour == **name);
+        let mut matching = columns().filter(|column| column.version == **name);
         matching.all(|column| column.verdicts.clean == column.verdicts.total())
     };
     let clean: Vec<&str> = names.iter().filter(is_clean).map(String::as_str).collect();
@@ -168,18 +169,18 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
             format!("clean: {}", clean.join(", "))
         },
         seeds: report.seeds.to_string(),
-        behaviours: names,
+        versions: names,
     }
 }
 
 fn of_check(kind: String, report: &check::CheckReport) -> ReportIndexColumns {
-    let behaviours: BTreeSet<&String> = report.items.iter().map(|item| &item.behaviour).collect();
+    let versions: BTreeSet<&String> = report.items.iter().map(|item| &item.version).collect();
     ReportIndexColumns {
         kind,
         verdict: Some(check::verdict(report).0),
         result: report.heading(),
         seeds: String::new(),
-        behaviours: behaviours.into_iter().cloned().collect(),
+        versions: versions.into_iter().cloned().collect(),
     }
 }
 
@@ -222,7 +223,7 @@ mod tests {
             verdict: Some(Verdict::Flagged),
             result: "\"><script>&quot;\u{200b}".to_owned(),
             seeds: "1".to_owned(),
-            behaviours: vec!["8.0.1 but <that>".to_owned()],
+            versions: vec!["8.0.1 but <that>".to_owned()],
         };
         let page = markup!(
             "<meta name=\"generator\" content=\"rebound 9\">\n<title>{}</title><title>",

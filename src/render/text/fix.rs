@@ -45,7 +45,7 @@ pub fn command(fix: &FindingFix) -> Option<(&'static str, &str)> {
         None => "To search further for a fix:",
         Some(change) if change.is_trade_off => return None,
         Some(change) if change.edits_file() => "To print the fix as edits of the scenario:",
-        Some(change) if change.overrides.is_empty() && change.behaviour.is_none() => {
+        Some(change) if change.overrides.is_empty() && change.version.is_none() => {
             "To test the changed program:"
         }
         Some(_) => "To try the fix:",

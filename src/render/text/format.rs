@@ -682,7 +682,7 @@ pub fn check_totals(totals: &ScenarioTestTotals) -> String {
 
 /// Returns [`Behaviour::options`] for the behaviour that a report names. A report of another
 /// Rebound version may name an unknown one.
-pub fn behaviour_options(name: &str) -> String {
+pub fn version_options(name: &str) -> String {
     Behaviour::of_results(name).map_or_else(
         |_| format!("--version {}", shell_word(name)),
         Behaviour::options,
@@ -690,11 +690,11 @@ pub fn behaviour_options(name: &str) -> String {
 }
 
 /// Returns the `--server` options, with a leading space, that a generated scenario needs in order
-/// to run under `behaviour`. A scenario can name a modelled version, but never a binary.
-pub fn server_options(behaviour: &Behaviour) -> String {
-    behaviour
+/// to run under `version`. A scenario can name a modelled version, but never a binary.
+pub fn server_options(version: &Behaviour) -> String {
+    version
         .binaries()
-        .map_or_else(String::new, |_| format!(" {}", behaviour.options()))
+        .map_or_else(String::new, |_| format!(" {}", version.options()))
 }
 
 /// Formats the name of a behaviour or a preset in bold, followed by its aliases.
@@ -735,7 +735,7 @@ pub fn abridged(first: &[String], total: u64) -> String {
 pub fn run_title(report: &RunReport) -> String {
     format!(
         "{}, seed {}",
-        super::programs::subject(&report.scenario, &report.behaviour),
+        super::programs::subject(&report.scenario, &report.version),
         report.seed
     )
 }

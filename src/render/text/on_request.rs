@@ -33,7 +33,7 @@ pub fn headline(report: &OnRequestReport) -> String {
     let mode = report.deployment();
     escape(&format!(
         "{command} in {mode} mode, on {model}{}{result}",
-        report.behaviour
+        report.version
     ))
 }
 

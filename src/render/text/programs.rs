@@ -9,11 +9,11 @@ use rebound_sim::scenario::programs::{
 use super::format::wrapped_row;
 
 /// Names what ran, for the first line of a report.
-pub fn subject(scenario: &str, behaviour: &str) -> String {
+pub fn subject(scenario: &str, version: &str) -> String {
     if scenario == NO_SCENARIO {
         "The program".to_owned()
     } else {
-        format!("{scenario} under {behaviour}")
+        format!("{scenario} under {version}")
     }
 }
 

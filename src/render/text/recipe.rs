@@ -8,7 +8,7 @@ use crate::output::{Output, Style};
 
 pub fn heading(recipe: &RecipeExcerpt) -> String {
     escape(&format!(
-        "Options for {}, from sim/recipes/recipes/{}",
+        "Options for {}, from sim/jobs/recipes/recipes/{}",
         recipe.library, recipe.file
     ))
 }

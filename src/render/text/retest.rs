@@ -12,7 +12,7 @@ pub fn totals(seeds: &[RetestedSeed]) -> String {
     };
     let mut text = format!(
         "Findings under {}: {} gone, {} remaining, {} new",
-        seeds.iter().map(|seed| &seed.behaviour).unique().join(", "),
+        seeds.iter().map(|seed| &seed.version).unique().join(", "),
         sum(|seed| &seed.gone),
         sum(|seed| &seed.remaining),
         sum(|seed| &seed.new),

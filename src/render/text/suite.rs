@@ -249,7 +249,7 @@ pub fn title(report: &TestReport) -> String {
     format!(
         "{subject} in {} mode, on {model}{}",
         report.deployment(),
-        escape(&report.behaviour)
+        escape(&report.version)
     )
 }
 

@@ -101,7 +101,7 @@ fn status(app: &TuiApp<'_>, width: usize) -> StyledText {
     for more in [
         format!(", {}", count(findings, "finding")),
         format!("; {}", report.scenario),
-        format!(" under {}", report.behaviour),
+        format!(" under {}", report.version),
     ] {
         if display_width(&words) + display_width(&more) > width {
             break;

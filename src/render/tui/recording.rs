@@ -86,7 +86,7 @@ impl<'a> Recording<'a> {
             window,
             interval: CHECKPOINT_INTERVAL * (clients / 100).max(names.nodes() / 16).max(1),
             limit,
-            now: RunState::new(&case.plan, case.behaviour),
+            now: RunState::new(&case.plan, case.version),
             checkpoints: Vec::new(),
             records: Vec::new(),
             role_changes: Vec::new(),

@@ -190,7 +190,7 @@ fn each_format_has_the_lines_of_the_recipes_file() {
     );
     let result = report(&lab, &command);
 
-    let file = include_str!("../../../sim/recipes/recipes/valkey_py.py");
+    let file = include_str!("../../../sim/jobs/recipes/recipes/valkey_py.py");
     let printed = result["programs"][0]["recipes"][0]["text"]
         .as_str()
         .unwrap();

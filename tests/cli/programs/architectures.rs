@@ -31,7 +31,7 @@ fn lab_with_foreign_seed(exit_code: i32) -> Lab {
     write_job(&lab, exit_code);
     output(
         &lab,
-        &format!("check s.json --scenarios . --bless --seed 1 {JOB}"),
+        &format!("check s.json --scenarios . --keep --seed 1 {JOB}"),
         0,
     );
     output(&lab, &format!("check s.json --scenarios . {JOB}"), 0);
@@ -61,7 +61,7 @@ fn a_foreign_seed_is_judged_only_by_the_findings_that_it_has() {
 
         let before = lab.read("regressions.json");
         lab.shell(&format!(
-            "rebound check s.json --scenarios . --bless --seed 1 {JOB}"
+            "rebound check s.json --scenarios . --keep --seed 1 {JOB}"
         ));
         assert_eq!(lab.read("regressions.json"), before);
     }
@@ -89,7 +89,7 @@ fn a_foreign_hash_is_not_reported_as_a_changed_input() {
 #[test]
 fn the_model_alone_has_no_architecture() {
     let lab = lab_with(json!([]));
-    output(&lab, "check s.json --scenarios . --bless --seed 1", 0);
+    output(&lab, "check s.json --scenarios . --keep --seed 1", 0);
     assert!(!lab.read("regressions.json").contains("architecture"));
     assert!(!report(&lab, "run s.json").to_string().contains("aarch64"));
 

@@ -65,12 +65,12 @@ fn a_kept_seed_follows_a_bug_through_its_fix_and_its_return() {
 }
 
 #[test]
-fn entries_of_other_software_are_skipped_and_survive_blessing() {
+fn entries_of_other_software_are_skipped_and_survive_keeping() {
     let lab = lab_with(
         json!([{"at": "1s", "do": {"command": {"node": "b", "run": ["REPLICAOF NO ONE"]}}}]),
     );
-    let bless = format!("{CHECK} --keep --seed 900 --seed 901");
-    output(&lab, &format!("{bless} --program app=false"), 0);
+    let keep = format!("{CHECK} --keep --seed 900 --seed 901");
+    output(&lab, &format!("{keep} --program app=false"), 0);
     let of_program = entries(&lab);
     assert_eq!(
         [&of_program[0]["seed"], &of_program[1]["seed"]],
@@ -80,11 +80,11 @@ fn entries_of_other_software_are_skipped_and_survive_blessing() {
         let text = output(&lab, &format!("{CHECK} {other}"), 4);
         assert_in_order(&text, &["skipped", "--program app=COMMAND"]);
     }
-    output(&lab, &bless, 0);
+    output(&lab, &keep, 0);
     let all = entries(&lab);
     assert_eq!((all.len(), &all[..2]), (4, &of_program[..]));
     assert_eq!(report(&lab, CHECK)["totals"]["passed"], 2);
-    output(&lab, &format!("{bless} --program app=false"), 0);
+    output(&lab, &format!("{keep} --program app=false"), 0);
     assert_eq!(entries(&lab), all);
 }
 

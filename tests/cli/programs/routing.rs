@@ -31,8 +31,8 @@ fn assert_test(lab: &Lab, options: &str, habits: &str, code: i32, parts: &[&str]
 fn assert_keeps(lab: &Lab, servers: &str, faulty: &str, fixed: &str) {
     // The scenario names its modelled version.
     let servers = if servers == MODEL { "" } else { servers };
-    let bless = format!("check --keep rebound-test/*.json {servers} {ROUTER} {faulty}");
-    output(lab, &bless, 0);
+    let keep = format!("check --keep rebound-test/*.json {servers} {ROUTER} {faulty}");
+    output(lab, &keep, 0);
 
     let check = format!("rebound check rebound-test {servers} {ROUTER}");
     let same = lab.shell(&format!("{check} {faulty}"));

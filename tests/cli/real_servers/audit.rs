@@ -103,9 +103,9 @@ fn a_regression_is_confirmed_shrunk_and_replayable_in_every_format() {
 
     // The saved scenario becomes a regression seed that tells the builds apart.
     let check = "check --scenarios rebound-audit";
-    for (blessed, other) in [(&patched, &sound), (&sound, &patched)] {
-        workspace.text(&format!("{check} --keep"), blessed);
-        assert_eq!(workspace.run(check, blessed).status.code(), Some(0));
+    for (kept, other) in [(&patched, &sound), (&sound, &patched)] {
+        workspace.text(&format!("{check} --keep"), kept);
+        assert_eq!(workspace.run(check, kept).status.code(), Some(0));
         let report = workspace.json(check, other);
         let mut items = report["items"].as_array().unwrap().iter();
         let item = items

@@ -82,7 +82,7 @@ fn a_random_difference_is_grouped_minimised_and_saved() {
 
 #[test]
 #[ignore = "needs REBOUND_SERVERS"]
-fn a_forced_behaviour_does_not_decide_which_real_versions_can_be_mixed() {
+fn a_forced_version_does_not_decide_which_real_versions_can_be_mixed() {
     // Valkey 8.1.1 can load the snapshots of 9.1, but not those of 9.0.
     let older = server("8.1.1");
     let line = format!(

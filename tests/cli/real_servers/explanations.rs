@@ -15,11 +15,11 @@ use crate::sampling::one_in;
 #[ignore = "slow: needs REBOUND_SERVERS"]
 fn under_five_percent_of_generated_outages_are_unexplained() {
     let selection = ServerBinarySelection::new(server("9.1.0"));
-    let behaviour = selection.behaviour().unwrap();
+    let version = selection.behaviour().unwrap();
     let (mut total, mut unexplained) = (0, 0);
     for number in one_in(8, 0..40) {
         let scenario = rebound_generate::hosted(number).to_string();
-        let case = RunSpec::new(parse(&scenario, "s.json").unwrap().into(), behaviour, 0);
+        let case = RunSpec::new(parse(&scenario, "s.json").unwrap().into(), version, 0);
         for outage in run_with_phases(&case).unwrap().1 {
             let lengths = outage.phases.iter().map(|phase| phase.length_ns);
             assert_eq!(lengths.sum::<u64>(), outage.length_ns(), "{number}");

@@ -97,7 +97,7 @@ impl RunbookCase {
         let plan = parse(&self.scenario.to_string(), "drill").unwrap();
         let situation = Situation {
             plan: &plan,
-            behaviour: plan.behaviour,
+            version: plan.version,
             symptoms: &HarmSymptoms::default(),
         };
         assert!(!situation.fit(self.change).is_empty(), "{:?}", self.change);

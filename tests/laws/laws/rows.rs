@@ -31,13 +31,14 @@ struct Bisection {
     versions: Vec<BisectedRow>,
     remedies: Vec<BisectedRow>,
     #[serde(default)]
-    tried: Vec<TriedBehaviour>,
+    tried: Vec<TriedVersion>,
     own_versions: Option<OwnVersions>,
 }
 
 #[derive(Deserialize)]
-struct TriedBehaviour {
-    behaviour: String,
+struct TriedVersion {
+    #[serde(rename = "behaviour")]
+    version: String,
     runs: u64,
     altered: u64,
     inconclusive: u64,
@@ -57,7 +58,8 @@ struct OwnVersion {
 
 #[derive(Deserialize)]
 struct BisectedRow {
-    behaviour: String,
+    #[serde(rename = "behaviour")]
+    version: String,
     runs: u64,
     inconclusive: u64,
 }
@@ -70,12 +72,14 @@ struct Comparison {
 
 #[derive(Deserialize)]
 struct ComparedScenario {
-    behaviours: Vec<ComparedColumn>,
+    #[serde(rename = "behaviours")]
+    versions: Vec<ComparedColumn>,
 }
 
 #[derive(Deserialize)]
 struct ComparedColumn {
-    behaviour: String,
+    #[serde(rename = "behaviour")]
+    version: String,
     verdicts: Verdicts,
     findings: BTreeMap<String, FindingRuns>,
     groups: Value,
@@ -113,10 +117,10 @@ fn judge(case: &Case, judgements: &mut Judgements) -> Result<(), CommandFailure>
     Ok(())
 }
 
-fn sweep_line(case: &Case, behaviour: &str) -> String {
-    let behaviour = shell_words::quote(behaviour);
+fn sweep_line(case: &Case, version: &str) -> String {
+    let version = shell_words::quote(version);
     format!(
-        "{} --no-advice --version {behaviour}",
+        "{} --no-advice --version {version}",
         case.line_for_seeds("sweep")
     )
 }
@@ -131,12 +135,12 @@ fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), Comma
         if !case.has_turn(index, 5) {
             continue;
         }
-        let line = sweep_line(case, &row.behaviour);
+        let line = sweep_line(case, &row.version);
         let sweep: Sweep = case.folder.json(&line)?;
         let altered = bisection
             .tried
             .iter()
-            .find(|tried| tried.behaviour == row.behaviour)
+            .find(|tried| tried.version == row.version)
             .map(|tried| tried.altered);
         let counts = [row.runs, altered.unwrap_or(0), row.inconclusive];
         judgements.add(topic, agrees(&line, &sweep, &bisection.same, counts));
@@ -145,7 +149,7 @@ fn judge_bisection(case: &Case, judgements: &mut Judgements) -> Result<(), Comma
     let swapped = bisection
         .tried
         .iter()
-        .filter(|tried| tried.behaviour.contains(" with "));
+        .filter(|tried| tried.version.contains(" with "));
     for (index, tried) in swapped.enumerate() {
         // There are dozens, so they take turns even in `.ci/full`.
         if (index + case.number as usize / 2).is_multiple_of(12) {
@@ -215,8 +219,8 @@ fn judge_comparison(case: &Case, judgements: &mut Judgements) -> Result<(), Comm
     let [table] = &comparison.tables;
     judgements.add(OWN, names_own_versions(case, table.own_versions.as_ref()));
 
-    for (column, row) in scenario.behaviours.iter().zip(&table.rows) {
-        let line = sweep_line(case, &column.behaviour);
+    for (column, row) in scenario.versions.iter().zip(&table.rows) {
+        let line = sweep_line(case, &column.version);
         let sweep: Sweep = case.folder.json(&line)?;
 
         let findings = column.findings.iter();

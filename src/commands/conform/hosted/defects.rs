@@ -24,7 +24,8 @@ pub struct InjectedDefectResult {
     /// The server's short version name.
     pub label: String,
     /// The behaviour into which the defect was injected.
-    pub behaviour: &'static str,
+    #[serde(rename = "behaviour")]
+    pub version: &'static str,
     /// The defect's name.
     pub defect: &'static str,
     /// The first scenario that detects it, if any does.
@@ -44,16 +45,11 @@ pub(super) fn detect_defects(
 ) -> Result<(), Failure> {
     for defect in InjectedDefect::ALL {
         // There is no broken model if the defect would not change this version.
-        let Some(broken) = sound.behaviour.broken_by(defect) else {
+        let Some(broken) = sound.version.broken_by(defect) else {
             continue;
         };
 
-        let index = find_or_add_result(
-            detections,
-            &trial.binary.label,
-            sound.behaviour.name,
-            defect,
-        );
+        let index = find_or_add_result(detections, &trial.binary.label, sound.version.name, defect);
         if detections[index].row.is_some() {
             continue;
         }
@@ -90,12 +86,12 @@ pub(super) fn detect_defects(
 fn find_or_add_result(
     detections: &mut Vec<InjectedDefectResult>,
     label: &str,
-    behaviour: &'static str,
+    version: &'static str,
     defect: InjectedDefect,
 ) -> usize {
     let defect = defect.name();
     let existing = detections.iter().position(|result| {
-        result.label == label && result.behaviour == behaviour && result.defect == defect
+        result.label == label && result.version == version && result.defect == defect
     });
     if let Some(index) = existing {
         return index;
@@ -103,7 +99,7 @@ fn find_or_add_result(
 
     detections.push(InjectedDefectResult {
         label: label.to_owned(),
-        behaviour,
+        version,
         defect,
         scenario: None,
         row: None,

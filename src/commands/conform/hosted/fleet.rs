@@ -32,7 +32,8 @@ pub struct ScenariosByMismatchKind {
     /// The server's short version name.
     pub label: String,
     /// The behaviour that it was compared with.
-    pub behaviour: &'static str,
+    #[serde(rename = "behaviour")]
+    pub version: &'static str,
     /// The scenarios' seeds. The first one was minimised.
     pub seeds: Vec<u64>,
 }
@@ -42,7 +43,7 @@ pub struct ScenariosByMismatchKind {
 struct VirtualTimeRandomJob {
     seed: u64,
     server: usize,
-    behaviour: &'static Behaviour,
+    version: &'static Behaviour,
 }
 
 impl VirtualTimeCompareOptions<'_> {
@@ -88,22 +89,22 @@ impl VirtualTimeCompareOptions<'_> {
         for server in self.servers_of(seed) {
             let mut compared = Vec::new();
             let outcome = self.real_server_trial(server, &plan).and_then(|mut trial| {
-                for behaviour in self.behaviours_to_compare(server) {
-                    let mut model = trial.model(behaviour);
+                for version in self.versions_to_compare(server) {
+                    let mut model = trial.model(version);
                     // Screening ends after one real run, unless that is unusual in the model.
                     let stage =
                         GroupSequentialTest::screening().run(&mut trial.real, &mut model)?;
-                    compared.push((behaviour, trial.result(behaviour, stage.clone()), stage));
+                    compared.push((version, trial.result(version, stage.clone()), stage));
                 }
                 Ok(())
             });
             self.skip_if_unsupported(outcome, &plan.name, server, results)?;
 
-            for (behaviour, run, stage) in compared {
+            for (version, run, stage) in compared {
                 let case = VirtualTimeRandomJob {
                     seed,
                     server,
-                    behaviour,
+                    version,
                 };
                 let run = self.triage(case, &scenario, run, &stage, &mut results.kinds)?;
                 results.runs.push(run);
@@ -138,7 +139,7 @@ impl VirtualTimeCompareOptions<'_> {
         let is_same = |known: &&mut ScenariosByMismatchKind| {
             known.kind == difference.kind
                 && known.label == label
-                && known.behaviour == case.behaviour.name
+                && known.version == case.version.name
         };
         let mut scenario = scenario.clone();
         if let Some(known) = kinds.iter_mut().find(is_same) {
@@ -149,7 +150,7 @@ impl VirtualTimeCompareOptions<'_> {
             kinds.push(ScenariosByMismatchKind {
                 kind: difference.kind.clone(),
                 label: label.clone(),
-                behaviour: case.behaviour.name,
+                version: case.version.name,
                 seeds: vec![seed],
             });
         }
@@ -161,8 +162,8 @@ impl VirtualTimeCompareOptions<'_> {
         let stories = || {
             LiveAndModelEvents::in_virtual_time(
                 &real.plan,
-                real.behaviour,
-                case.behaviour,
+                real.version,
+                case.version,
                 real.seeds.start,
             )
         };
@@ -173,9 +174,9 @@ impl VirtualTimeCompareOptions<'_> {
         };
 
         if let Some(folder) = &self.arguments.out {
-            let stem = match self.requested_behaviours {
+            let stem = match self.requested_versions {
                 [] | [_] => format!("random-{seed}-{label}"),
-                _ => format!("random-{seed}-{label}-{}", case.behaviour.name),
+                _ => format!("random-{seed}-{label}-{}", case.version.name),
             };
             smallest.save(folder, &stem, &run.table(true))?;
         }
@@ -201,11 +202,11 @@ impl VirtualTimeCompareOptions<'_> {
         let mut differs = |smaller: &Value| {
             let mut trial =
                 self.real_server_trial(case.server, plan(smaller, case.seed)?.as_ref())?;
-            let mut model = trial.model(case.behaviour);
+            let mut model = trial.model(case.version);
             let compared = test.run(&mut trial.real, &mut model)?;
             let differs = compared.differences().any(|row| row.kind == kind);
             if differs {
-                *best = trial.result(case.behaviour, compared);
+                *best = trial.result(case.version, compared);
             }
             Ok::<_, Failure>(differs)
         };

@@ -42,7 +42,7 @@ struct VirtualTimeCompareOptions<'a> {
     arguments: &'a Arguments,
     servers: &'a VirtualTimeServerBinaries,
     /// The values of `--version`.
-    requested_behaviours: &'a [&'static Behaviour],
+    requested_versions: &'a [&'static Behaviour],
     seeds: Range<u64>,
 }
 
@@ -59,7 +59,7 @@ pub fn run(
     let comparisons = VirtualTimeCompareOptions {
         arguments,
         servers,
-        requested_behaviours: forced,
+        requested_versions: forced,
         seeds: checked_seeds(arguments)?,
     };
     let plans = load_selected(arguments)?;
@@ -90,9 +90,9 @@ fn checked_seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
 
 impl VirtualTimeCompareOptions<'_> {
     /// Returns the behaviours that a server is compared with.
-    fn behaviours_to_compare(&self, server: usize) -> Vec<&'static Behaviour> {
-        match self.requested_behaviours {
-            [] => vec![self.servers.binaries[server].behaviour],
+    fn versions_to_compare(&self, server: usize) -> Vec<&'static Behaviour> {
+        match self.requested_versions {
+            [] => vec![self.servers.binaries[server].version],
             forced => forced.to_vec(),
         }
     }
@@ -153,18 +153,18 @@ impl VirtualTimeCompareOptions<'_> {
             self.real_server_trial(server, with_fixed_faults.as_ref().unwrap_or(plan))?;
         let test = GroupSequentialTest::at_least(arguments.repeat as usize);
 
-        for behaviour in self.behaviours_to_compare(server) {
-            let mut model = trial.model(behaviour);
+        for version in self.versions_to_compare(server) {
+            let mut model = trial.model(version);
             let compared = test.run(&mut trial.real, &mut model)?;
             if arguments.defects {
                 let detections = &mut results.defects;
                 defects::detect_defects(&mut trial, &mut model, &compared, test, detections)?;
             }
 
-            let mut run = trial.result(behaviour, compared);
+            let mut run = trial.result(version, compared);
             if let Some(seed) = arguments.seed {
                 let simulate =
-                    || ScenarioRunner::new(plan.clone(), behaviour).run(seed, &mut NoTrace);
+                    || ScenarioRunner::new(plan.clone(), version).run(seed, &mut NoTrace);
                 let report = catch(|| format!("while running {}", plan.path), simulate)?;
                 run.findings = judge_findings_by_runs(&report, plan, trial.real.executed());
             }

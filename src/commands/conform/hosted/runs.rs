@@ -24,7 +24,7 @@ use crate::panic::catch;
 /// The runs of a plan under one behaviour, which are executed in parallel when first needed.
 pub struct LazySeedRuns {
     pub plan: ModelVsRealPlan,
-    pub behaviour: &'static Behaviour,
+    pub version: &'static Behaviour,
     pub seeds: Range<u64>,
     jobs: usize,
     runs: Vec<ComparedRunMetrics>,
@@ -42,17 +42,17 @@ impl RunMetricsSource for LazySeedRuns {
 
     fn first(&mut self, count: usize) -> Result<&[ComparedRunMetrics], Failure> {
         let plan = &self.plan;
-        let behaviour = self.behaviour;
+        let version = self.version;
 
         // Only the seeds that no earlier call has run.
         let end = self.seeds.start.saturating_add(count as u64);
         let seeds = self.seeds.start + self.runs.len() as u64..end.min(self.seeds.end);
         let measure = |runner: &mut Option<ScenarioRunner>, seed: u64| {
             let path = &plan.plan().path;
-            let name = behaviour.name;
+            let name = version.name;
             let what = || format!("while running seed {seed} of {path} under {name}");
             catch(what, || {
-                let new = || ScenarioRunner::new(plan.plan().clone(), behaviour);
+                let new = || ScenarioRunner::new(plan.plan().clone(), version);
                 plan.measure(runner.get_or_insert_with(new), seed)
             })
         };
@@ -89,13 +89,13 @@ impl<'a> CachedRealServerRuns<'a> {
     ) -> Result<CachedRealServerRuns<'a>, Failure> {
         let binary = &servers.binaries[server];
         let mut plan = plan.clone();
-        let (behaviour, left_out) = servers.assign_binaries(server, &mut plan)?;
+        let (version, left_out) = servers.assign_binaries(server, &mut plan)?;
 
         let incomparable =
             |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
         let real = LazySeedRuns {
             plan: ModelVsRealPlan::new(&plan, &binary.label).map_err(incomparable)?,
-            behaviour,
+            version,
             seeds,
             jobs,
             runs: Vec::new(),
@@ -107,24 +107,24 @@ impl<'a> CachedRealServerRuns<'a> {
         })
     }
 
-    /// Returns the model's side under `behaviour`.
-    pub fn model(&self, behaviour: &'static Behaviour) -> LazySeedRuns {
+    /// Returns the model's side under `version`.
+    pub fn model(&self, version: &'static Behaviour) -> LazySeedRuns {
         LazySeedRuns {
             plan: self.real.plan.clone(),
-            behaviour,
+            version,
             seeds: self.real.seeds.clone(),
             jobs: self.real.jobs,
             runs: Vec::new(),
         }
     }
 
-    /// Returns the report's entry for a comparison with `behaviour`.
+    /// Returns the report's entry for a comparison with `version`.
     pub fn result(&self, behaviour: &Behaviour, compared: DistributionComparison) -> ConformRun {
         let plan = self.real.plan.plan();
         let agreement = ModelAgreement {
             label: self.binary.label.clone(),
-            version: self.binary.version.clone(),
-            behaviour: behaviour.name,
+            version_line: self.binary.version_line.clone(),
+            version: behaviour.name,
             scenario: DRIVEN.to_owned(),
             variant: plan.name.clone(),
             n: 1,

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use rebound_conform::live::ServerBinary;
 use rebound_host::ServerBinarySelection;
-use rebound_sim::scenario::{Plan, SENTINEL, TimelineAction};
+use rebound_sim::scenario::{Action, Plan, SENTINEL};
 use rebound_sim::valkey::Behaviour;
 
 use crate::commands::conform::list::LiveUnsupportedFeature;
@@ -75,8 +75,8 @@ impl VirtualTimeServerBinaries {
 
     fn behaviour(&self, assignment: BinaryAssignment) -> Result<&'static Behaviour, Failure> {
         let mut probed = self.probed.borrow_mut();
-        if let Some(behaviour) = probed.get(&assignment) {
-            return Ok(behaviour);
+        if let Some(version) = probed.get(&assignment) {
+            return Ok(version);
         }
         let program = |server: &usize| self.programs[*server].clone();
         let mut selection = ServerBinarySelection::new(program(&assignment.default));
@@ -87,14 +87,14 @@ impl VirtualTimeServerBinaries {
         if probed.is_empty() {
             selection.warn = |warning| print_message(&format!("warning: {warning}"));
         }
-        let behaviour = selection.behaviour().map_err(Failure::usage)?;
-        probed.insert(assignment, behaviour);
-        Ok(behaviour)
+        let version = selection.behaviour().map_err(Failure::usage)?;
+        probed.insert(assignment, version);
+        Ok(version)
     }
 
     /// Returns the real servers for `plan`, with `server` as the default binary.
     ///
-    /// A node with its own `behaviour` gets the first binary of that version. If no binary has
+    /// A node with its own `version` gets the first binary of that version. If no binary has
     /// that version, or the initial sync would fail, the field is removed from `plan` and reported
     /// as ignored.
     pub(super) fn assign_binaries(
@@ -107,10 +107,10 @@ impl VirtualTimeServerBinaries {
 
         // The binary's own version decides whether it can sync, even if `--version` names another.
         let binary = &self.binaries[server];
-        let default = Behaviour::of_server(&binary.version).unwrap_or(binary.behaviour);
+        let default = Behaviour::of_server(&binary.version_line).unwrap_or(binary.version);
 
         for index in 0..plan.nodes.len() {
-            let Some(version) = plan.nodes[index].behaviour else {
+            let Some(version) = plan.nodes[index].version else {
                 continue;
             };
             let why = match self.find_version(version, 0..self.binaries.len()) {
@@ -129,7 +129,7 @@ impl VirtualTimeServerBinaries {
                 }
             };
 
-            plan.nodes[index].behaviour = None;
+            plan.nodes[index].version = None;
             let place = format!("nodes[{index}].behaviour");
             left_out.push(LiveUnsupportedFeature { place, why });
         }
@@ -151,13 +151,13 @@ impl VirtualTimeServerBinaries {
 
         let mut left_out = Vec::new();
         for (index, step) in plan.timeline.iter_mut().enumerate() {
-            let TimelineAction::RestartWith(_, changes) = &mut step.action else {
+            let Action::RestartWith(_, changes) = &mut step.action else {
                 continue;
             };
             let Some(version) = &changes.version else {
                 continue;
             };
-            if let Some(server) = self.find_version(version.behaviour, running.iter().copied()) {
+            if let Some(server) = self.find_version(version.version, running.iter().copied()) {
                 assignment.restarts.insert(server);
             } else {
                 left_out.push(LiveUnsupportedFeature {
@@ -177,14 +177,14 @@ impl VirtualTimeServerBinaries {
         left_out
     }
 
-    /// Returns the first of `servers` whose binary has the version of `behaviour`.
+    /// Returns the first of `servers` whose binary has the version of `version`.
     fn find_version(
         &self,
         behaviour: &Behaviour,
         mut servers: impl Iterator<Item = usize>,
     ) -> Option<usize> {
         servers.find(|server| {
-            Behaviour::of_server(&self.binaries[*server].version)
+            Behaviour::of_server(&self.binaries[*server].version_line)
                 .is_some_and(|version| version.name == behaviour.name)
         })
     }
@@ -194,7 +194,7 @@ impl VirtualTimeServerBinaries {
 fn can_sync(plan: &Plan, index: usize, default: &Behaviour) -> bool {
     let base = |node: usize| {
         plan.nodes[node]
-            .behaviour
+            .version
             .map_or(default.base, |version| version.base)
     };
     let links = plan.nodes.iter().enumerate();

@@ -114,7 +114,7 @@ impl WrappedCommand {
             "rebound replay {} --seed {} {}{}",
             plan.arguments_of_variant(&absolute(report.file.as_ref())?),
             options.seed,
-            options.deployment.behaviour.options(),
+            options.deployment.version.options(),
             report.trace.option()
         );
 

@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    BehaviourResults, ConfidenceMethod, HarmTable, Metric, MetricUnit, ScenarioComparison,
+    ConfidenceMethod, HarmTable, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
 
 use crate::render::html::chart::{ForestPlotRow, intervals};
@@ -20,11 +20,11 @@ pub fn panels(
     scenario: &ScenarioComparison,
     harms: Option<&HarmTable>,
 ) -> Markup {
-    let Some((first, others)) = scenario.behaviours.split_first() else {
+    let Some((first, others)) = scenario.versions.split_first() else {
         return Markup::default();
     };
     let metrics = differing_metrics(others);
-    let mut html = markup!("<h3>Difference from {}</h3>\n", first.behaviour);
+    let mut html = markup!("<h3>Difference from {}</h3>\n", first.version);
     if metrics.is_empty() {
         html.push(markup!("<p>No figure differs in any run.</p>\n"));
         return html;
@@ -37,14 +37,11 @@ pub fn panels(
         method.level_percent,
         method.method,
         NEGLIGIBLE * 100.0,
-        first.behaviour
+        first.version
     ));
 
-    let caption = format!(
-        "{}: differences from {}",
-        scenario.scenario, first.behaviour
-    );
-    let names = others.iter().map(|other| &other.behaviour);
+    let caption = format!("{}: differences from {}", scenario.scenario, first.version);
+    let names = others.iter().map(|other| &other.version);
     let mut table = Table::new(&caption).text("Figure").numbers(names);
     for metric in metrics {
         html.push(render_panel(metric, others, first, harms));
@@ -80,8 +77,8 @@ fn relative_change(ratio: f64) -> String {
 /// `first`.
 fn render_panel(
     metric: Metric,
-    others: &[BehaviourResults],
-    first: &BehaviourResults,
+    others: &[VersionResults],
+    first: &VersionResults,
     harms: Option<&HarmTable>,
 ) -> Markup {
     let before = spread(first, metric).mean;
@@ -91,7 +88,7 @@ fn render_panel(
             continue;
         };
         let changes = changes_of(harms, index).unwrap_or_default();
-        let name = other.behaviour.as_str();
+        let name = other.version.as_str();
         let absolute = change(metric, estimate.mean);
         let words = match metric.unit() {
             MetricUnit::Count | MetricUnit::Nanos if before > 0.0 && estimate.mean != 0.0 => {

@@ -30,7 +30,7 @@ fn render_rows(scenario: &ScenarioComparison, rows: &[ComparisonRow]) -> Markup 
         "{}: figures of a run; a bar shows a value's share of the greatest in its row",
         scenario.scenario
     );
-    let names = scenario.behaviours.iter().map(|column| &column.behaviour);
+    let names = scenario.versions.iter().map(|column| &column.version);
     let mut table = Table::new(&caption).text("Figure").numbers(names).wide();
     for row in rows {
         let most = row.values.iter().copied().fold(0.0, f64::max);

@@ -31,8 +31,8 @@ pub fn page(comparison: &TabulatedComparison) -> String {
         .scenarios
         .iter()
         .take(1)
-        .flat_map(|scenario| &scenario.behaviours);
-    let names = columns.map(|column| &column.behaviour).join(", ");
+        .flat_map(|scenario| &scenario.versions);
+    let names = columns.map(|column| &column.version).join(", ");
     let below = markup!(
         "{}, each under the same {} seeds. Model {}.",
         names,
@@ -53,7 +53,7 @@ pub fn page(comparison: &TabulatedComparison) -> String {
 
 /// Renders a note for each behaviour whose rules were not validated against a real server.
 fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
-    let columns = scenario.behaviours.iter();
+    let columns = scenario.versions.iter();
     let notes = columns.filter_map(|column| column.not_compared.as_deref());
     notes
         .map(|what| markup!("<p class=\"faint\">{}.</p>\n", unvalidated(what)))

@@ -48,9 +48,9 @@ impl TimeSeriesMetric {
 /// Renders the section, with one row of charts per measure.
 pub fn panels(scenario: &ScenarioComparison) -> Markup {
     let activities: Vec<(&str, &RedirectPostponeTimeSeries)> = scenario
-        .behaviours
+        .versions
         .iter()
-        .filter_map(|column| Some((column.behaviour.as_str(), column.course.as_ref()?)))
+        .filter_map(|column| Some((column.version.as_str(), column.course.as_ref()?)))
         .collect();
     let Some((_, first)) = activities.first() else {
         return markup!(

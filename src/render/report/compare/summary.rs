@@ -15,12 +15,12 @@ pub fn scenarios(report: &CompareReport) -> Markup {
         return Markup::default();
     };
     let table = Table::new("Flagged runs of each scenario").text("Scenario");
-    let names = first.behaviours.iter().map(|column| &column.behaviour);
+    let names = first.versions.iter().map(|column| &column.version);
     let mut table = table.numbers(names).wide();
     for scenario in &report.scenarios {
         let name = &scenario.scenario;
         let link = markup!("<a href=\"#{}\">{}</a>", anchor(name), name);
-        let flagged = scenario.behaviours.iter().map(|column| {
+        let flagged = scenario.versions.iter().map(|column| {
             let flagged = column.verdicts.flagged;
             let runs = column.verdicts.total();
             Cell::html(colour_by_runs(flagged, markup!("{}", share(flagged, runs))))
@@ -47,10 +47,8 @@ pub fn section(number: usize, scenario: &ScenarioComparison, harms: Option<&Harm
 
     // Each count above zero in the first table links to a row of the second.
     let mut shown = 0;
-    for (column, (behaviour, sentence)) in
-        scenario.behaviours.iter().zip(sentences(scenario, harms))
-    {
-        let mut cells = vec![Cell::text(behaviour)];
+    for (column, (version, sentence)) in scenario.versions.iter().zip(sentences(scenario, harms)) {
+        let mut cells = vec![Cell::text(version)];
         for check in &checks {
             let Some(found) = column.findings.get(*check) else {
                 cells.push(Cell::html(colour_by_runs(0, markup!("0"))));
@@ -60,7 +58,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison, harms: Option<&Harm
             let id = format!("worst-{number}-{shown}");
             let link = markup!("<a href=\"#{}\">{}</a>", id, grouped(found.runs));
             cells.push(Cell::html(colour_by_runs(found.runs, link)));
-            worst.row(worst_run(scenario, behaviour, check, found, &id));
+            worst.row(worst_run(scenario, version, check, found, &id));
         }
         table.row_with_note(cells, markup!("{}", sentence));
     }
@@ -74,7 +72,7 @@ pub fn section(number: usize, scenario: &ScenarioComparison, harms: Option<&Harm
 
 fn worst_run(
     scenario: &ScenarioComparison,
-    behaviour: &str,
+    version: &str,
     check: &str,
     found: &CheckFindingCounts,
     id: &str,
@@ -85,9 +83,9 @@ fn worst_run(
         &scenario.scenario,
         &scenario.overrides,
     );
-    let line = command_line::for_seed("replay", &file, seed, behaviour);
+    let line = command_line::for_seed("replay", &file, seed, version);
     vec![
-        Cell::html(markup!("<span id=\"{}\">{}</span>", id, behaviour)),
+        Cell::html(markup!("<span id=\"{}\">{}</span>", id, version)),
         Cell::text(check),
         Cell::text(seed),
         found

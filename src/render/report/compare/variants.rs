@@ -23,7 +23,7 @@ pub fn page(
         |((scenario, variant), row)| {
             Some(CommandRateChartInput {
                 name: &row.label,
-                activity: scenario.behaviours.first()?.course.as_ref()?,
+                activity: scenario.versions.first()?.course.as_ref()?,
                 steps: &variant.steps,
             })
         },

@@ -100,7 +100,7 @@ pub fn capture_with_focus(
 ) -> Result<RunPageData, Failure> {
     let mut sink = RunPageCollector {
         names: case.names(),
-        builder: TimelineBuilder::with_focus(&case.plan, case.behaviour, window, focus.as_ref()),
+        builder: TimelineBuilder::with_focus(&case.plan, case.version, window, focus.as_ref()),
         affected: DiagramClientPicker::default(),
         logs: RunLogs::of(&case.plan),
         chart: ChartCollector::new(case, None),
@@ -178,7 +178,7 @@ fn with_main_finding(
         let from = finding_at - lead;
         let mut builder = TimelineBuilder::with_focus(
             &case.plan,
-            case.behaviour,
+            case.version,
             TimeWindow { from, until },
             focus,
         );

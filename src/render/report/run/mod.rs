@@ -73,7 +73,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         ),
     ];
 
-    let timelines = details.map(|details| (&*report.behaviour, &details.timeline));
+    let timelines = details.map(|details| (&*report.version, &details.timeline));
     timeline::page(&title, body, timelines.into_iter())
 }
 

@@ -57,13 +57,13 @@ impl SideBySideRuns {
 /// Renders the page.
 pub fn page(side_by_side: &SideBySideRuns) -> String {
     let runs = &side_by_side.runs;
-    let names = runs.iter().map(|run| run.report.behaviour.as_str());
+    let names = runs.iter().map(|run| run.report.version.as_str());
     let of = &runs[0].report;
     let all = names.clone().join(" and ");
     let title = format!("{}, seed {}, under {all}", of.scenario, of.seed);
     let details = || runs.iter().filter_map(|run| run.details.as_ref().ok());
     let timelines = names.zip(details().map(|details| &details.timeline));
-    let sections = runs.iter().map(behaviour_section).collect::<Markup>();
+    let sections = runs.iter().map(version_section).collect::<Markup>();
     let warnings = details()
         .flat_map(|details| details.warnings.clone())
         .unique()
@@ -85,7 +85,7 @@ pub fn page(side_by_side: &SideBySideRuns) -> String {
 }
 
 /// Renders the findings and the sequence diagram of one behaviour.
-fn behaviour_section(run: &RunPageData) -> Markup {
+fn version_section(run: &RunPageData) -> Markup {
     let report = &run.report;
     let story = run
         .details
@@ -93,7 +93,7 @@ fn behaviour_section(run: &RunPageData) -> Markup {
         .map(|details| summary::story(&details.story));
     markup!(
         "<section>\n<h2>Under {0}: <span class=\"verdict {1}\">{1}</span></h2>\n{2}{3}{4}{5}</section>\n",
-        report.behaviour,
+        report.version,
         report.verdict.name(),
         overview::render(run),
         summary::causes(run),
@@ -110,13 +110,13 @@ fn render_divergences(runs: &[RunPageData]) -> Markup {
         Some(match divergence {
             None => markup!(
                 "<p>The runs under {} and {} are identical.</p>\n",
-                other.report.behaviour,
-                first.report.behaviour
+                other.report.version,
+                first.report.version
             ),
             Some(divergence) => {
                 let item = |run: &RunPageData, event| {
                     let next = describe_next(event, divergence.at);
-                    markup!("<li>under {}, {}</li>\n", run.report.behaviour, next)
+                    markup!("<li>under {}, {}</li>\n", run.report.version, next)
                 };
                 markup!(
                     "<p>Until <a href=\"{}\">{}</a> the runs are identical under {} and {}. \
@@ -124,8 +124,8 @@ fn render_divergences(runs: &[RunPageData]) -> Markup {
                      <ul>\n{}{}</ul>\n",
                     timeline_fragment(divergence.at, None),
                     instant(divergence.at),
-                    first.report.behaviour,
-                    other.report.behaviour,
+                    first.report.version,
+                    other.report.version,
                     item(first, divergence.one.as_ref()),
                     item(other, divergence.other.as_ref())
                 )
@@ -165,7 +165,7 @@ fn describe_next(event: Option<&TimelineEventText>, at: u64) -> Markup {
 
 /// Renders the metrics of all runs in columns, and their replay commands.
 fn metrics_section(SideBySideRuns { runs, replays }: &SideBySideRuns) -> Markup {
-    let names = runs.iter().map(|run| &*run.report.behaviour);
+    let names = runs.iter().map(|run| &*run.report.version);
     let mut table = names.fold(Table::new("Figures").text("Figure"), Table::text);
     let mut columns: Vec<_> = runs
         .iter()

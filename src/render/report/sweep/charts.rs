@@ -196,7 +196,7 @@ pub fn without_detail(report: &SweepReport) -> Markup {
             "rebound report {} --seeds {} {}",
             crate::render::report::command_line::scenario_of(report),
             shell_word(&report.seeds.to_string()),
-            crate::render::text::format::behaviour_options(&report.behaviour)
+            crate::render::text::format::version_options(&report.version)
         ))
     )
 }

@@ -25,7 +25,7 @@ const MAX_UNFOLDED_SEEDS: usize = 100;
 pub fn title(report: &SweepReport) -> String {
     format!(
         "{} under {}, seeds {}",
-        report.scenario, report.behaviour, report.seeds
+        report.scenario, report.version, report.seeds
     )
 }
 
@@ -273,13 +273,13 @@ fn inconclusive_seeds(seeds: &TruncatedSeedList) -> Markup {
 /// Returns the `rebound replay` command for a seed.
 pub fn replay_line(report: &SweepReport, seed: &str) -> String {
     let scenario = command_line::scenario_of(report);
-    command_line::for_seed("replay", &scenario, seed, &report.behaviour)
+    command_line::for_seed("replay", &scenario, seed, &report.version)
 }
 
 /// Returns the `rebound run` command for a seed.
 fn run_line(report: &SweepReport, seed: &str) -> String {
     let scenario = command_line::scenario_of(report);
-    command_line::for_seed("run", &scenario, seed, &report.behaviour)
+    command_line::for_seed("run", &scenario, seed, &report.version)
 }
 
 /// The `f64` sort key loses precision for large seeds, which is harmless for sorting.

@@ -211,7 +211,7 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
     let mut replay = row
         .first_runs
         .iter()
-        .map(|run| RunSpec::new(run.plan.clone(), run.behaviour, seed).replay())
+        .map(|run| RunSpec::new(run.plan.clone(), run.version, seed).replay())
         .collect_vec();
 
     // A replay lists events, and only `run` says which writes were lost and why.
@@ -221,7 +221,7 @@ fn explain(comparison: &BuildComparison, row: &BenchmarkRow, title: String) -> R
         replay.push(format!(
             "rebound run {} --seed {seed} {}",
             loser.plan.arguments(),
-            loser.behaviour.options()
+            loser.version.options()
         ));
     }
 
@@ -355,12 +355,12 @@ pub fn legend(report: &BenchmarkReport, comparison: &BuildComparison) -> String 
         let is_model = comparison
             .cases
             .iter()
-            .all(|row| row.first_runs[index].behaviour.binaries().is_none());
+            .all(|row| row.first_runs[index].version.binaries().is_none());
         let model = if is_model { "the model of " } else { "" };
-        if build.label == build.behaviour {
+        if build.label == build.version {
             format!("{model}{}", build.label)
         } else {
-            format!("{} ({model}{})", build.label, build.behaviour)
+            format!("{} ({model}{})", build.label, build.version)
         }
     });
 

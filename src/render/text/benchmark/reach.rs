@@ -30,7 +30,7 @@ pub(super) fn of_unknown_reach(comparison: &BuildComparison) -> Option<String> {
     }
 
     let mut rows = comparison.cases.iter();
-    let is_real = rows.any(|row| row.first_runs[1].behaviour.binaries().is_some());
+    let is_real = rows.any(|row| row.first_runs[1].version.binaries().is_some());
     let advice = if is_real {
         ": --diff PATCH shows that"
     } else {

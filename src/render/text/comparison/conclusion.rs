@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 
 use itertools::Itertools;
 use rebound_batch::compare::{
-    BehaviourResults, FindingChange, FindingTrend, HarmTable, Metric, MetricUnit,
-    ScenarioComparison,
+    FindingChange, FindingTrend, HarmTable, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
 use rebound_sim::results::{CheckId, VerdictCounts};
 
@@ -35,11 +34,7 @@ const COSTS: [Metric; 9] = [
 /// Returns the checks with a finding under any behaviour, most frequent first.
 pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
     let mut runs: BTreeMap<&str, u64> = BTreeMap::new();
-    for (check, found) in scenario
-        .behaviours
-        .iter()
-        .flat_map(|column| &column.findings)
-    {
+    for (check, found) in scenario.versions.iter().flat_map(|column| &column.findings) {
         *runs.entry(check).or_default() += found.runs;
     }
     // The sort is stable, so ties stay in alphabetical order.
@@ -50,7 +45,7 @@ pub fn checks(scenario: &ScenarioComparison) -> Vec<&str> {
 /// Returns a row for each check, with the number of runs that it flagged under each behaviour.
 pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
     let row = |check: &str| {
-        let found = scenario.behaviours.iter();
+        let found = scenario.versions.iter();
         let found = found.map(|column| column.findings.get(check));
         let runs = found.map(|found| found.map_or(0, |found| found.runs));
         ComparisonRow::new(check.to_owned(), MetricUnit::Count, runs)
@@ -60,7 +55,7 @@ pub fn flagged_by(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 
 /// Words the largest significant change of an outage, for better or worse. One seed shows none.
 pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
-    let (first, others) = scenario.behaviours.split_first()?;
+    let (first, others) = scenario.versions.split_first()?;
     let real = (others
         .iter()
         .cartesian_product([Metric::ReadOutage, Metric::WriteOutage]))
@@ -70,11 +65,11 @@ pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
         .max_by_key(|(.., by)| by.mean.abs() as u64)?;
     Some(format!(
         "Under {}, the {} of a run is {} {} than under {}.",
-        column.behaviour,
+        column.version,
         metric.words(),
         mean(metric.unit(), by.mean.abs()),
         if by.mean < 0.0 { "shorter" } else { "longer" },
-        first.behaviour
+        first.version
     ))
 }
 
@@ -82,10 +77,10 @@ pub fn largest_change(scenario: &ScenarioComparison) -> Option<String> {
 pub fn conclusion(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> String {
     let names = |select: fn(&VerdictCounts) -> bool| {
         let columns = scenario
-            .behaviours
+            .versions
             .iter()
             .filter(|column| select(&column.verdicts));
-        columns.map(|column| &column.behaviour).join(", ")
+        columns.map(|column| &column.version).join(", ")
     };
     let clean = names(|verdicts| verdicts.clean == verdicts.total());
     let flagged = names(|verdicts| verdicts.flagged > 0);
@@ -107,9 +102,9 @@ pub fn conclusion(scenario: &ScenarioComparison, harms: Option<&HarmTable>) -> S
         sentences.push(format!("Runs are inconclusive under {inconclusive}."));
     }
 
-    let failed_step = scenario.behaviours.iter().find_map(|column| {
+    let failed_step = scenario.versions.iter().find_map(|column| {
         let step = column.steps.iter().find(|step| step.failed > 0)?;
-        Some(format!("Under {}: {}", column.behaviour, step_count(step)))
+        Some(format!("Under {}: {}", column.version, step_count(step)))
     });
     if let Some(sentence) = failed_step {
         sentences.push(sentence);
@@ -133,7 +128,7 @@ pub fn sentences<'a>(
     scenario: &'a ScenarioComparison,
     harms: Option<&HarmTable>,
 ) -> Vec<(&'a str, String)> {
-    let columns = &scenario.behaviours;
+    let columns = &scenario.versions;
     let sentences = columns.iter().enumerate().map(|(index, column)| {
         let changes = changes_of(harms, index);
         let mut sentences = describe_findings(column, changes);
@@ -144,14 +139,14 @@ pub fn sentences<'a>(
                 changes.unwrap_or_default(),
             ));
         }
-        (column.behaviour.as_str(), sentences.join(" "))
+        (column.version.as_str(), sentences.join(" "))
     });
     sentences.collect()
 }
 
 /// Returns the sentences about a behaviour's verdicts and findings. With `changes`, they compare
 /// the findings with the baseline's.
-fn describe_findings(column: &BehaviourResults, changes: Option<&[FindingChange]>) -> Vec<String> {
+fn describe_findings(column: &VersionResults, changes: Option<&[FindingChange]>) -> Vec<String> {
     let mut verdicts = describe_verdicts(&column.verdicts);
     if spread(column, Metric::FlaggedClients).max > 0 {
         let chain = count(spread(column, Metric::LongestChain).max, "redirect");
@@ -191,8 +186,8 @@ fn describe_verdicts(verdicts: &VerdictCounts) -> String {
 /// The t test misses a change in skewed counts, so the exact test in `changes` can also establish it.
 pub fn matters(
     metric: Metric,
-    column: &BehaviourResults,
-    first: &BehaviourResults,
+    column: &VersionResults,
+    first: &VersionResults,
     changes: &[FindingChange],
 ) -> bool {
     let Some(difference) = against_first(column, metric) else {
@@ -244,8 +239,8 @@ const fn check_of(metric: Metric) -> Option<CheckId> {
 /// Lists each increase of a cost that [`matters`]. Without one there is no sentence, because a few
 /// seeds cannot show that a remedy is free.
 fn describe_cost(
-    column: &BehaviourResults,
-    first: &BehaviourResults,
+    column: &VersionResults,
+    first: &VersionResults,
     changes: &[FindingChange],
 ) -> Option<String> {
     let increase = |metric: Metric| {

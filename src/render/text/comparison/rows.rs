@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rebound_batch::compare::{
-    BehaviourResults, DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison,
+    DistributionSummary, MeanDifference, Metric, MetricUnit, ScenarioComparison, VersionResults,
 };
 
 use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport};
@@ -76,7 +76,7 @@ fn statistics_of(metric: Metric) -> MetricAggregation {
 
 /// Returns the rows of a scenario's main table.
 pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
-    let columns = &scenario.behaviours;
+    let columns = &scenario.versions;
     let mut rows = Vec::new();
     for metric in Metric::ALL {
         // An earlier release did not measure every figure, and a zero would be a false claim.
@@ -87,9 +87,9 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
             continue;
         }
 
-        let spread = |column: &BehaviourResults| spread(column, metric);
+        let spread = |column: &VersionResults| spread(column, metric);
         let unit = metric.unit();
-        let mut row = |statistic: &str, cell: &dyn Fn(&BehaviourResults) -> (f64, String)| {
+        let mut row = |statistic: &str, cell: &dyn Fn(&VersionResults) -> (f64, String)| {
             let (values, cells) = columns.iter().map(cell).unzip();
             rows.push(ComparisonRow {
                 label: format!("{}{statistic}", metric.words()),
@@ -129,19 +129,19 @@ pub fn figures(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 }
 
 /// Returns the distribution of `metric` over the runs of one behaviour.
-pub fn spread(column: &BehaviourResults, metric: Metric) -> DistributionSummary {
+pub fn spread(column: &VersionResults, metric: Metric) -> DistributionSummary {
     let spread = column.figures.get(metric.name());
     spread.copied().unwrap_or_default()
 }
 
 /// Returns the sum of `metric` over all runs.
-pub fn sum(column: &BehaviourResults, metric: Metric) -> u64 {
+pub fn sum(column: &VersionResults, metric: Metric) -> u64 {
     (spread(column, metric).mean * column.verdicts.total() as f64).round() as u64
 }
 
 /// Returns percentiles of the outages over all clients of all runs.
-fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
-    let row = |name: &str, of: fn(&BehaviourResults) -> u64| {
+fn client_outages(columns: &[VersionResults]) -> Vec<ComparisonRow> {
+    let row = |name: &str, of: fn(&VersionResults) -> u64| {
         let label = format!("a client's {name}");
         ComparisonRow::new(label, MetricUnit::Nanos, columns.iter().map(of))
     };
@@ -159,7 +159,7 @@ fn client_outages(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 
 /// Returns each client group's latencies over all runs and, if there are several groups, its
 /// longest outage.
-fn latency_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
+fn latency_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
     type LatencyGetter = fn(&LatencyAndOutageReport) -> u64;
     let latencies: [(&str, LatencyGetter); 4] = [
         ("latency, p50", |service| service.latency.p50_ns),
@@ -213,10 +213,10 @@ fn latency_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 }
 
 /// Returns a row for each error code.
-fn error_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
+fn error_rows(columns: &[VersionResults]) -> Vec<ComparisonRow> {
     let codes: BTreeSet<&String> = columns.iter().flat_map(|c| c.errors.keys()).collect();
     let row = |code: &String| {
-        let count = |column: &BehaviourResults| column.errors.get(code).copied().unwrap_or(0);
+        let count = |column: &VersionResults| column.errors.get(code).copied().unwrap_or(0);
         let label = format!("{code} errors, all runs");
         ComparisonRow::new(label, MetricUnit::Count, columns.iter().map(count))
     };
@@ -225,9 +225,9 @@ fn error_rows(columns: &[BehaviourResults]) -> Vec<ComparisonRow> {
 
 /// Returns each behaviour's difference from the baseline, for the metrics in which any differs.
 pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
-    let others = scenario.behaviours.get(1..).unwrap_or_default();
+    let others = scenario.versions.get(1..).unwrap_or_default();
     let row = |metric: Metric| {
-        let cell = |column: &BehaviourResults| {
+        let cell = |column: &VersionResults| {
             against_first(column, metric).map_or_else(String::new, |d| difference(metric, d))
         };
         ComparisonRow {
@@ -240,12 +240,12 @@ pub fn differences(scenario: &ScenarioComparison) -> Vec<ComparisonRow> {
 }
 
 /// Returns the difference of a column from the first one in `metric`, if the report has it.
-pub fn against_first(column: &BehaviourResults, metric: Metric) -> Option<MeanDifference> {
+pub fn against_first(column: &VersionResults, metric: Metric) -> Option<MeanDifference> {
     column.against_first.as_ref()?.get(metric.name()).copied()
 }
 
 /// Returns the metrics in which any of `others` differs from the first column.
-pub fn differing_metrics(others: &[BehaviourResults]) -> Vec<Metric> {
+pub fn differing_metrics(others: &[VersionResults]) -> Vec<Metric> {
     let differs = |metric: &Metric| {
         let mut estimates = others
             .iter()

@@ -13,7 +13,7 @@ use rebound_sim::scenario::{scenario_arguments, shell_word};
 use super::harms::{changes_of, describe_changes};
 use super::rows::{ComparisonRow, difference, mean};
 use crate::render::text::fix;
-use crate::render::text::format::{behaviour_options, count, unvalidated};
+use crate::render::text::format::{count, unvalidated, version_options};
 
 /// The metrics of the table.
 const COLUMNS: [Metric; 5] = [
@@ -59,11 +59,11 @@ pub fn title(report: &CompareReport) -> String {
         .scenarios
         .iter()
         .take(subjects)
-        .flat_map(|scenario| &scenario.behaviours);
-    let behaviours = columns.map(|column| &column.behaviour).unique().join(", ");
+        .flat_map(|scenario| &scenario.versions);
+    let versions = columns.map(|column| &column.version).unique().join(", ");
     let scenarios = report.scenarios.iter().map(|scenario| &scenario.scenario);
     let scenarios = scenarios.unique().join(", ");
-    format!("{scenarios} under {behaviours}, seeds {}", report.seeds)
+    format!("{scenarios} under {versions}, seeds {}", report.seeds)
 }
 
 /// Returns the explanation of the table.
@@ -251,12 +251,12 @@ pub fn instructions(
     let mut instructions = fix::file_edits(change);
 
     if let Some(baseline) = report.scenarios.first()
-        && let Some(column) = baseline.behaviours.first()
+        && let Some(column) = baseline.versions.first()
     {
         let overrides = [&baseline.overrides[..], &change.overrides].concat();
-        let servers = match &change.behaviour {
+        let servers = match &change.version {
             Some(version) => format!("--version {}", shell_word(version)),
-            None => behaviour_options(&column.behaviour),
+            None => version_options(&column.version),
         };
         let command = format!(
             "rebound run {} --seed {} {servers}",
@@ -278,7 +278,7 @@ pub fn instructions(
 pub fn caveats(report: &CompareReport, variants: &VariantComparison) -> Vec<String> {
     let mut caveats = Vec::new();
     for (scenario, row) in report.scenarios.iter().zip(&variants.rows) {
-        let Some(column) = scenario.behaviours.first() else {
+        let Some(column) = scenario.versions.first() else {
             continue;
         };
         if let Some(step) = column.steps.iter().find(|step| step.failed > 0) {

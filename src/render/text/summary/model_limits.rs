@@ -7,8 +7,7 @@ use itertools::Itertools;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::Workload;
 use rebound_sim::scenario::{
-    ActionKind, ExpectedVerdict, Plan, SentinelAction, StepTiming, TimelineAction,
-    is_access_setting,
+    Action, ActionKind, ExpectedVerdict, Plan, SentinelAction, StepTiming, is_access_setting,
 };
 use rebound_sim::sentinel::{FailoverMode, SentinelCommand};
 use rebound_sim::valkey::{
@@ -117,7 +116,7 @@ const LIMITS: &[ModelLimit] = &[
         "it loses all unsynced writes when a host goes down",
         |plan| {
             plan.actions().any(|action| {
-                let TimelineAction::HostDown(node, _) = action else {
+                let Action::HostDown(node, _) = action else {
                     return false;
                 };
                 let config = &plan.nodes[usize::from(node.0)].config;
@@ -135,8 +134,8 @@ const LIMITS: &[ModelLimit] = &[
     (
         "it lacks the crash of a Sentinel in a coordinated failover",
         |plan| {
-            let is_coordinated = |action: &TimelineAction| {
-                matches!(action, TimelineAction::Sentinel(_, SentinelAction::Commands(commands))
+            let is_coordinated = |action: &Action| {
+                matches!(action, Action::Sentinel(_, SentinelAction::Commands(commands))
                 if commands.contains(&SentinelCommand::Failover(FailoverMode::Coordinated)))
             };
             plan.actions().any(is_coordinated) && stops_node(plan)
@@ -148,7 +147,7 @@ const LIMITS: &[ModelLimit] = &[
             let mut steps = plan.timeline.iter();
             plan.cluster.is_some()
             && steps.any(|step| {
-                matches!(step.action, TimelineAction::Zone(zone, _) if !plan.zones.is_machine(zone))
+                matches!(step.action, Action::Zone(zone, _) if !plan.zones.is_machine(zone))
                     && matches!(step.occasion, StepTiming::At(at) if at < Time::ZERO + Duration::secs(4))
             })
         },
@@ -196,8 +195,8 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         (
             "its older replicas can still restart after they reject a newer snapshot",
             |plan| {
-                let is_mixed = plan.changes_versions()
-                    || plan.nodes.iter().any(|node| node.behaviour.is_some());
+                let is_mixed =
+                    plan.changes_versions() || plan.nodes.iter().any(|node| node.version.is_some());
                 is_mixed && stops_node(plan)
             },
         ),
@@ -224,9 +223,9 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
     ),
 ];
 
-/// Returns the differences that runs of `plan` under `behaviours` can meet.
+/// Returns the differences that runs of `plan` under `versions` can meet.
 fn met_limits(plan: &Plan, behaviours: &[&'static Behaviour]) -> Vec<&'static str> {
-    let of_nodes = plan.nodes.iter().filter_map(|node| node.behaviour);
+    let of_nodes = plan.nodes.iter().filter_map(|node| node.version);
     let at_start = behaviours
         .iter()
         .copied()
@@ -283,12 +282,8 @@ fn pauses_writes(plan: &Plan) -> bool {
 }
 
 fn stops_node(plan: &Plan) -> bool {
-    plan.actions().any(|action| {
-        matches!(
-            action,
-            TimelineAction::Crash(..) | TimelineAction::HostDown(..)
-        )
-    })
+    plan.actions()
+        .any(|action| matches!(action, Action::Crash(..) | Action::HostDown(..)))
 }
 
 fn changes_primary(plan: &Plan) -> bool {
@@ -301,15 +296,12 @@ pub fn brief_warning(plan: &Plan) -> Option<&'static str> {
     (!is_grave).then_some("The model may differ from real servers here (see --verbose).")
 }
 
-/// Returns the warning for runs of `plan` under `behaviours`, if they need one.
-pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String> {
+/// Returns the warning for runs of `plan` under `versions`, if they need one.
+pub fn warning(plan: &Plan, versions: &[&'static Behaviour]) -> Option<String> {
     if let Some(problems) = plan.describe_known_problems() {
         return Some(format!("The figures do not apply. {problems}"));
     }
-    if behaviours
-        .iter()
-        .all(|behaviour| behaviour.binaries().is_some())
-    {
+    if versions.iter().all(|version| version.binaries().is_some()) {
         return None;
     }
     if let Some(setting) = plan.unsimulated_setting() {
@@ -327,7 +319,7 @@ pub fn warning(plan: &Plan, behaviours: &[&'static Behaviour]) -> Option<String>
     if !ignored.is_empty() {
         reasons.push(format!("it ignores {ignored}"));
     }
-    reasons.extend(met_limits(plan, behaviours).into_iter().map(str::to_owned));
+    reasons.extend(met_limits(plan, versions).into_iter().map(str::to_owned));
     if reasons.is_empty() {
         return None;
     }
@@ -360,7 +352,7 @@ mod tests {
             scenario[name] = value.clone();
         }
         let plan = rebound_sim::scenario::parse(&scenario.to_string(), "s.json").unwrap();
-        warning(&plan, &[plan.behaviour])
+        warning(&plan, &[plan.version])
     }
 
     #[test]
@@ -436,7 +428,7 @@ mod tests {
             "cluster-setslot-in-transaction",
         ] {
             let plan = BuiltInScenario::find(name).unwrap().load().unwrap();
-            assert!(warning(&plan, &[plan.behaviour]).is_some(), "{name}");
+            assert!(warning(&plan, &[plan.version]).is_some(), "{name}");
         }
     }
 }

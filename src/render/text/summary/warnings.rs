@@ -7,7 +7,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{Cause, CheckId, ClientGroupReport, RunReport, WriteCounts};
-use rebound_sim::scenario::{ClientGroup, Plan, TimelineAction, floating_version_notice};
+use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
 use rebound_sim::valkey::{
     Behaviour, Command, Config, Persistence, is_newer_than_model, nearest_version,
 };
@@ -32,7 +32,7 @@ pub struct SimulatedVersions<'a> {
 /// Returns the warnings about a run. `requested` is the behaviour that the command line named.
 pub fn of_run(case: &RunSpec, requested: Option<&String>, report: &RunReport) -> Vec<String> {
     let versions = SimulatedVersions {
-        simulated: &[case.behaviour],
+        simulated: &[case.version],
         requested: requested.map_or(&[], std::slice::from_ref),
     };
     let mut all = of_scenario(&case.plan, versions);
@@ -90,7 +90,7 @@ pub fn of_scenario(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> 
     if versions
         .simulated
         .iter()
-        .all(|behaviour| behaviour.binaries().is_some())
+        .all(|version| version.binaries().is_some())
     {
         return warnings;
     }
@@ -216,13 +216,13 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
 pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
     let is_default = plan.written["behaviour"].is_null()
         && versions.requested.is_empty()
-        && versions.simulated == [plan.behaviour]
-        && plan.nodes.iter().any(|node| node.behaviour.is_none());
+        && versions.simulated == [plan.version]
+        && plan.nodes.iter().any(|node| node.version.is_none());
     is_default.then(|| {
         format!(
             "The scenario names no version, so it ran as {}, a release candidate with a known \
              failover bug. Set \"version\" to the one that you run, such as \"9.1\".",
-            plan.behaviour.name
+            plan.version.name
         )
     })
 }
@@ -231,13 +231,13 @@ fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<Stri
     if plan.sentinel.is_none() || !plan.written["sentinel"]["version"].is_null() {
         return None;
     }
-    let of_nodes = plan.nodes.iter().filter_map(|node| node.behaviour);
+    let of_nodes = plan.nodes.iter().filter_map(|node| node.version);
     let mut servers = versions
         .simulated
         .iter()
         .copied()
         .chain(of_nodes)
-        .map(|behaviour| behaviour.base.name());
+        .map(|version| version.base.name());
     let older = servers.find(|name| major_version(name).is_some_and(|major| major < 9))?;
     Some(format!(
         "The Sentinels ran as 9.0, the default, and the servers as {older}. Set \
@@ -259,7 +259,7 @@ fn version_number(version: &str) -> &str {
 fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<String> {
     // The scenario's version counts only if the command line has not replaced it.
     let uses_scenario_version =
-        versions.requested.is_empty() && versions.simulated == [plan.behaviour];
+        versions.requested.is_empty() && versions.simulated == [plan.version];
     let of_scenario = if uses_scenario_version {
         plan.written["behaviour"].as_str()
     } else {
@@ -354,7 +354,7 @@ fn ends_connections(plan: &Plan) -> bool {
         let mut commands = action.commands().iter();
         matches!(
             action,
-            TimelineAction::Crash(..) | TimelineAction::HostDown(..) | TimelineAction::Reset(_)
+            Action::Crash(..) | Action::HostDown(..) | Action::Reset(_)
         ) || commands.any(|command| matches!(command, Command::Shutdown(_)))
     })
 }

@@ -28,7 +28,7 @@ fn case(scenario: &str) -> RunSpec {
         .join(scenario);
     let plan = rebound_sim::scenario::load(&path).expect("a shipped scenario");
     RunSpec {
-        behaviour: plan.behaviour,
+        version: plan.version,
         plan: Arc::new(plan),
         seed: 1,
         schedule: None,
@@ -103,7 +103,7 @@ fn every_position_has_the_state_of_the_run() {
     let kept = recording.records().len();
     assert_eq!(recording.records(), &records[..kept]);
     assert!(records[kept].at >= window.until && records[kept - 1].at < window.until);
-    let (mut run, mut story) = (RunState::new(&case.plan, case.behaviour), Story::default());
+    let (mut run, mut story) = (RunState::new(&case.plan, case.version), Story::default());
     let tell = |record: &Record| {
         run.observe(record);
         story.render(&run, record, &StoryFilter::all())
@@ -124,7 +124,7 @@ fn every_position_has_the_state_of_the_run() {
         1,
         0,
     ] {
-        let mut expected = RunState::new(&case.plan, case.behaviour);
+        let mut expected = RunState::new(&case.plan, case.version);
         records[..position]
             .iter()
             .for_each(|record| expected.observe(record));

@@ -1,7 +1,0 @@
-//! RESP replies of real servers, and their translation to the model's replies.
-
-pub use rebound_host::reply::{Resp, UnmodelledReply, answer};
-
-#[doc(hidden)]
-pub use crate::compat::answer::*;
-pub(crate) use rebound_host::reply::{field, topology, write_of};

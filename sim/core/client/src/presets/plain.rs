@@ -1,0 +1,81 @@
+//! Standalone clients as most applications construct them, where that differs from a library's other presets.
+
+use super::{ClientLibraryPreset, preset, redirecting, standalone};
+use crate::policy::{ErrorAction, KeepalivePolicy, Policy, RedirectAction};
+use rebound_engine::Duration;
+
+pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
+    name: "redisson",
+    aliases: &["redisson-single"],
+    represents: "redisson with one address and its defaults: no capability, four retries, and a \
+                 DNS lookup every 5 s",
+    id: "P6",
+    read: &[
+        "Config.java:115: capa",
+        "DNSMonitor.java:90-168; PingConnectionHandler.java:62-110: keepalive",
+        "as in redisson-single-redirect: *",
+    ],
+    build: || Policy {
+        warm_up: false,
+        keepalive: Some(KeepalivePolicy {
+            lookup_every: Some(Duration::secs(5)),
+            ..redirecting::REDISSON_PING
+        }),
+        ..without_capability(redirecting::redisson())
+    },
+    ..redirecting::REDISSON_SINGLE
+};
+
+pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-go-plain",
+    aliases: &[],
+    represents: "valkey-go with its defaults, which do not declare the capability",
+    id: "P6",
+    read: &["as in valkey-go: *"],
+    build: || without_capability(redirecting::valkey_go()),
+    ..redirecting::VALKEY_GO
+};
+
+pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
+    name: "valkey-py-plain",
+    represents: "valkey-py with its defaults: no capability, timeout or retry",
+    id: "P6",
+    read: &["as in valkey-py: *"],
+    build: || without_capability(redirecting::VALKEY_PY.policy()),
+    ..redirecting::VALKEY_PY
+};
+
+pub(super) const REDIS_PY_FROM_URL: ClientLibraryPreset = ClientLibraryPreset {
+    name: "redis-py-from-url",
+    represents: "redis-py with from_url() or a ConnectionPool, whose connections never retry",
+    read: &[
+        "redis/connection.py:1165: dial_attempts timeout_resends on_loading",
+        "as in redis-py: *",
+    ],
+    build: || Policy {
+        dial_attempts: Some(1),
+        timeout_resends: Some(0),
+        on_loading: Some(ErrorAction::Leave),
+        ..standalone::redis_py()
+    },
+    ..standalone::REDIS_PY
+};
+
+impl ClientLibraryPreset {
+    /// Returns a notice if the preset has a library's own name, but not that library's defaults.
+    pub fn option_notice(&self) -> Option<String> {
+        let plain = preset(&format!("{}-plain", self.name))?;
+        Some(format!(
+            "{} has redirects turned on; {} has its defaults.",
+            self.name, plain.name
+        ))
+    }
+}
+
+fn without_capability(policy: Policy) -> Policy {
+    Policy {
+        capa: false,
+        redirect: RedirectAction::Surface,
+        ..policy
+    }
+}

@@ -1,0 +1,169 @@
+//! Structured data of a check violation: its cause, subjects and preceding failover events.
+
+use super::{Harm, Owner};
+use rebound_engine::Time;
+
+use crate::results::{Cause, FindingDetail};
+use crate::scenario::{DisplayNames, QuotedName};
+use rebound_client::ClientId;
+use rebound_server::sentinel::{SentinelEvent, SentinelId};
+use rebound_server::valkey::{Addr, CommandKind, NodeId};
+
+/// The cause and subjects of a finding, as identifiers within the run's plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FindingCauseAndSubjects {
+    /// The cause.
+    pub cause: Cause,
+    /// The node that the finding is about.
+    pub node: Option<NodeId>,
+    /// The client that the finding is about.
+    pub client: Option<ClientId>,
+    /// The number and kind of that client's command.
+    pub command: Option<(u32, CommandKind)>,
+    /// The start and the end of the state that the finding reports, if it reports one.
+    pub period: Option<(Time, Time)>,
+    /// The failover events around the finding, in order of time. Its text does not repeat them.
+    pub events: Vec<FailoverEvent>,
+    /// The facts that are more specific than the cause.
+    pub details: Vec<FindingDetail>,
+    /// The party that is responsible.
+    pub owner: Owner,
+    /// The end of the command, if the finding is about one that may or may not have been served.
+    pub fate: Option<CommandFate>,
+    /// The worst harm of the run that the finding is behind. Stored results lack it.
+    pub harm: Option<Harm>,
+}
+
+/// The way in which a command ended for its application.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum CommandFate {
+    Served,
+    /// It ended with this error code.
+    Failed(&'static str),
+    Unfinished,
+}
+
+impl FindingCauseAndSubjects {
+    /// Creates the data of a finding that is about no particular node, client or event.
+    pub fn new(cause: Cause) -> FindingCauseAndSubjects {
+        FindingCauseAndSubjects {
+            cause,
+            node: None,
+            client: None,
+            command: None,
+            period: None,
+            events: Vec::new(),
+            details: Vec::new(),
+            owner: Owner::Unknown,
+            fate: None,
+            harm: None,
+        }
+    }
+}
+
+/// An event that decides which node is a primary.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct FailoverEvent {
+    /// The time of the event.
+    pub at: Time,
+    /// The node that the event is about.
+    pub node: NodeId,
+    /// The kind of event.
+    pub kind: FailoverEventKind,
+}
+
+/// The kind of a [`FailoverEvent`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum FailoverEventKind {
+    /// The node accepted this command from the operator.
+    Command(CommandKind),
+    /// The node obeyed `FAILOVER ABORT`.
+    FailoverAborted,
+    /// The node was a primary, and its process ended.
+    Died,
+    /// The node was a replica and became a primary.
+    Promoted,
+    /// The node was a primary and became a replica of this address.
+    Demoted(Option<Addr>),
+    /// A Sentinel logged this event about the node.
+    Sentinel(SentinelId, SentinelEvent),
+    /// This cluster node was the first to mark the node `FAIL`.
+    MarkedFailed(NodeId),
+    /// The node started a manual failover of its shard.
+    ManualFailover,
+    /// The node's manual failover timed out.
+    ManualFailoverTimedOut,
+    /// The node won the election of this epoch.
+    ElectionWon(u64),
+    /// The node took this epoch without an election (`CLUSTER FAILOVER TAKEOVER`).
+    Takeover(u64),
+}
+
+impl FailoverEvent {
+    /// Creates an event.
+    pub fn new(at: Time, node: NodeId, kind: FailoverEventKind) -> FailoverEvent {
+        FailoverEvent { at, node, kind }
+    }
+
+    /// Describes the event in one sentence.
+    pub fn describe(&self, names: DisplayNames<'_>) -> String {
+        use FailoverEventKind as Kind;
+        let node = names.quoted_node(self.node);
+        let at = self.at;
+
+        match self.kind {
+            Kind::Command(kind) => format!("The operator ran {} on {node} at {at}.", kind.name()),
+            Kind::FailoverAborted => format!("The failover on {node} was aborted at {at}."),
+            Kind::Died => format!("The primary {node} went down at {at}."),
+            Kind::Promoted => format!("{node} was promoted at {at}."),
+            Kind::Demoted(None) => format!("{node} was demoted at {at}."),
+            Kind::Demoted(Some(primary)) => {
+                let primary = names.quoted().listener(primary);
+                format!("{node} was demoted to a replica of {primary} at {at}.")
+            }
+            Kind::Sentinel(sentinel, event) => {
+                let action = sentinel_action(event, node);
+                let sentinel = names.sentinel(sentinel);
+                format!(
+                    "Sentinel {action} at {at} ({} on {sentinel}).",
+                    event.name()
+                )
+            }
+            Kind::MarkedFailed(by) => {
+                format!("{} marked {node} FAIL at {at}.", names.quoted_node(by))
+            }
+            Kind::ManualFailover => format!("{node} started a manual failover at {at}."),
+            Kind::ManualFailoverTimedOut => {
+                format!("The manual failover of {node} timed out at {at}.")
+            }
+            Kind::ElectionWon(epoch) => {
+                format!("{node} won the election of epoch {epoch} at {at}.")
+            }
+            Kind::Takeover(epoch) => {
+                format!("{node} took over with epoch {epoch} and no election at {at}.")
+            }
+        }
+    }
+}
+
+#[expect(
+    clippy::wildcard_enum_match_arm,
+    reason = "the sentence quotes the name of any other event"
+)]
+fn sentinel_action(event: SentinelEvent, node: QuotedName<'_>) -> String {
+    match event {
+        SentinelEvent::Down => format!("considered {node} down, without a quorum,"),
+        SentinelEvent::ObjectivelyDown => format!("marked {node} down"),
+        SentinelEvent::TryFailover => format!("started a failover of {node}"),
+        SentinelEvent::Selected => format!("selected {node} for promotion"),
+        SentinelEvent::NoGoodReplica => "found no replica to promote and aborted".to_owned(),
+        SentinelEvent::NotElected => "elected no leader and aborted".to_owned(),
+        SentinelEvent::PrimaryTimeout | SentinelEvent::ReplicaTimeout => {
+            "timed out and aborted the failover".to_owned()
+        }
+        SentinelEvent::ConvertToReplica => format!("turned {node} into a replica"),
+        SentinelEvent::Reset => "was reset and forgot the replicas".to_owned(),
+        SentinelEvent::Removed => format!("stopped monitoring {node}"),
+        _ => format!("logged an event about {node}"),
+    }
+}

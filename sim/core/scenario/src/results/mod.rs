@@ -1,0 +1,82 @@
+//! The reports of runs, sweeps and checks, and the tallies from which they are merged.
+
+mod cause;
+mod check;
+mod choices;
+mod detail;
+mod extensions;
+mod finding_data;
+mod finding_detail;
+mod harm;
+mod identity;
+mod judged;
+mod latencies;
+mod margin;
+mod notable;
+mod owner;
+mod ranking;
+mod real_servers;
+mod recurrence;
+mod resyncs;
+mod run;
+mod service;
+mod severity;
+mod signature;
+mod steps;
+mod sweep;
+mod tally;
+mod traffic;
+
+pub use crate::scenario::check_config::{
+    AllChecksConfig, BounceCheckConfig, CheckToggle, ConnectionStormCheckConfig,
+    EarlyUnblockCheckConfig, ErrorSurfacedCheckConfig, LinearizabilityCheckConfig,
+    LostMessageCheckConfig, NoPrimaryCheckConfig, OrphanedReplicaCheckConfig,
+    SlotConsistencyCheckConfig, StaleReadCheckConfig, StaleRedirectCheckConfig,
+    StuckClientCheckConfig, ThunderingHerdCheckConfig, TwoPrimariesCheckConfig,
+};
+pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
+pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
+pub use check::{
+    CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestReport,
+    ScenarioTestResult, ScenarioTestTotals, describe_outcome,
+};
+pub use choices::RecordedRandomChoices;
+pub use detail::{
+    FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,
+    MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
+    SweepDetailTally, TimeBins,
+};
+pub use extensions::BouncedClient;
+pub use extensions::RunExtensions;
+pub use finding_data::CommandFate;
+pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
+pub use finding_detail::FindingDetail;
+pub use harm::{ClientGroupHarm, RunHarm};
+pub use identity::FindingIdentity;
+pub use judged::JudgedExtent;
+pub use latencies::{LatencyHistogram, LatencyReport};
+pub use margin::Margin;
+pub use notable::{HarmTotals, NotableRuns, SeedFinding, SeedMaximum, SweepExtensions};
+pub use owner::{OwnedCause, Owner, OwnerTally};
+pub use ranking::HarmfulOutage;
+pub use real_servers::{RealServersReport, can_judge};
+pub use recurrence::Recurrence;
+pub use resyncs::ResyncCounts;
+pub use run::{
+    BounceCounts, ClientCounts, CommandCounts, Finding, FindingsOfCause, MODEL, RedirectChainHop,
+    RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
+};
+pub use service::{
+    ClientGroupReport, ClientGroupTally, LatencyAndOutageReport, LatencyAndOutageTally, ReadOrWrite,
+};
+pub use severity::{RunSeverity, SeedSeverity};
+pub use signature::FindingSignature;
+pub use steps::{
+    BudgetExhaustion, IneffectiveStepExample, StepOutcome, StepReport, StepSweepSummary,
+};
+pub use sweep::{
+    ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
+    VerdictCounts,
+};
+pub use tally::{SeedByChainLength, SeedTraceHash, SweepIdentity, SweepTally};
+pub use traffic::{CallCounts, ClientTraffic, RepeatedMessage, UnjudgedRepeat, UnjudgedRepeatKind};

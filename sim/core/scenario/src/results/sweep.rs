@@ -1,0 +1,199 @@
+//! The report of a sweep.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::CheckId;
+use super::cause::{CauseSummary, Causes};
+use super::detail::SweepDetailReport;
+use super::resyncs::ResyncCounts;
+use super::run::{BounceCounts, ClientCounts, CommandCounts, RedirectCounts, WriteCounts};
+use super::service::ClientGroupReport;
+use super::steps::{BudgetExhaustion, StepSweepSummary};
+
+/// The report of a sweep: `rebound sweep --format json`.
+///
+/// It is the same, byte for byte, however many threads or machines shared the work.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+// Unknown fields are allowed, because `rebound sweep` also prints the owners of the findings.
+pub struct SweepReport {
+    /// Always `rebound.sweep/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The scenario's path, as given on the command line. Empty in older reports.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub scenario_path: String,
+    /// The overrides of `--set`, as `KEY=VALUE`, then the options that identify programs, such as
+    /// `--program GROUP=COMMAND`. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub overrides: Vec<String>,
+    /// Hash of the scenario file, 32 hexadecimal digits.
+    pub scenario_hash: String,
+    /// The behaviour that nodes followed.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The rules that were taken from Valkey's source and never compared with a real server, such
+    /// as `clusters of 9.2`. Missing if all were compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_compared: Option<String>,
+    /// The server binaries, if the nodes were real.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub real_servers: Option<super::RealServersReport>,
+    /// The model's version.
+    pub model: String,
+    /// The seeds.
+    pub seeds: SweepSeedCoverage,
+    /// Runs by verdict.
+    pub verdicts: VerdictCounts,
+    /// The number of runs in which each timeline step took effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepSweepSummary>,
+    /// The earliest point at which a budget stopped a run. Missing if every run reached its end.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<BudgetExhaustion>,
+    /// The checks that are on by default and that the scenario turns off.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub checks_off: Vec<CheckId>,
+    /// Seeds whose run was flagged: all of them, up to the lowest 10,000. A checkpoint of a release
+    /// that kept only ten contributes those ten.
+    pub flagged_seeds: TruncatedSeedList,
+    /// Seeds whose run was inconclusive: the lowest ten.
+    pub inconclusive_seeds: TruncatedSeedList,
+    /// The seeds with the longest chains of redirects, longest first, then lowest seed; at most
+    /// ten, none without a redirect.
+    pub worst_seeds: Vec<LongRedirectChainSeed>,
+    /// Runs by their longest chain of redirects, shortest first; lengths that no run has are left
+    /// out.
+    #[serde(default)]
+    pub longest_chains: Vec<ChainLengthBucket>,
+    /// Findings of each check in all runs.
+    pub findings: BTreeMap<String, u64>,
+    /// Runs in which each check has a finding.
+    pub finding_seeds: BTreeMap<String, u64>,
+    /// The lowest seed with a finding of each check, as a decimal string.
+    pub finding_first: BTreeMap<String, String>,
+    /// The causes of the findings, by check.
+    #[serde(default)]
+    pub causes: Causes<CauseSummary>,
+    /// Redirects that were followed.
+    pub hops: RedirectCounts,
+    /// Redirects that led back to a node which had already redirected the command.
+    pub bounces: BounceCounts,
+    /// Logical commands.
+    pub commands: CommandCounts,
+    /// Clients of all runs.
+    pub clients: ClientCounts,
+    /// Errors that reached applications, by code.
+    pub errors: BTreeMap<String, u64>,
+    /// The latencies, outages and errors of each client group in all runs, in the scenario's order.
+    #[serde(default)]
+    pub groups: Vec<ClientGroupReport>,
+    /// The resyncs of each node in all runs.
+    #[serde(default)]
+    pub resyncs: BTreeMap<String, ResyncCounts>,
+    /// Connections that were opened.
+    pub connections_opened: u64,
+    /// Lost and duplicated writes.
+    pub writes: WriteCounts,
+    /// The number of events.
+    pub events: u64,
+    /// A digest of all runs, 32 hexadecimal digits: equal for equal sweeps, whatever the number
+    /// of threads and the order in which they worked.
+    pub digest: String,
+    /// Distributions over commands, clients, seeds and time. Present only with `--detail`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<SweepDetailReport>,
+}
+
+impl SweepReport {
+    /// The value of [`SweepReport::schema`].
+    pub const SCHEMA: &str = "rebound.sweep/1";
+
+    /// The most seeds that [`SweepReport::flagged_seeds`] lists.
+    pub const MAX_FLAGGED_SEEDS: usize = 10_000;
+}
+
+/// The seeds of a sweep.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "SeedSpan")]
+pub struct SweepSeedCoverage {
+    /// The first, as a decimal string.
+    pub from: String,
+    /// One more than the last, as a decimal string.
+    pub to: String,
+    /// The number of seeds that were run.
+    pub done: u64,
+}
+
+impl std::fmt::Display for SweepSeedCoverage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}..{}", self.from, self.to)
+    }
+}
+
+/// Runs by verdict.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "Verdicts")]
+pub struct VerdictCounts {
+    /// Every step took effect, and no check has a finding.
+    pub clean: u64,
+    /// At least one finding.
+    pub flagged: u64,
+    /// No finding, but a step did not take effect or a budget ran out.
+    pub inconclusive: u64,
+}
+
+impl VerdictCounts {
+    /// Adds the counts of `others`.
+    pub fn add(&mut self, others: &VerdictCounts) {
+        self.clean += others.clean;
+        self.flagged += others.flagged;
+        self.inconclusive += others.inconclusive;
+    }
+
+    /// Returns the number of runs.
+    pub const fn total(&self) -> u64 {
+        self.clean + self.flagged + self.inconclusive
+    }
+}
+
+/// The size and the first members of a set of seeds.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "SeedList")]
+pub struct TruncatedSeedList {
+    /// The number of seeds.
+    pub count: u64,
+    /// The lowest of them in ascending order, as decimal strings: at most 10,000 of a sweep's
+    /// flagged seeds, and otherwise at most ten. The list is complete if its length is `count`.
+    pub first: Vec<String>,
+}
+
+/// A seed with a long redirect chain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "WorstSeed")]
+pub struct LongRedirectChainSeed {
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The longest chain of redirects in its run.
+    pub max_chain: u64,
+}
+
+/// The number of runs whose longest redirect chain is within a range.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "ChainLengths")]
+pub struct ChainLengthBucket {
+    /// The minimum length.
+    pub from: u64,
+    /// The maximum length, inclusive.
+    pub to: u64,
+    /// The number of runs.
+    pub seeds: u64,
+}

@@ -1,0 +1,296 @@
+//! The settings of the checks.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::check_id::CheckId;
+use rebound_engine::Duration;
+
+/// The settings of each check. `"enabled"` turns a check on or off.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
+#[derive(Default)]
+#[serde(rename = "CheckConfig")]
+pub struct AllChecksConfig {
+    /// `bounce`
+    pub bounce: BounceCheckConfig,
+    /// `lost-write`
+    pub lost_write: CheckToggle,
+    /// `duplicate-write`
+    pub duplicate_write: CheckToggle,
+    /// `two-primaries`
+    pub two_primaries: TwoPrimariesCheckConfig,
+    /// `no-primary`
+    pub no_primary: NoPrimaryCheckConfig,
+    /// `stuck-client`
+    pub stuck_client: StuckClientCheckConfig,
+    /// `lost-message`
+    pub lost_message: LostMessageCheckConfig,
+    /// `undone-migration`
+    pub undone_migration: CheckToggle,
+    /// `two-in-one-epoch`
+    pub two_in_one_epoch: CheckToggle,
+    /// `unvoted-election`
+    pub unvoted_election: CheckToggle,
+    /// `error-surfaced`
+    pub error_surfaced: ErrorSurfacedCheckConfig,
+    /// `connection-storm`
+    pub connection_storm: ConnectionStormCheckConfig,
+    /// `stale-redirect`
+    pub stale_redirect: StaleRedirectCheckConfig,
+    /// `thundering-herd`
+    pub thundering_herd: ThunderingHerdCheckConfig,
+    /// `early-unblock`
+    pub early_unblock: EarlyUnblockCheckConfig,
+    /// `stale-read`
+    pub stale_read: StaleReadCheckConfig,
+    /// `linearizability`
+    pub linearizability: LinearizabilityCheckConfig,
+    /// `orphaned-replica`
+    pub orphaned_replica: OrphanedReplicaCheckConfig,
+    /// `false-quorum`
+    pub false_quorum: CheckToggle,
+    /// `diverged-replica`
+    pub diverged_replica: CheckToggle,
+    /// `overstated-wait`
+    pub overstated_wait: CheckToggle,
+    /// `inconsistent-slots`
+    pub inconsistent_slots: SlotConsistencyCheckConfig,
+    /// `missing-redirect`
+    pub missing_redirect: CheckToggle,
+}
+
+impl AllChecksConfig {
+    /// Returns the checks that are on by default and off here.
+    pub fn turned_off(&self) -> Vec<CheckId> {
+        let default = AllChecksConfig::default();
+        let is_turned_off = |check: &CheckId| default.enabled(*check) && !self.enabled(*check);
+        CheckId::ALL.into_iter().filter(is_turned_off).collect()
+    }
+}
+
+/// The settings of a check without parameters.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "Toggle")]
+pub struct CheckToggle {
+    /// Turns the check on or off.
+    pub enabled: bool,
+}
+
+/// The settings of `bounce`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "Bounce", expecting = "an object")]
+pub struct BounceCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The maximum number of consecutive redirects of one command.
+    pub max_hops: u32,
+}
+
+/// The settings of `two-primaries`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "TwoPrimaries", expecting = "an object")]
+pub struct TwoPrimariesCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The longest allowed time with two primaries.
+    pub allowed_for: Duration,
+}
+
+/// The settings of `no-primary`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "NoPrimary", expecting = "an object")]
+pub struct NoPrimaryCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The longest allowed time without a primary.
+    pub allowed_for: Duration,
+}
+
+/// The settings of `orphaned-replica`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "OrphanedReplica", expecting = "an object")]
+pub struct OrphanedReplicaCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The longest time that a replica may have gone without replicating when the run ends. A
+    /// replica whose primary is running also gets the time of one full resync.
+    pub allowed_for: Duration,
+}
+
+/// The settings of `inconsistent-slots`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "InconsistentSlots", expecting = "an object")]
+pub struct SlotConsistencyCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that nodes get to agree after the last fault or change, in addition to
+    /// `cluster-node-timeout`.
+    pub allowed_for: Duration,
+}
+
+/// The settings of `stuck-client`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "StuckClient", expecting = "an object")]
+pub struct StuckClientCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time within which a command must complete, counted from the healing of the last fault or
+    /// from its issue, whichever is later.
+    pub within: Duration,
+}
+
+/// The settings of `lost-message`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "LostMessage", expecting = "an object")]
+pub struct LostMessageCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The longest allowed delivery time. Messages published within this time before the end of a
+    /// subscription or of the run are ignored.
+    pub within: Duration,
+}
+
+/// The settings of `error-surfaced`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "ErrorSurfaced", expecting = "an object")]
+pub struct ErrorSurfacedCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The error codes to ignore: `READONLY`, `UNBLOCKED`, `REDIRECT`, `TIMEOUT`, …
+    pub ignore: Vec<String>,
+}
+
+/// The settings of `connection-storm`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "ConnectionStorm", expecting = "an object")]
+pub struct ConnectionStormCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The maximum number of connections that one client or node opens in one window.
+    pub max_opened: u32,
+    /// The length of the sliding window.
+    pub within: Duration,
+}
+
+/// The settings of `stale-redirect`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "StaleRedirect", expecting = "an object")]
+pub struct StaleRedirectCheckConfig {
+    /// Turns the check on or off. Default off: late clients get such a redirect in every version,
+    /// so the check serves to compare remedies.
+    pub enabled: bool,
+    /// The maximum number of stale redirects in a run.
+    pub most: u64,
+}
+
+/// The settings of `thundering-herd`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "ThunderingHerd", expecting = "an object")]
+pub struct ThunderingHerdCheckConfig {
+    /// Turns the check on or off. Default off, because the limit depends on the scenario's load.
+    pub enabled: bool,
+    /// The maximum number of requests that reach one node in one window.
+    pub max_requests: u32,
+    /// The length of the sliding window.
+    pub within: Duration,
+}
+
+/// The settings of `early-unblock`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "EarlyUnblock", expecting = "an object")]
+pub struct EarlyUnblockCheckConfig {
+    /// Turns the check on or off. Default off, because every version that it could flag unblocks
+    /// its clients when it is demoted.
+    pub enabled: bool,
+}
+
+/// The settings of `stale-read`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "StaleRead", expecting = "an object")]
+pub struct StaleReadCheckConfig {
+    /// Turns the check on or off. Default off, because it stores the history of a run.
+    pub enabled: bool,
+    /// Also checks clients that have sent `READONLY`, although they accept stale reads.
+    pub readonly_clients: bool,
+}
+
+/// The settings of `linearizability`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "Linearizability", expecting = "an object")]
+pub struct LinearizabilityCheckConfig {
+    /// Turns the check on or off. Default off, because it stores the history of a run.
+    pub enabled: bool,
+    /// Also checks the reads of clients that have sent `READONLY`, although they accept stale
+    /// reads.
+    pub readonly_clients: bool,
+}
+
+/// The settings of `still-blocked`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "StillBlocked", expecting = "an object")]
+pub struct StillBlockedCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that a node has to release a client once it no longer serves the client's key.
+    pub within: Duration,
+}
+
+/// The settings of `broken-durability`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, default)]
+#[serde(rename = "BrokenDurability", expecting = "an object")]
+pub struct DurabilityCheckConfig {
+    /// Turns the check on or off.
+    pub enabled: bool,
+    /// The time that a server on a healthy disk has to sync a rename, or an append under
+    /// `appendfsync everysec`.
+    pub within: Duration,
+}
+
+/// Implements `Default` for each struct, with the given value.
+macro_rules! defaults {
+    ($($config:ident $fields:tt,)*) => {
+        $(impl Default for $config {
+            fn default() -> Self {
+                $config $fields
+            }
+        })*
+    };
+}
+
+// The checks that are not listed here are off by default.
+defaults! {
+    CheckToggle { enabled: true },
+    BounceCheckConfig { enabled: true, max_hops: 1 },
+    TwoPrimariesCheckConfig { enabled: true, allowed_for: Duration::ZERO },
+    NoPrimaryCheckConfig { enabled: true, allowed_for: Duration::secs(5) },
+    OrphanedReplicaCheckConfig { enabled: true, allowed_for: Duration::secs(10) },
+    SlotConsistencyCheckConfig { enabled: true, allowed_for: Duration::secs(2) },
+    StuckClientCheckConfig { enabled: true, within: Duration::secs(10) },
+    LostMessageCheckConfig { enabled: true, within: Duration::secs(1) },
+    ErrorSurfacedCheckConfig { enabled: true, ignore: Vec::new() },
+    ConnectionStormCheckConfig { enabled: true, max_opened: 50, within: Duration::secs(1) },
+    // A cluster node releases clients in `clientsCron`, which visits each about once a second
+    // (`clientsCronHandleTimeout`, 9.1.2, timeout.c:70).
+    StillBlockedCheckConfig { enabled: true, within: Duration::secs(2) },
+    // `flushAppendOnlyFile` (9.1.2, aof.c:1385) begins an `fsync` every second under `everysec`.
+    DurabilityCheckConfig { enabled: true, within: Duration::secs(2) },
+    ThunderingHerdCheckConfig { enabled: false, max_requests: 1000, within: Duration::millis(10) },
+}

@@ -1,0 +1,363 @@
+//! Loading of scenario files.
+
+use std::borrow::Cow;
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use rebound_engine::CompactSort;
+use rebound_server::valkey::NodeId;
+use serde_json::Value;
+use serde_json::error::Category;
+use xxhash_rust::xxh3::xxh3_128;
+
+use super::error::{FieldError, ScenarioError};
+use super::format::ScenarioFile;
+use super::normalize::{NormalizationResult, normalize};
+use super::plan::Plan;
+use super::programs::requests::RequestNames;
+use super::recovery::{ValidationError, independent_errors};
+use super::steps::{self, StepSpec};
+use super::syntax::{self, FORMATS, decode_text, line_and_column};
+use super::{json_path, nulls, resolve};
+
+/// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
+/// clients. A larger file is refused without being read to its end.
+pub(crate) const MAX_FILE_BYTES: u64 = 16 << 20;
+
+/// The maximum number of duplicate keys that are reported. Locating one reads the whole text.
+const MAX_SPELLING_ERRORS: usize = 50;
+
+/// The errors to report for an invalid scenario.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum ErrorReportingMode {
+    First,
+    All,
+}
+
+/// Reads and validates a scenario file in JSON or YAML.
+///
+/// # Errors
+/// The first mistake, if the file cannot be read or is invalid.
+pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
+    parse(&read_text(path)?, &path.display().to_string())
+}
+
+/// Like [`load`], but does not stop at the first mistake.
+///
+/// # Errors
+/// The mistakes that do not depend on each other, in the file's order. There is at least one.
+pub fn load_with_all_errors(path: &Path) -> Result<Plan, Vec<ScenarioError>> {
+    let text = read_text(path).map_err(|error| vec![error])?;
+    parse_text(&text, &path.display().to_string(), ErrorReportingMode::All)
+}
+
+/// Like [`load_with_all_errors`], but reads from `input`. `path_for_messages` names it in errors
+/// and replay commands.
+///
+/// # Errors
+/// As `load_with_all_errors`.
+pub fn read_with_all_errors(
+    input: impl Read,
+    path_for_messages: &str,
+) -> Result<Plan, Vec<ScenarioError>> {
+    let text = decode(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
+    parse_text(&text, path_for_messages, ErrorReportingMode::All)
+}
+
+/// Returns the text of a scenario file in UTF-8 or UTF-16.
+///
+/// # Errors
+/// If the file cannot be read, is too large, or is not text.
+pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
+    let text = if path.is_dir() {
+        Err("is a directory: expected a scenario file".to_owned())
+    } else {
+        File::open(path)
+            .map_err(describe_read_error)
+            .and_then(decode)
+    };
+    text.map_err(|why| file_error(&path.display().to_string(), why))
+}
+
+/// Parses and validates a scenario. `path_for_messages` names it in errors and replay commands.
+///
+/// # Errors
+/// The first mistake, if the scenario is invalid.
+pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError> {
+    parse_text(text, path_for_messages, ErrorReportingMode::First)
+        .map_err(|mut all| all.swap_remove(0))
+}
+
+/// Validates a scenario that is already in memory. The plan, including its hash, is the one that
+/// [`parse`] returns for the document's compact JSON text.
+///
+/// # Errors
+/// The first mistake, if the scenario is invalid.
+pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Plan, ScenarioError> {
+    let text = document.to_string();
+    let mut normalized = document.clone();
+    let spelling = normalize(&mut normalized);
+    let hash = scenario_hash(&text, &normalized, &spelling);
+
+    if check_size(text.len()).is_ok()
+        && spelling.errors.is_empty()
+        && let Ok(plan) = validate(&normalized, path_for_messages, hash)
+    {
+        return Ok(plan);
+    }
+
+    // An error has a position in the text, which only the parser knows.
+    parse(&text, path_for_messages)
+}
+
+/// Returns the hash of a scenario's `text`, or that of its `normalized` document if the text has a
+/// password. Reports show the hash, and it must not allow guessing a password.
+fn scenario_hash(text: &str, normalized: &Value, spelling: &NormalizationResult) -> u128 {
+    if spelling.removed_password {
+        xxh3_128(normalized.to_string().as_bytes())
+    } else {
+        xxh3_128(text.as_bytes())
+    }
+}
+
+fn describe_read_error(error: std::io::Error) -> String {
+    format!("cannot be read: {error}")
+}
+
+fn decode(input: impl Read) -> Result<String, String> {
+    let mut bytes = Vec::new();
+    (input.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)).map_err(describe_read_error)?;
+    check_size(bytes.len())?;
+    decode_text(&bytes)
+}
+
+fn file_error(file: &str, message: String) -> ScenarioError {
+    ScenarioError {
+        file: file.to_owned(),
+        position: None,
+        path: String::new(),
+        message,
+    }
+}
+
+/// Parses, normalizes and validates the `whole` text of a scenario. The errors are in the text's order.
+fn parse_text(
+    whole: &str,
+    file: &str,
+    extent: ErrorReportingMode,
+) -> Result<Plan, Vec<ScenarioError>> {
+    check_size(whole.len()).map_err(|why| vec![file_error(file, why)])?;
+    let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
+    if text.trim().is_empty() {
+        return Err(vec![file_error(file, format!("is empty: {FORMATS}"))]);
+    }
+
+    let error_at = |offset, path, message| ScenarioError {
+        position: Some(line_and_column(text, offset)),
+        path,
+        ..file_error(file, message)
+    };
+    let tree = syntax::parse(text, file)
+        .map_err(|error| vec![error_at(error.offset, String::new(), error.message)])?;
+
+    let mut errors = Vec::new();
+    let mut document = tree.to_value("", &mut errors);
+    let mut spelling = normalize(&mut document);
+    errors.append(&mut spelling.errors);
+    errors.truncate(MAX_SPELLING_ERRORS);
+    let hash = scenario_hash(whole, &document, &spelling);
+
+    // After an error of spelling, validation adds errors only if all are wanted and there are nodes.
+    let invalid = match (validate(&document, file, hash), extent) {
+        (Ok(plan), _) if errors.is_empty() => return Ok(plan),
+        (Ok(_), _) => Vec::new(),
+        (Err(_), _) if spelling.lacks_nodes => Vec::new(),
+        (Err(_), ErrorReportingMode::First) if !errors.is_empty() => Vec::new(),
+        (Err(error), ErrorReportingMode::First) => vec![error.into_inner()],
+        (Err(_), ErrorReportingMode::All) => {
+            independent_errors(document, |document| validate(document, file, hash).err())
+        }
+    };
+
+    // Validation has seen canonical keys, but the author must find the written ones.
+    errors.extend(invalid.into_iter().map(|error| FieldError {
+        path: spelling.written_path(&error.path),
+        ..error
+    }));
+    let locate = |error: FieldError| {
+        let (key, value) = tree.offsets(&error.path);
+        let offset = if error.concerns_key { key } else { value };
+        error_at(offset, error.path, error.message)
+    };
+    let mut errors: Vec<ScenarioError> = errors.into_iter().map(locate).collect();
+    errors.compact_sort_by_key(|error| error.position);
+    Err(errors)
+}
+
+/// Validates a normalized document, in which a field that is `null` counts as omitted.
+pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+    let mut document = Cow::Borrowed(document);
+    loop {
+        let error = match validate_as_written(&document, file, hash) {
+            Ok(plan) => return Ok(plan),
+            Err(error) => error,
+        };
+        match nulls::without_rejected_null(&document, error.field_error()) {
+            Some(smaller) => document = Cow::Owned(smaller),
+            None => return Err(error),
+        }
+    }
+}
+
+fn validate_as_written(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+    let mut steps = document["timeline"].as_array().into_iter().flatten();
+    let mut names = RequestNames::default();
+    if steps.any(|step| step["when"]["request"].is_string()) {
+        // Until a run shows the request, it is taken to go to a shard that has a replica.
+        let mut deployment = document.clone();
+        deployment["timeline"] = Value::Array(Vec::new());
+        let plan = Plan {
+            written: document.clone().into(),
+            ..validate(&deployment, file, hash)?
+        };
+        let primary = plan.nodes.iter().find_map(|node| node.replica_of);
+        names = RequestNames::of(&plan, primary.unwrap_or(NodeId(0)), None);
+    }
+    validate_for(document, file, hash, &names)
+}
+
+/// Validates a normalized document whose timeline has these values for the names of a request.
+pub(super) fn validate_for(
+    document: &Value,
+    file: &str,
+    hash: u128,
+    names: &RequestNames,
+) -> Result<Plan, ValidationError> {
+    let mut substituted = Cow::Borrowed(document);
+    if !names.is_empty() {
+        names.substitute(&mut substituted.to_mut()["timeline"]);
+    }
+    let scenario = read(&substituted).map_err(ValidationError::Structure)?;
+    if let Some(path) = misplaced_list(document, "", "") {
+        let error = FieldError::new(path, "found a list, expected an object");
+        return Err(ValidationError::Structure(error));
+    }
+    let mut plan = resolve::plan(&scenario, file, (hash, document.clone()))
+        .map_err(ValidationError::Meaning)?;
+    plan.extensions_mut().request_names = names.clone();
+    Ok(plan)
+}
+
+impl Plan {
+    /// Returns the plan with further steps, in which the names of a request have these values.
+    ///
+    /// # Errors
+    /// If a step does not fit the deployment or the phases.
+    pub fn with_more_steps(
+        &self,
+        more: &[StepSpec],
+        names: &RequestNames,
+    ) -> Result<Plan, ScenarioError> {
+        let mut document = Value::clone(&self.written);
+        document["timeline"] = steps::write(more);
+        names.substitute(&mut document["timeline"]);
+
+        let mut plan = self.clone();
+        read(&document)
+            .and_then(|scenario| resolve::append_timeline(&mut plan, &scenario))
+            .map_err(|error| file_error(&self.name, error.message))?;
+        Ok(plan)
+    }
+}
+
+fn check_size(bytes: usize) -> Result<(), String> {
+    if bytes as u64 > MAX_FILE_BYTES {
+        return Err("is larger than 16 MiB: no scenario needs that much".to_owned());
+    }
+    Ok(())
+}
+
+fn deserialize(
+    document: &Value,
+) -> Result<ScenarioFile, serde_path_to_error::Error<serde_json::Error>> {
+    serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(
+        &document.to_string(),
+    ))
+}
+
+/// Returns the range of the number at `path`. Only validation knows it, so this tries a number that
+/// is too large.
+fn range_at(document: &Value, path: &str) -> Option<[u64; 2]> {
+    let mut document = document.clone();
+    let scenario = [u32::MAX, u16::MAX.into(), u8::MAX.into()]
+        .into_iter()
+        .find_map(|largest| {
+            *json_path::get_mut(&mut document, path)? = largest.into();
+            deserialize(&document).ok()
+        })?;
+    let error = resolve::plan(&scenario, "", (0, document)).err()?;
+    error.range.filter(|_| error.path == path)
+}
+
+fn read(document: &Value) -> Result<ScenarioFile, FieldError> {
+    deserialize(document).map_err(|error| {
+        let range = range_at(document, &error.path().to_string());
+        let mut problem = FieldError::from_json("", &error, range);
+        if error.inner().classify() == Category::Syntax {
+            // The text is valid JSON, so serde found no key or a second key in an enum's object.
+            problem.message = "expected an object with exactly one key".to_owned();
+        }
+        problem
+    })
+}
+
+/// Fields that are lists.
+const LISTS: &[&str] = &[
+    "behaviours",
+    "between",
+    "clients",
+    "empirical",
+    "expect",
+    "families",
+    "findings",
+    "from",
+    "ignore",
+    "instances",
+    "known_problems",
+    "lasts",
+    "leads_to",
+    "may",
+    "names",
+    "never",
+    "nodes",
+    "paths",
+    "records",
+    "run",
+    "servers",
+    "slots",
+    "start",
+    "timeline",
+    "to",
+    "trouble",
+    "unknowns",
+];
+
+/// Returns the path of a list that stands where an object belongs. serde would accept it as the
+/// object's fields in order, which no author intends.
+fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
+    match value {
+        // The groups of a partition are lists themselves.
+        Value::Array(_) if field == "groups" => None,
+        Value::Array(_) if !LISTS.contains(&field) => Some(path.to_owned()),
+        Value::Array(items) => (items.iter().enumerate())
+            .find_map(|(index, item)| misplaced_list(item, &format!("{path}[{index}]"), "")),
+        // Any setting can have a list of values, and a raw command can be a list of arguments.
+        Value::Object(_) if matches!(field, "server_config" | "send") => None,
+        Value::Object(fields) => fields.iter().find_map(|(name, inner)| {
+            let dot = if path.is_empty() { "" } else { "." };
+            misplaced_list(inner, &format!("{path}{dot}{name}"), name)
+        }),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
+    }
+}

@@ -1,0 +1,416 @@
+//! Deserialization of scenario fields that have several JSON forms, such as string or object.
+//!
+//! They are deserialized by hand, because serde's untagged enums report every mistake as "did not
+//! match any variant".
+
+use std::borrow::Cow;
+use std::fmt;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::de::value::MapAccessDeserializer;
+use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
+use serde_json::{Map, Value};
+
+use rebound_client::{PRESETS, Policy};
+use rebound_engine::Duration;
+use rebound_server::valkey::{Config, InjectedDefect, Remedy, VERSIONS};
+
+/// A distribution of delays: a duration, or an object that names a shape.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LatencySpec {
+    /// A constant delay.
+    Constant(Duration),
+    /// A random delay.
+    Shape(DelayDistributionShape),
+}
+
+/// The distribution of a random delay.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[serde(rename = "Shape")]
+pub enum DelayDistributionShape {
+    /// Every duration from `low` to `high`, equally likely.
+    Uniform {
+        /// The minimum.
+        low: Duration,
+        /// The maximum.
+        high: Duration,
+    },
+    /// Log-normal: most are near the median, a few far above.
+    LogNormal {
+        /// The median.
+        median: Duration,
+        /// The 99th percentile.
+        p99: Duration,
+    },
+    /// Measured quantiles, interpolated linearly.
+    Empirical(Vec<Quantile>),
+}
+
+/// A point of a measured distribution.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, serde::Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a point, which is an object with `ppm` and `is`"
+)]
+pub struct Quantile {
+    /// The share of delays, in parts per million.
+    pub ppm: u32,
+    /// The duration that this share does not exceed.
+    pub is: Duration,
+}
+
+impl<'de> Deserialize<'de> for LatencySpec {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        struct LatencyVisitor;
+        impl<'de> Visitor<'de> for LatencyVisitor {
+            type Value = LatencySpec;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a duration such as \"150us\", or an object with one of \"uniform\", \"log_normal\", \"empirical\"")
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<LatencySpec, E> {
+                Duration::parse(text)
+                    .map(LatencySpec::Constant)
+                    .map_err(E::custom)
+            }
+
+            fn visit_u64<E: de::Error>(self, number: u64) -> Result<LatencySpec, E> {
+                match number {
+                    0 => self.visit_str("0"),
+                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
+                }
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<LatencySpec, A::Error> {
+                DelayDistributionShape::deserialize(MapAccessDeserializer::new(map))
+                    .map(LatencySpec::Shape)
+            }
+        }
+        from.deserialize_any(LatencyVisitor)
+    }
+}
+
+impl JsonSchema for LatencySpec {
+    fn schema_name() -> Cow<'static, str> {
+        "Latency".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "A distribution of delays: a duration, or a shape.",
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<DelayDistributionShape>()]
+        })
+    }
+}
+
+/// The interval in which clients start. A single time is an empty interval.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientStartWindow {
+    /// The earliest.
+    pub from: Duration,
+    /// The latest.
+    pub to: Duration,
+}
+
+/// An interval.
+#[derive(serde::Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
+#[serde(rename = "Interval")]
+struct TimeRange {
+    /// The earliest.
+    from: Duration,
+    /// The latest.
+    to: Duration,
+}
+
+impl<'de> Deserialize<'de> for ClientStartWindow {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        struct StartWindowVisitor;
+        impl<'de> Visitor<'de> for StartWindowVisitor {
+            type Value = ClientStartWindow;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a time such as \"100ms\", or an object with \"from\" and \"to\"")
+            }
+
+            fn visit_str<E: de::Error>(self, text: &str) -> Result<ClientStartWindow, E> {
+                let at = Duration::parse(text).map_err(E::custom)?;
+                Ok(ClientStartWindow { from: at, to: at })
+            }
+
+            fn visit_u64<E: de::Error>(self, number: u64) -> Result<ClientStartWindow, E> {
+                match number {
+                    0 => self.visit_str("0"),
+                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
+                }
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ClientStartWindow, A::Error> {
+                let TimeRange { from, to } =
+                    TimeRange::deserialize(MapAccessDeserializer::new(map))?;
+                Ok(ClientStartWindow { from, to })
+            }
+        }
+        from.deserialize_any(StartWindowVisitor)
+    }
+}
+
+impl JsonSchema for ClientStartWindow {
+    fn schema_name() -> Cow<'static, str> {
+        "Arrival".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "A time, or an interval from which each client draws its own.",
+            "anyOf": [generator.subschema_for::<Duration>(), generator.subschema_for::<TimeRange>()]
+        })
+    }
+}
+
+/// One name or a list of names.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(untagged)]
+pub enum NameList {
+    /// A string.
+    One(String),
+    /// A list.
+    Several(Vec<String>),
+}
+
+/// Reads a [`NameList`]. The field describes the expected value for error messages.
+struct NameListVisitor(&'static str);
+
+impl<'de> Visitor<'de> for NameListVisitor {
+    type Value = NameList;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0)
+    }
+
+    fn visit_str<E: de::Error>(self, name: &str) -> Result<NameList, E> {
+        Ok(NameList::One(name.to_owned()))
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<NameList, A::Error> {
+        let mut names = Vec::new();
+        while let Some(name) = seq.next_element()? {
+            names.push(name);
+        }
+        Ok(NameList::Several(names))
+    }
+}
+
+impl<'de> Deserialize<'de> for NameList {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        from.deserialize_any(NameListVisitor("a node's name, or a list of nodes' names"))
+    }
+}
+
+/// The hosts at one end of a set of paths: the union of one or more names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PathEndHosts(pub Vec<String>);
+
+impl serde::Serialize for PathEndHosts {
+    fn serialize<S: serde::Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        match &self.0[..] {
+            [name] => name.serialize(to),
+            names => names.serialize(to),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for PathEndHosts {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let names = from.deserialize_any(NameListVisitor(
+            "the name of a host or set of hosts, or a list of names",
+        ))?;
+        Ok(PathEndHosts(match names {
+            NameList::One(name) => vec![name],
+            NameList::Several(names) => names,
+        }))
+    }
+}
+
+impl JsonSchema for PathEndHosts {
+    fn schema_name() -> Cow<'static, str> {
+        "Ends".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        names_schema("The name of a host or set of hosts, or a list of names for their union.")
+    }
+}
+
+impl JsonSchema for NameList {
+    fn schema_name() -> Cow<'static, str> {
+        "Start".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        names_schema("A node's name, or a list of names that is used in turn.")
+    }
+}
+
+fn names_schema(description: &str) -> Schema {
+    json_schema!({
+        "description": description,
+        "anyOf": [{"type": "string"}, {"type": "array", "items": {"type": "string"}, "minItems": 1}]
+    })
+}
+
+/// A client policy: a preset with overrides.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ClientPolicySpec {
+    /// The preset's name.
+    pub preset: String,
+    /// Fields of [`Policy`] that replace the preset's.
+    pub overrides: Map<String, Value>,
+}
+
+impl<'de> Deserialize<'de> for ClientPolicySpec {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        struct PolicyVisitor;
+        impl<'de> Visitor<'de> for PolicyVisitor {
+            type Value = ClientPolicySpec;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a library's name such as \"valkey-go\", or an object with \"preset\" and overrides")
+            }
+
+            fn visit_str<E: de::Error>(self, name: &str) -> Result<ClientPolicySpec, E> {
+                Ok(ClientPolicySpec {
+                    preset: name.to_owned(),
+                    overrides: Map::new(),
+                })
+            }
+
+            fn visit_map<A: MapAccess<'de>>(
+                self,
+                mut map: A,
+            ) -> Result<ClientPolicySpec, A::Error> {
+                let mut preset: Option<String> = None;
+                let mut overrides = Map::new();
+                while let Some(key) = map.next_key::<String>()? {
+                    let again = if key == "preset" {
+                        preset.replace(map.next_value()?).is_some()
+                    } else {
+                        overrides.insert(key.clone(), map.next_value()?).is_some()
+                    };
+                    if again {
+                        return Err(de::Error::custom(format!("duplicate field `{key}`")));
+                    }
+                }
+                let preset = preset.ok_or_else(|| de::Error::missing_field("preset"))?;
+                Ok(ClientPolicySpec { preset, overrides })
+            }
+        }
+        from.deserialize_any(PolicyVisitor)
+    }
+}
+
+impl JsonSchema for ClientPolicySpec {
+    fn schema_name() -> Cow<'static, str> {
+        "PolicyChoice".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let names = PRESETS.iter().map(|preset| preset.name).collect::<Vec<_>>();
+        let mut object = Policy::json_schema(generator);
+        object.insert("required".to_owned(), serde_json::json!(["preset"]));
+        if let Some(Value::Object(properties)) = object.get_mut("properties") {
+            let preset = serde_json::json!({
+                "description": "The library whose parameters the other fields change.",
+                "enum": &names
+            });
+            properties.insert("preset".to_owned(), preset);
+        }
+        json_schema!({
+            "description": "A client library: its name, or an object with changes to its parameters.",
+            "anyOf": [{"enum": names}, object]
+        })
+    }
+}
+
+/// Changes to a server's configuration.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConfigOverrides(pub Map<String, Value>);
+
+impl<'de> Deserialize<'de> for ConfigOverrides {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        struct ConfigVisitor;
+        impl<'de> Visitor<'de> for ConfigVisitor {
+            type Value = ConfigOverrides;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("an object with keys of valkey.conf, such as {\"hz\": 10}")
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ConfigOverrides, A::Error> {
+                let mut fields = Map::new();
+                while let Some(key) = map.next_key::<String>()? {
+                    if fields.insert(key.clone(), map.next_value()?).is_some() {
+                        return Err(de::Error::custom(format!("duplicate field `{key}`")));
+                    }
+                }
+                Ok(ConfigOverrides(fields))
+            }
+        }
+        from.deserialize_map(ConfigVisitor)
+    }
+}
+
+impl JsonSchema for ConfigOverrides {
+    fn inline_schema() -> bool {
+        true
+    }
+
+    fn schema_name() -> Cow<'static, str> {
+        "ConfigOverrides".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        generator.subschema_for::<Config>()
+    }
+}
+
+/// A behaviour's name or alias.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(transparent)]
+pub struct VersionName(pub String);
+
+impl JsonSchema for VersionName {
+    fn schema_name() -> Cow<'static, str> {
+        "Behaviour".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        let names: Vec<&str> = VERSIONS
+            .iter()
+            .flat_map(|b| [b.name].into_iter().chain(b.aliases.iter().copied()))
+            .collect();
+        // The pattern allows any remedies. Their compatibility is checked when the name is
+        // resolved.
+        let pattern = |names: &[&str]| names.join("|").replace('.', "\\.").replace('+', "\\+");
+        let remedies = Remedy::ALL.map(Remedy::name);
+        let release = r"(redis-)?[0-9]+\.[0-9]+(\.[0-9]+)?";
+        let versions = format!("{}|{release}", pattern(&names));
+        let defects = InjectedDefect::ALL.map(InjectedDefect::name).join("|");
+        let combination = format!(
+            "^({versions})(\\+({}))*({}({defects}))?$",
+            pattern(&remedies),
+            InjectedDefect::BUT
+        );
+        json_schema!({
+            "description": "A server's version (any release of it), or a version with remedies \
+                            joined by + (see `rebound versions`); ` but DEFECT` injects a \
+                            defect (see `rebound mutate`).",
+            "anyOf": [
+                {"enum": names},
+                {"type": "string", "pattern": combination}
+            ]
+        })
+    }
+}

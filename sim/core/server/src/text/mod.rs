@@ -1,0 +1,22 @@
+//! Text in messages: escaping, quoting, masking, counts and spelling suggestions.
+
+mod escape;
+mod file_name;
+mod name;
+mod number;
+mod secrets;
+mod shell;
+mod suggest;
+
+pub use escape::is_plain_ascii;
+pub use escape::{escape, is_unprintable, truncate};
+pub use file_name::portable_file_name;
+pub use name::QuotedName;
+pub use number::grouped;
+pub use secrets::{
+    MIN_SECRET_BYTES, SECRET_NAME_ENDINGS, excerpt, is_password_setting, mask_secret_bytes,
+    mask_secrets, names_secret, possible_url_passwords, register_secret, url_passwords,
+    words_before_credentials,
+};
+pub use shell::{shell_path, shell_word};
+pub use suggest::{hint, nearest, no_such, quoted};

@@ -1,0 +1,99 @@
+//! Replies that send a client to another node.
+
+use std::fmt;
+
+use crate::valkey::{Addr, Epoch, HashSlot, ReplicationStatus};
+use rebound_engine::hashed;
+
+/// The kind of redirect error.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub enum RedirectKind {
+    /// `-REDIRECT`: a standalone replica names its primary.
+    Redirect,
+    /// `-MOVED`: another node owns the slot.
+    Moved(HashSlot),
+    /// `-ASK`: the slot is migrating to another node.
+    Ask(HashSlot),
+}
+
+hashed!(
+    enum RedirectKind {
+        Redirect,
+        Moved(slot),
+        Ask(slot),
+    }
+);
+
+impl RedirectKind {
+    /// Returns the first word of the error.
+    pub const fn code(self) -> &'static str {
+        match self {
+            RedirectKind::Ask(_) => "ASK",
+            RedirectKind::Moved(_) => "MOVED",
+            RedirectKind::Redirect => "REDIRECT",
+        }
+    }
+
+    /// Returns the slot in the reply. `REDIRECT` has none.
+    pub const fn slot(self) -> Option<HashSlot> {
+        match self {
+            RedirectKind::Redirect => None,
+            RedirectKind::Moved(slot) | RedirectKind::Ask(slot) => Some(slot),
+        }
+    }
+}
+
+/// Formats as the start of the reply, without the minus: `REDIRECT`, `MOVED 7000`, `ASK 7000`.
+impl fmt::Display for RedirectKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            RedirectKind::Redirect => f.write_str("REDIRECT"),
+            RedirectKind::Moved(slot) => write!(f, "MOVED {}", slot.0),
+            RedirectKind::Ask(slot) => write!(f, "ASK {}", slot.0),
+        }
+    }
+}
+
+/// A redirect reply.
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Redirect {
+    /// The kind of error.
+    pub kind: RedirectKind,
+    /// The node to ask instead, as far as the sender knows.
+    pub to: Addr,
+    /// The epoch that orders redirects, under the remedy `epoch-redirect`.
+    pub epoch: Option<Epoch>,
+    /// The sender's role, failover state and link state.
+    pub belief: ReplicationStatus,
+}
+
+hashed!(struct Redirect { to, belief, kind, epoch });
+
+impl Redirect {
+    /// Creates a redirect without an epoch.
+    pub const fn new(kind: RedirectKind, to: Addr, status: ReplicationStatus) -> Redirect {
+        Redirect {
+            kind,
+            to,
+            epoch: None,
+            belief: status,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_kind_displays_as_the_start_of_its_reply() {
+        let slot = HashSlot(7000);
+        for (kind, text, names) in [
+            (RedirectKind::Redirect, "REDIRECT", None),
+            (RedirectKind::Moved(slot), "MOVED 7000", Some(slot)),
+            (RedirectKind::Ask(slot), "ASK 7000", Some(slot)),
+        ] {
+            assert_eq!((kind.to_string().as_str(), kind.slot()), (text, names));
+        }
+    }
+}

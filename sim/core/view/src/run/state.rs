@@ -1,0 +1,304 @@
+//! Printable snapshots of nodes and clients, for `rebound replay --state`.
+
+use std::fmt;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{ClusterStateReport, RunState};
+use crate::format;
+use rebound_engine::Time;
+use rebound_net::HostId;
+use rebound_sim::client::ClientId;
+use rebound_sim::trace::FaultKind;
+use rebound_sim::valkey::NodeId;
+
+/// The state of a run at one instant: `rebound replay --state --format json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "StateReport")]
+pub struct RunStateReport {
+    /// Always `rebound.state/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The behaviour that nodes followed.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The time of the latest event, in nanoseconds of virtual time.
+    pub at_ns: u64,
+    /// The number of trace records up to that time.
+    pub records: u64,
+    /// All nodes.
+    pub nodes: Vec<NodeStateReport>,
+    /// The selected clients.
+    pub clients: Vec<ClientStateReport>,
+}
+
+impl RunStateReport {
+    /// The value of [`RunStateReport::schema`].
+    pub const SCHEMA: &str = "rebound.state/1";
+}
+
+/// The state of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "NodeState")]
+pub struct NodeStateReport {
+    /// The node's name.
+    pub node: String,
+    /// True if the process runs and its host is on the network.
+    pub up: bool,
+    /// `primary` or `replica`. For a node that is down, its last role.
+    pub role: String,
+    /// The name of its primary, if it is a replica.
+    pub replica_of: Option<String>,
+    /// The link to its primary: `down`, `synchronizing` or `up`.
+    pub link: Option<String>,
+    /// Its replication ID. Absent until the node has reported one.
+    pub replid: Option<String>,
+    /// Its latest known replication offset.
+    pub offset: u64,
+    /// `no-failover`, `waiting-for-sync` or `failover-in-progress`.
+    pub failover: String,
+    /// The failover's target.
+    pub target: Option<String>,
+    /// True while a manual cluster failover pauses writes on this node.
+    pub manual_failover: bool,
+    /// Its cluster state. Absent outside cluster mode and for real servers.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<ClusterStateReport>,
+    /// The number of commands that it has postponed.
+    pub postponed: u64,
+    /// True while it loads data and answers `-LOADING`.
+    pub loading: bool,
+    /// Its active faults.
+    pub faults: Vec<ActiveFaultReport>,
+}
+
+/// An active fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "FaultState")]
+pub struct ActiveFaultReport {
+    /// The start, in nanoseconds of virtual time.
+    pub since_ns: u64,
+    /// A description of the fault.
+    pub words: String,
+}
+
+/// The state of a client.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "ClientState")]
+pub struct ClientStateReport {
+    /// The client's name, as `group/number`.
+    pub client: String,
+    /// The nodes to which it has a connection.
+    pub connected_to: Vec<String>,
+    /// The number of open connections. Some libraries leave one behind at every redirect.
+    pub connections: u64,
+    /// The nodes to which it is connecting.
+    pub dialling: Vec<String>,
+    /// Its unfinished commands, oldest first.
+    pub open: Vec<OpenCommandReport>,
+    /// Commands served so far.
+    pub served: u64,
+    /// Commands that have failed so far.
+    pub failed: u64,
+    /// Redirects followed so far.
+    pub hops: u64,
+    /// Redirects that were bounces.
+    pub bounces: u64,
+}
+
+/// An unfinished command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[serde(rename = "CommandState")]
+pub struct OpenCommandReport {
+    /// The command's name and the client's number for it, such as `GET #131`.
+    pub command: String,
+    /// The time of issue, in nanoseconds of virtual time.
+    pub issued_at_ns: u64,
+    /// Redirects followed so far.
+    pub hops: u32,
+    /// Redirects that were bounces.
+    pub bounces: u32,
+    /// A description of its latest progress.
+    pub now: String,
+}
+
+impl RunState {
+    /// Returns a printable snapshot of a node.
+    pub fn node_state(&self, node: NodeId) -> NodeStateReport {
+        let host = HostId(u32::from(node.0));
+        let names = self.names();
+        let mut state = super::node::report(self.node(node), names, node);
+        state.faults.extend(self.faults_of_paths(host));
+        state
+    }
+
+    /// Returns the active faults of a host's paths, merging those of one kind and start time.
+    fn faults_of_paths(&self, host: HostId) -> impl Iterator<Item = ActiveFaultReport> {
+        let mut alike: Vec<(FaultKind, Time, Vec<HostId>)> = Vec::new();
+        let own = self.plan.node_at(host);
+        let paths = self.deployment.path_faults(host);
+        let paths = paths.filter(|fault| self.plan.node_at(fault.to) != own);
+        for fault in paths {
+            let same =
+                |(kind, since, _): &&mut (_, _, _)| (*kind, *since) == (fault.kind, fault.since);
+            match alike.iter_mut().find(same) {
+                Some((_, _, to)) => to.push(fault.to),
+                None => alike.push((fault.kind, fault.since, vec![fault.to])),
+            }
+        }
+        let names = self.names();
+        alike
+            .into_iter()
+            .map(move |(kind, since, to)| ActiveFaultReport {
+                since_ns: since.nanos(),
+                words: format::describe_fault(kind, Some(&format::describe_far_ends(names, &to))),
+            })
+    }
+
+    /// Returns a printable snapshot of a client.
+    pub fn client_state(&self, client: ClientId) -> ClientStateReport {
+        self.client(client).state(self.names(), client)
+    }
+
+    /// Returns a snapshot of all nodes and of `clients`.
+    pub fn report(&self, seed: u64, clients: impl Iterator<Item = ClientId>) -> RunStateReport {
+        RunStateReport {
+            schema: RunStateReport::SCHEMA.to_owned(),
+            scenario: self.names().scenario().to_owned(),
+            version: self.version.name.to_owned(),
+            seed: seed.to_string(),
+            at_ns: self.at.nanos(),
+            records: self.records,
+            nodes: self
+                .nodes()
+                .map(|(node, _)| self.node_state(node))
+                .collect(),
+            clients: clients.map(|client| self.client_state(client)).collect(),
+        }
+    }
+}
+
+impl fmt::Display for NodeStateReport {
+    /// `a replica of new, failover-in-progress to new, link down, 3 commands postponed`
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if !self.up {
+            f.write_str("down, was ")?;
+        }
+        match &self.replica_of {
+            Some(primary) => write!(f, "{} of {primary}", self.role)?,
+            None => f.write_str(&self.role)?,
+        }
+
+        if self.failover != "no-failover" {
+            write!(f, ", {}", self.failover)?;
+            if let Some(target) = &self.target {
+                write!(f, " to {target}")?;
+            }
+        }
+        if self.manual_failover {
+            f.write_str(", manual failover")?;
+        }
+
+        if let Some(link) = &self.link {
+            write!(f, ", link {link}")?;
+        }
+        if let Some(cluster) = self.cluster.as_ref().map(ClusterStateReport::to_string)
+            && !cluster.is_empty()
+        {
+            write!(f, ", {cluster}")?;
+        }
+
+        if self.postponed > 0 {
+            write!(f, ", {} postponed", self.postponed)?;
+        }
+        if self.loading {
+            f.write_str(", loading its data")?;
+        }
+        for fault in &self.faults {
+            write!(f, "; {}", fault.words)?;
+        }
+        Ok(())
+    }
+}
+
+impl fmt::Display for ClientStateReport {
+    /// `connected to old; GET #131: 12 redirects, 11 bounces, redirected by old to new`
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let summary = ClientStateSummary {
+            connected_to: &self.connected_to,
+            connections: self.connections,
+            dialling: &self.dialling,
+            oldest_open: self.open.first(),
+            open_commands: self.open.len() as u64,
+        };
+        summary.fmt(f)
+    }
+}
+
+/// The part of a [`ClientStateReport`] that its text shows.
+pub(super) struct ClientStateSummary<'a> {
+    pub(super) connected_to: &'a [String],
+    pub(super) connections: u64,
+    pub(super) dialling: &'a [String],
+    /// The oldest open command.
+    pub(super) oldest_open: Option<&'a OpenCommandReport>,
+    /// The number of open commands.
+    pub(super) open_commands: u64,
+}
+
+impl fmt::Display for ClientStateSummary<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut parts = Vec::new();
+        if !self.connected_to.is_empty() {
+            let nodes = format::join_or_count(self.connected_to, " and ");
+            parts.push(if self.connections > self.connected_to.len() as u64 {
+                format!("{} connections to {nodes}", self.connections)
+            } else {
+                format!("connected to {nodes}")
+            });
+        }
+        if !self.dialling.is_empty() {
+            parts.push(format!(
+                "dials {}",
+                format::join_or_count(self.dialling, " and ")
+            ));
+        }
+        if parts.is_empty() {
+            parts.push("not connected".to_owned());
+        }
+
+        match self.oldest_open {
+            None => parts.push("idle".to_owned()),
+            Some(first) => {
+                parts.push(first.to_string());
+                if self.open_commands > 1 {
+                    parts.push(format!("{} more open", self.open_commands - 1));
+                }
+            }
+        }
+        f.write_str(&parts.join("; "))
+    }
+}
+
+impl fmt::Display for OpenCommandReport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.command, self.now)?;
+        if self.hops > 0 {
+            write!(f, " (redirect {}", self.hops)?;
+            if self.bounces > 0 {
+                write!(f, ", bounce {}", self.bounces)?;
+            }
+            f.write_str(")")?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,334 @@
+//! The remedies for a failure of a program.
+//!
+//! Each follows from a fact of the run, such as an error reply or a repeated write. None names an
+//! option of a library, because the traffic does not show which options a program lacks.
+
+use rebound_diagnosis::report::{ClientRemedy, ExplainedOutage};
+use rebound_engine::Duration;
+use rebound_recipes::{RecipeSymptom, ScorecardResult};
+use rebound_sim::results::{Cause, CheckId, Finding, Owner};
+use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::valkey::{NodeId, version_named};
+use rebound_trial::facts::FindingFact;
+use rebound_trial::figures::FailoverFigures;
+use rebound_trial::judge::{ReasonKind, TrialReason};
+use rebound_trial::limits::LimitKind;
+use rebound_trial::observation::TrialRun;
+use rebound_trial::site::replicas_of;
+
+use super::ClientProfile;
+use crate::change::ChangeSet;
+use crate::client_sentences::general_sentence;
+use crate::remedy::Situation;
+use crate::symptom::HarmSymptoms;
+
+pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
+    REBOUND_PASSWORD, so that it authenticates on every new connection.";
+
+/// A client that follows the servers within this time has nothing to improve.
+const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
+
+const NONE_NEEDED: &str =
+    "The program needs none: it was served within 1 s of the servers' recovery.";
+
+const BACK_OFF: &str = "Wait before each further attempt. If the loop is inside a library, look \
+    for its retry options.";
+
+const CATCH_ERROR: &str = "The program exited before it was served again. Catch the error, and \
+    retry: even a well-configured client can pass an error to its caller in a failover. Repeat a \
+    write only if it may run twice.";
+
+const HANDLE_REJECTIONS: &str = "Node.js ended the program for an uncaught error or an unhandled \
+    rejection. Catch the errors of your own calls, and listen for each client's `error` event. If \
+    the call is inside a framework or an adapter, you cannot catch it: log it with \
+    `process.on(\"unhandledRejection\", console.error)` instead.";
+
+const MAKE_REQUESTS_UNIQUE: &str = "Make each request unique, or report the calls in \
+    REBOUND_CALLS, so that a resend differs from the next call.";
+
+const SELECT_ON_CONNECT: &str = "Give the database to the client as an option or in its URL, \
+    instead of sending SELECT yourself. A library repeats only that choice on a new connection.";
+
+const CONFIRM_WITH_WAIT: &str = "Confirm each write that must survive with WAIT and a timeout. If \
+    no replica has the write, it may or may not survive, so repeat it only if it is idempotent. \
+    Until a replica is back, each WAIT holds up its connection for the whole timeout.";
+
+const ADD_REPLICA: &str = "The shard has no replica to spare, so min-replicas-to-write refuses all \
+    writes once a node is lost. Add a replica. The built-in deployments have only one for each \
+    primary, so test with a drill or a scenario that has as many as you run.";
+
+const UPGRADE_FOR_PAUSE: &str = "Upgrade the servers to the latest patch of Redis 6.2, or to a \
+    later series. Before 6.2.8, a manual failover holds the paused writes for 10 s.";
+
+const REPLACE_SERVERS: &str = "The client did fetch the slot map, but the server's answer was \
+    wrong. Repeat the test with another release of the server.";
+
+const KEEP_CHILD_ALIVE: &str = "A process of the program exited with an error. Catch that error \
+    and retry, or run the process under a supervisor.";
+
+const WITHOUT_RECIPE: &str = "Rebound has no recipe for this client. \
+    docs/how-to/configure-your-client.md lists the settings that any client needs.";
+
+/// Returns the symptom under which the scorecard would count a failure of this kind.
+pub fn recipe_symptom(kind: ReasonKind) -> Option<RecipeSymptom> {
+    if kind == ReasonKind::Check(CheckId::StuckClient) {
+        Some(RecipeSymptom::Stuck)
+    } else if kind == ReasonKind::Check(CheckId::DuplicateWrite) {
+        Some(RecipeSymptom::RepeatedWrite)
+    } else {
+        None
+    }
+}
+
+/// Returns the remedies for one `reason` why `failover` does not pass. The list may be empty.
+pub fn program_remedies(
+    run: &TrialRun,
+    failover: &str,
+    reason: &TrialReason,
+    profile: &ClientProfile,
+) -> Vec<String> {
+    if let Some(remedy) = remove_obstacle(run, reason) {
+        return vec![remedy];
+    }
+
+    let mut remedies = Vec::new();
+    remedies.extend(change_code(run, reason).map(str::to_owned));
+    if remedies.is_empty() {
+        let mut findings = run.report.findings.iter();
+        remedies.extend(findings.find_map(|finding| change_servers(run, finding)));
+    }
+
+    let Some(symptom) = recipe_symptom(reason.kind()) else {
+        return remedies;
+    };
+    let is_stuck = symptom == RecipeSymptom::Stuck;
+    if is_stuck && has_fetched_wrong_map(run, reason) {
+        remedies.push(REPLACE_SERVERS.to_owned());
+    }
+
+    let recipes = profile.recipes();
+    if is_stuck && recipes.is_empty() && remedies.is_empty() {
+        remedies.push(WITHOUT_RECIPE.to_owned());
+    }
+    for recipe in recipes {
+        let is_futile = recipe.scorecard_result(failover, symptom) == ScorecardResult::Remains;
+        if is_futile || recipe.seems_applied() {
+            continue;
+        }
+
+        // The scorecard would pass this program as it is, so it is no evidence of a gain.
+        let allowed = Duration::secs(recipe.allowed_recovery_seconds());
+        if is_stuck && recovers_within(run, allowed) {
+            remedies.push(format!(
+                "The recipe for {} may not shorten this wait, because the scorecard allows \
+                 {allowed}. If the program has the recipe, shorten its timeouts or reduce its \
+                 retries.",
+                recipe.title()
+            ));
+        } else {
+            remedies.push(format!("Apply the recipe for {}.", recipe.title()));
+        }
+    }
+    remedies
+}
+
+fn recovers_within(run: &TrialRun, limit: Duration) -> bool {
+    let is_brief =
+        |outage: &ExplainedOutage| outage.ended && outage.length_ns() <= limit.as_nanos();
+    !run.outages.is_empty() && run.outages.iter().all(is_brief)
+}
+
+/// Returns the remedy for a program that was not served, if no recipe could have helped it.
+fn remove_obstacle(run: &TrialRun, reason: &TrialReason) -> Option<String> {
+    let is_unserved = matches!(
+        reason.kind(),
+        ReasonKind::Check(CheckId::StuckClient | CheckId::ErrorSurfaced)
+            | ReasonKind::StoppedEarly
+            | ReasonKind::Limit(LimitKind::Outage | LimitKind::FailedCalls | LimitKind::Errors)
+    );
+    if !is_unserved && !is_exit(reason) {
+        return None;
+    }
+
+    let mut executions = run.executions();
+    if let Some(warning) = executions.find_map(|one| one.dependencies.tls_obstacle.as_ref()) {
+        return Some(format!("Correct the program's TLS settings: {warning}."));
+    }
+
+    let has_stopped =
+        reason.kind() == ReasonKind::StoppedEarly || reason.cause() == Cause::NeverResumed.name();
+    let remedy = if was_last_refused_with(&run.plan, "NOAUTH") {
+        AUTHENTICATE
+    } else if lacks_spare_replica(&run.plan) {
+        ADD_REPLICA
+    } else if run.has_leftover_pause {
+        UPGRADE_FOR_PAUSE
+    } else if has_stopped && has_lost_child(run) {
+        KEEP_CHILD_ALIVE
+    } else {
+        return None;
+    };
+    Some(remedy.to_owned())
+}
+
+/// Returns the change to the program's own code.
+fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
+    let has_exited_in_outage = is_exit(reason) && run.exits_during_outage();
+
+    if reason.is_busy_loop() {
+        Some(BACK_OFF)
+    } else if has_exited_in_outage && has_uncaught_error_in_node(run) {
+        Some(HANDLE_REJECTIONS)
+    } else if has_exited_in_outage || matches!(reason, TrialReason::EndedUnserved(_)) {
+        Some(CATCH_ERROR)
+    } else if matches!(reason, TrialReason::ChangedDatabase(_)) {
+        Some(SELECT_ON_CONNECT)
+    } else if reason.cause() == Cause::IdenticalRequests.name() {
+        Some(MAKE_REQUESTS_UNIQUE)
+    } else if let Some(remedy) = prevent_loss(run, reason) {
+        Some(remedy)
+    } else {
+        proven_remedy(&reason.fact()?.finding, &run.plan, &run.outages)
+    }
+}
+
+/// Returns the change to a program that the traffic of a finding proves to be missing. The other
+/// diagnosed remedies guess at the inside of a library, which may already do what they ask.
+pub(crate) fn proven_remedy(
+    finding: &Finding,
+    plan: &Plan,
+    outages: &[ExplainedOutage],
+) -> Option<&'static str> {
+    let mut diagnosed = ClientRemedy::of_finding(finding, plan, outages).into_iter();
+    let proven = diagnosed.find(|remedy| {
+        matches!(
+            remedy,
+            ClientRemedy::MakeIdempotent
+                | ClientRemedy::RepeatFirstReply
+                | ClientRemedy::ReliableQueue
+                | ClientRemedy::ReloadScripts
+                | ClientRemedy::FollowRedirects
+                | ClientRemedy::ReconnectOnReadonly
+                | ClientRemedy::ReconnectOnSelfRedirect
+        )
+    });
+    proven.map(general_sentence)
+}
+
+/// Returns the remedy for a harm that lets its row pass. No report prints it, but released JSON has it.
+pub fn remedy_of_harm(
+    run: &TrialRun,
+    reason: &TrialReason,
+    figures: FailoverFigures,
+) -> Option<&'static str> {
+    let is_negligible = |nanos| nanos < NEGLIGIBLE_DELAY.as_nanos();
+    let is_prompt = figures.recovered && figures.client_outage_ns.is_some_and(is_negligible);
+
+    if reason.kind() == ReasonKind::Outage && is_prompt {
+        Some(NONE_NEEDED)
+    } else {
+        prevent_loss(run, reason)
+    }
+}
+
+/// Returns the remedy for lost writes that the program did not cause.
+fn prevent_loss(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
+    let is_blameless_loss = reason.fact().is_some_and(|fact| {
+        fact.finding.check == CheckId::LostWrite
+            && matches!(fact.finding.owner(), Owner::Scenario | Owner::Servers)
+    });
+    let is_loss = is_blameless_loss || reason.kind() == ReasonKind::Limit(LimitKind::LostWrites);
+
+    // Without a replica, `WAIT` never succeeds, and the program would retry its write indefinitely.
+    let has_replica = run.plan.nodes.iter().any(|node| node.replica_of.is_some());
+    (is_loss && has_replica).then_some(CONFIRM_WITH_WAIT)
+}
+
+/// Returns the change that removes a defect of the servers.
+fn change_servers(run: &TrialRun, finding: &Finding) -> Option<String> {
+    if finding.owner() != Owner::Servers {
+        return None;
+    }
+
+    let mut symptoms = HarmSymptoms::default();
+    symptoms.add_finding(finding);
+    let situation = Situation {
+        plan: &run.plan,
+        version: version_named(&run.report.version).ok()?,
+        symptoms: &symptoms,
+    };
+    let direct = situation.diagnosed().into_iter().next()?;
+    let change = ChangeSet::of_one(direct, &run.plan).describe(&run.plan);
+
+    let how = match &change.version {
+        Some(release) => format!("with `--version {release}`, or with that release as `--server`"),
+        None => "after the change".to_owned(),
+    };
+    let sentences = format!("{} {}", change.description, change.cost);
+    Some(format!(
+        "{} Not run: repeat the test {how}.",
+        sentences.trim_end()
+    ))
+}
+
+/// Returns whether a server's wrong slot map explains the longest phase of an outage of the
+/// finding's client. That defect explains nothing about a client that never fetched the map.
+fn has_fetched_wrong_map(run: &TrialRun, reason: &TrialReason) -> bool {
+    let Some(FindingFact { finding, .. }) = reason.fact() else {
+        return false;
+    };
+
+    run.outages
+        .iter()
+        .filter(|outage| finding.client.as_ref() == Some(&outage.client))
+        .filter_map(|outage| outage.phases.iter().max_by_key(|phase| phase.length_ns))
+        .any(|phase| phase.has_wrong_slot_map)
+}
+
+/// Returns whether a child process has exited with an error since the fault began.
+fn has_lost_child(run: &TrialRun) -> bool {
+    run.executions()
+        .flat_map(|execution| &execution.failed_children)
+        .any(|child| child.exit_code.is_some() && child.first_at_ns >= run.began_at().0)
+}
+
+fn is_exit(reason: &TrialReason) -> bool {
+    reason.fact().is_some_and(|fact| fact.exit.is_some())
+}
+
+/// Returns whether the program's last refused request got this error, and its node has served no
+/// such command since. An error that the program has overcome explains no later failure.
+pub fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
+    let requests: Vec<_> = plan
+        .visit
+        .iter()
+        .flat_map(|clients| clients.program_requests())
+        .collect();
+    let Some(index) = requests.iter().rposition(|request| request.is_refused) else {
+        return false;
+    };
+
+    let refused = &requests[index];
+    let is_overcome = requests[index + 1..].iter().any(|later| {
+        !later.failed_or_empty && later.node == refused.node && later.command == refused.command
+    });
+    refused.failed_with(code) && !is_overcome
+}
+
+/// Returns whether a run ends with `NOREPLICAS` in a shard that needs all of its replicas.
+fn lacks_spare_replica(plan: &Plan) -> bool {
+    let needs_all = |(id, node): (NodeId, &NodePlan)| {
+        let needed = node.config.min_replicas_to_write as usize;
+        node.replica_of.is_none() && needed > 0 && replicas_of(plan, id).count() <= needed
+    };
+
+    let mut nodes = (0..).map(NodeId).zip(&plan.nodes);
+    nodes.any(needs_all) && was_last_refused_with(plan, "NOREPLICAS")
+}
+
+/// Node.js ends the report of an uncaught error or an unhandled rejection with its own version.
+fn has_uncaught_error_in_node(run: &TrialRun) -> bool {
+    run.executions()
+        .flat_map(|execution| execution.dependencies.printed.iter())
+        .any(|line| line.text.starts_with("Node.js v"))
+}

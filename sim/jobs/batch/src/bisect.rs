@@ -1,0 +1,406 @@
+//! Finds the server version, rule or proposed fix with which a failure appears or disappears.
+
+use std::sync::Arc;
+
+use rebound_sim::results::{
+    CheckId, FindingIdentity, FindingSignature, Recurrence, RunReport, Verdict,
+};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
+use rebound_sim::world::ScenarioRunner;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::error::Error;
+use crate::own_versions::OwnVersions;
+use crate::panics::try_run;
+use crate::pool::{Pool, ResultOrder, StopFlag};
+use crate::seeds::Seeds;
+use crate::selected_finding::select_finding;
+
+/// The options of [`bisect`].
+#[derive(Clone, Debug)]
+pub struct BisectOptions {
+    /// The scenario.
+    pub plan: Arc<Plan>,
+    /// The behaviour under which the finding occurs.
+    pub version: &'static Behaviour,
+    /// The seeds, the same for every behaviour.
+    pub seeds: Seeds,
+    /// The check whose finding to bisect. The default is the worst finding of the first flagged
+    /// run.
+    pub check: Option<CheckId>,
+    /// The number of worker threads.
+    pub threads: usize,
+}
+
+/// The versions, rules and remedies that fix or introduce a finding: `rebound bisect --format
+/// json`.
+//
+// It has the fields that the released `BisectReport` cannot gain.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename = "BisectReport", deny_unknown_fields)]
+pub struct BisectAnalysis {
+    /// The runs with the finding.
+    #[serde(flatten)]
+    pub report: BisectReport,
+    /// Each behaviour that was tried, in that order.
+    pub tried: Vec<BisectedVersion>,
+    /// The processes whose version is not that of each row. Missing if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub own_versions: Option<OwnVersions>,
+}
+
+impl BisectAnalysis {
+    /// Returns the runs of a behaviour.
+    ///
+    /// # Panics
+    /// If the report does not name `version`.
+    pub fn runs_of(&self, version: &str) -> &BisectedVersion {
+        let runs = self.tried.iter().find(|runs| runs.version == version);
+        runs.expect("each behaviour of the report was tried")
+    }
+}
+
+/// The runs of one behaviour.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BisectedVersion {
+    /// Its name. A version with one rule of another has one such as `8.0.1 with capa of 7.2.7`.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The number of runs that have the finding.
+    pub runs: u64,
+    /// The number that have its cause only with another owner, harm or order of redirects.
+    pub altered: u64,
+    /// The number of inconclusive runs.
+    pub inconclusive: u64,
+    /// The command that repeats the runs.
+    pub command: String,
+}
+
+impl BisectedVersion {
+    fn without_runs(options: &BisectOptions, version: &Behaviour) -> BisectedVersion {
+        let scenario = options.plan.arguments();
+        let seeds = &options.seeds;
+        BisectedVersion {
+            version: version.name.to_owned(),
+            runs: 0,
+            altered: 0,
+            inconclusive: 0,
+            command: format!(
+                "rebound sweep {scenario} --seeds {seeds} {}",
+                version.options()
+            ),
+        }
+    }
+
+    fn add(&mut self, report: &RunReport, finding: Option<&FindingIdentity>) {
+        match finding.map(|finding| finding.recurrence_in(report)) {
+            Some(Recurrence::Same) => self.runs += 1,
+            Some(Recurrence::Altered) => self.altered += 1,
+            Some(Recurrence::Gone) | None => {}
+        }
+        self.inconclusive += u64::from(report.verdict == Verdict::Inconclusive);
+    }
+
+    /// Returns whether the runs rule the finding out. One that has its cause in another form does
+    /// not, and nor does one in which the failover did not happen.
+    pub fn is_cured(&self) -> bool {
+        self.runs + self.altered + self.inconclusive == 0
+    }
+
+    fn rate(&self) -> VersionFindingRate {
+        VersionFindingRate {
+            version: self.version.clone(),
+            runs: self.runs,
+            inconclusive: self.inconclusive,
+        }
+    }
+}
+
+/// The versions, rules and remedies that fix or introduce a finding.
+///
+/// It accepts unknown fields, because `rebound bisect` adds some.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BisectReport {
+    /// Always `rebound.bisect/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The starting behaviour, and how many of its runs have the finding.
+    pub under: VersionFindingRate,
+    /// The number of seeds run under each behaviour.
+    pub seeds: u64,
+    /// The finding's signature. Missing if no run has a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub same: Option<FindingSignature>,
+    /// The result for each server version, oldest first.
+    pub versions: Vec<VersionFindingRate>,
+    /// The pairs of adjacent versions of which only one has the finding.
+    pub turns: Vec<BisectedVersionPair>,
+    /// The result for the starting behaviour with each applicable remedy added on its own.
+    pub remedies: Vec<VersionFindingRate>,
+}
+
+/// The frequency of a finding under one behaviour.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "Tried", deny_unknown_fields)]
+pub struct VersionFindingRate {
+    /// The behaviour's name.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The number of runs that have the finding.
+    pub runs: u64,
+    /// The number of inconclusive runs.
+    pub inconclusive: u64,
+}
+
+/// Two adjacent versions of which only one has the finding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "Turned", deny_unknown_fields)]
+pub struct BisectedVersionPair {
+    /// The version that has the finding.
+    pub with: String,
+    /// The version that does not.
+    pub without: String,
+    /// The rules in which they differ.
+    pub rules: Vec<BisectedRuleEffect>,
+}
+
+impl BisectedVersionPair {
+    /// Returns the names of the affected version with the other's `rule`, and of the reverse.
+    pub fn swapped_names(&self, rule: &BisectedRuleEffect) -> [String; 2] {
+        [(&self.with, &self.without), (&self.without, &self.with)]
+            .map(|(own, donor)| VersionRuleAccessor::mixed_name(own, &rule.rule, donor))
+    }
+}
+
+/// The effect of swapping one rule between two adjacent versions.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename = "RuleTried", deny_unknown_fields)]
+pub struct BisectedRuleEffect {
+    /// The rule's name, such as `while_in_progress`.
+    pub rule: String,
+    /// The rule's value in the version that has the finding.
+    pub with: String,
+    /// The rule's value in the other version.
+    pub without: String,
+    /// The number of runs with the finding when the affected version adopts the other's rule. Zero
+    /// means that the rule fixes it.
+    pub runs_cured: u64,
+    /// The number of runs with the finding when the unaffected version adopts this rule. More than
+    /// zero means that the rule introduces it.
+    pub runs_broken: u64,
+}
+
+impl BisectReport {
+    /// The value of [`BisectReport::schema`].
+    pub const SCHEMA: &str = "rebound.bisect/1";
+}
+
+/// Looks for the finding under each version, each rule between neighbours, and each remedy.
+/// A rule is one point in which modelled versions differ. A remedy is a proposed change to one.
+///
+/// # Errors
+/// If the model panics.
+pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
+    Ok(analyse(options)?.report)
+}
+
+/// Like [`bisect`], with the results that a [`BisectReport`] has no field for.
+///
+/// # Errors
+/// If the model panics.
+pub fn analyse(options: &BisectOptions) -> Result<BisectAnalysis, Error> {
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
+    let (finding, under) = find_first(options, &pool)?;
+
+    let mut report = BisectReport {
+        schema: BisectReport::SCHEMA.to_owned(),
+        scenario: options.plan.name.clone(),
+        under: under.rate(),
+        seeds: options.seeds.count(),
+        same: finding.as_ref().map(|finding| finding.signature.clone()),
+        versions: Vec::new(),
+        turns: Vec::new(),
+        remedies: Vec::new(),
+    };
+    let tried = vec![under];
+    let Some(finding) = finding else {
+        return Ok(BisectAnalysis {
+            report,
+            tried,
+            own_versions: None,
+        });
+    };
+
+    let mut bisection = Bisection {
+        options,
+        pool,
+        finding,
+        tried,
+    };
+    let versions: Vec<&Behaviour> = (options.version.base.lineage())
+        .filter_map(|base| Behaviour::named(base.name()))
+        .collect();
+    report.versions = bisection.try_all(&versions)?;
+    report.turns = bisection.find_boundaries(&versions, &report.versions)?;
+    report.remedies = bisection.try_remedies()?;
+
+    let rows = [&[options.version], &versions[..]].concat();
+    let vary_nodes = |uniform| bisection.command_for(uniform);
+    Ok(BisectAnalysis {
+        report,
+        own_versions: OwnVersions::of(&options.plan, &rows, &options.seeds, vary_nodes),
+        tried: bisection.tried,
+    })
+}
+
+/// Runs the starting behaviour, and returns the finding of its first run that has one.
+fn find_first(
+    options: &BisectOptions,
+    pool: &Pool,
+) -> Result<(Option<FindingIdentity>, BisectedVersion), Error> {
+    let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.version);
+    let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
+        try_run(&options.plan, options.version, runner, seed).into()
+    };
+
+    let mut identity = None;
+    let mut under = BisectedVersion::without_runs(options, options.version);
+    // Runs arrive in seed order, so the first finding does not depend on the threads.
+    let mut count = |_: usize, report: RunReport| {
+        if identity.is_none() {
+            let finding = select_finding(&report, options.check).ok();
+            identity = finding.map(FindingIdentity::of);
+        }
+        under.add(&report, identity.as_ref());
+    };
+    pool.run(options.seeds.0.clone(), runner, work, &mut count)?;
+    Ok((identity, under))
+}
+
+/// The context for counting one finding under several behaviours.
+struct Bisection<'a> {
+    options: &'a BisectOptions,
+    pool: Pool,
+    finding: FindingIdentity,
+    tried: Vec<BisectedVersion>,
+}
+
+impl Bisection<'_> {
+    fn try_all(
+        &mut self,
+        versions: &[&'static Behaviour],
+    ) -> Result<Vec<VersionFindingRate>, Error> {
+        let plan = &self.options.plan;
+        let results = self.pool.map(versions, |version| {
+            let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
+            let mut runs = BisectedVersion::without_runs(self.options, version);
+            for seed in self.options.seeds.0.clone() {
+                let report = try_run(plan, version, &mut runner, seed)?;
+                runs.add(&report, Some(&self.finding));
+            }
+            Ok(runs)
+        })?;
+
+        let rates = results.iter().map(BisectedVersion::rate).collect();
+        for runs in results {
+            // The starting behaviour is usually one of the versions too.
+            if !self.tried.contains(&runs) {
+                self.tried.push(runs);
+            }
+        }
+        Ok(rates)
+    }
+
+    /// Returns the command that bisects `uniform`, in which no node has its own version. It starts
+    /// from one of the scenario's versions, and prefers one that has the finding on its own.
+    fn command_for(&self, uniform: Plan) -> String {
+        let options = self.options;
+        let uniform = Arc::new(uniform);
+        let has_finding = |behaviour: &&'static Behaviour| {
+            let mut runner = ScenarioRunner::new(Arc::clone(&uniform), behaviour);
+            options.seeds.0.clone().any(|seed| {
+                let report = try_run(&uniform, behaviour, &mut runner, seed);
+                report.is_ok_and(|report| self.finding.recurrence_in(&report) != Recurrence::Gone)
+            })
+        };
+
+        let of_nodes = options.plan.nodes.iter().filter_map(|node| node.version);
+        let restarts = options.plan.restart_changes();
+        let of_restarts =
+            restarts.filter_map(|(_, changes)| Some(changes.version.as_ref()?.version));
+        let mut versions = vec![options.version];
+        for version in of_nodes.chain(of_restarts) {
+            if versions.iter().all(|known| known.name != version.name) {
+                versions.push(version);
+            }
+        }
+        let start = versions.into_iter().find(has_finding);
+
+        let check = options
+            .check
+            .map(|check| format!(" --check {}", check.name()));
+        format!(
+            "rebound bisect {} --seeds {} {}{}",
+            uniform.arguments(),
+            options.seeds,
+            start.unwrap_or(options.version).options(),
+            check.unwrap_or_default()
+        )
+    }
+
+    /// Finds the adjacent versions of which only one has the finding, and swaps each rule in which
+    /// they differ.
+    fn find_boundaries(
+        &mut self,
+        versions: &[&'static Behaviour],
+        tried: &[VersionFindingRate],
+    ) -> Result<Vec<BisectedVersionPair>, Error> {
+        let mut turns = Vec::new();
+        for (pair, tried) in versions.windows(2).zip(tried.windows(2)) {
+            let (with, without) = match (tried[0].runs, tried[1].runs) {
+                (0, 0) => continue,
+                (0, _) => (pair[1], pair[0]),
+                (_, 0) => (pair[0], pair[1]),
+                (_, _) => continue,
+            };
+
+            // For each rule: the version with the finding and the other's rule, then the reverse.
+            let rules: Vec<&VersionRuleAccessor> =
+                VersionRuleAccessor::between(with, without).collect();
+            let swapped: Vec<&Behaviour> = (rules.iter())
+                .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
+                .collect();
+            let tried = self.try_all(&swapped)?;
+
+            let rules = rules.iter().zip(tried.chunks_exact(2));
+            turns.push(BisectedVersionPair {
+                with: with.name.to_owned(),
+                without: without.name.to_owned(),
+                rules: rules
+                    .map(|(rule, tried)| BisectedRuleEffect {
+                        rule: rule.name.to_owned(),
+                        with: (rule.value)(with),
+                        without: (rule.value)(without),
+                        runs_cured: tried[0].runs,
+                        runs_broken: tried[1].runs,
+                    })
+                    .collect(),
+            });
+        }
+        Ok(turns)
+    }
+
+    /// Tries the starting behaviour with each applicable remedy.
+    fn try_remedies(&mut self) -> Result<Vec<VersionFindingRate>, Error> {
+        let own = self.options.version;
+        let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
+        let with: Vec<&Behaviour> = (own.compatible_remedies().iter())
+            .filter_map(|remedy| Behaviour::named(&name(remedy)))
+            .collect();
+        self.try_all(&with)
+    }
+}

@@ -1,0 +1,341 @@
+//! Root-cause analysis: the timeline steps, lost packets and random choices that a finding depends
+//! on.
+//!
+//! Each step is removed and some choices are reset to their defaults, one at a time, to see whether
+//! the finding survives. Lost packets are removed in groups, to see which of them decide the extent
+//! of the harm. A program that starts its own servers has neither, so `delay_search` examines its
+//! machine's schedule instead. Each of these results has the command that repeats it.
+//!
+//! A [`RootCauseReport`] also counts how often the finding recurs when the run is continued from an
+//! instant with fresh random choices. That sample is too small to support a conclusion.
+
+mod choices;
+mod curve;
+mod losses;
+mod report;
+mod variations;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
+use rebound_sim::results::{
+    CheckId, Finding, FindingIdentity, FindingSignature, Recurrence, RunReport,
+};
+use rebound_sim::scenario::shell_path;
+use rebound_sim::trace::{Record, Sink};
+use rebound_view::{StoryLine, describe_choice};
+
+pub use report::{
+    RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, RootCauseReport,
+    TimelineStepAblation, differ_significantly,
+};
+
+pub use report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis};
+
+use crate::counterfactual::Counterfactual;
+use crate::delay_search::find_delays;
+pub use crate::delay_search::{
+    AwaitedServerEvent, ConfirmedHold, DelayAblation, DelayConclusion, DelaySearchProgress,
+    NeededDelay, RequestRace,
+};
+use crate::error::Error;
+use crate::observer::ProgressListener;
+use crate::run_spec::RunSpec;
+use crate::selected_finding::select_finding;
+use crate::shrink::describe_step;
+use crate::summary;
+use curve::{ReproductionCurve, ReproductionRateChange};
+use variations::RootCauseRerunner;
+
+/// The maximum number of choices to ablate in one interval.
+const MAX_ABLATIONS: usize = 12;
+
+/// The decision whether an analysis samples continuations, which takes hundreds of runs.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum Continuations {
+    /// Fill [`RootCauseReport::curve`] and [`RootCauseReport::turns`].
+    Sample,
+    /// Leave them empty.
+    Skip,
+}
+
+/// Finds the root cause of the finding of `check`, or of the run's most harmful finding. The result
+/// does not depend on the number of threads.
+///
+/// # Errors
+/// If the run has no such finding, or the model panics.
+pub fn cause(
+    case: &RunSpec,
+    check: Option<CheckId>,
+    threads: usize,
+) -> Result<RootCauseReport, Error> {
+    Ok(analyse(case, None, check, Continuations::Sample, threads)?.report)
+}
+
+/// Like [`cause`], with the results that a [`RootCauseReport`] has no field for. `schedule_file` is
+/// the path of the run's schedule, for the commands in the result.
+///
+/// # Errors
+/// If the run has no such finding, or the model panics.
+pub fn analyse(
+    case: &RunSpec,
+    schedule_file: Option<&str>,
+    check: Option<CheckId>,
+    continuations: Continuations,
+    threads: usize,
+) -> Result<RootCauseAnalysis, Error> {
+    if case.plan.is_self_contained() {
+        return analyse_delays(case, schedule_file, check, None, &mut ());
+    }
+
+    let case = &case.unrecorded();
+    let mut step_times = StepTimes::default();
+    let (run, decided) = run_recorded(case, case.given_choices(), &mut step_times)?;
+    let finding = select_finding(&run, check)?;
+
+    let variations = RootCauseRerunner {
+        case,
+        schedule_file,
+        wanted: FindingIdentity::of(finding),
+        threads,
+    };
+
+    // A run that follows a given schedule has no random continuations.
+    let mut curve = ReproductionCurve::default();
+    let mut turns = Vec::new();
+    if continuations == Continuations::Sample && !variations.follows_schedule() {
+        let found_at = Time(finding.at_ns);
+        curve = ReproductionCurve::sample(&variations, &decided, found_at, run.events)?;
+        let story = summary::story(case, finding)?;
+        for jump in curve.decisive_jumps(&decided) {
+            turns.push(analyse_jump(&variations, &jump, &story)?);
+        }
+    }
+
+    let steps = ablate_steps(&variations, &decided, &step_times)?;
+    let losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
+    let (choices, needed_choices) = test_choices(&variations, finding, &decided, losses.as_ref())?;
+
+    let report = RootCauseReport {
+        schema: RootCauseReport::SCHEMA.to_owned(),
+        scenario: run.scenario.clone(),
+        version: run.version.clone(),
+        seed: run.seed.clone(),
+        same: FindingSignature::of(finding),
+        found_ns: finding.at_ns,
+        futures: curve.futures,
+        curve: curve.points(),
+        turns,
+        choices,
+        steps: steps.iter().map(summarize_step).collect(),
+    };
+    let (needless, needed_steps): (Vec<_>, _) = steps
+        .into_iter()
+        .partition(|step| step.without == Recurrence::Same);
+    Ok(RootCauseAnalysis {
+        report,
+        losses,
+        needed_steps,
+        needless_step: needless.into_iter().next(),
+        needed_choices,
+        delays: None,
+    })
+}
+
+/// Finds the request and the delays that make a program fail, if it starts its own servers. It has
+/// no steps or packets. `schedule_file` is as for [`analyse`].
+///
+/// # Errors
+/// If the run has no such finding, or does not reproduce.
+pub fn analyse_delays(
+    case: &RunSpec,
+    schedule_file: Option<&str>,
+    check: Option<CheckId>,
+    max_time: Option<Duration>,
+    listener: &mut dyn ProgressListener<DelaySearchProgress>,
+) -> Result<RootCauseAnalysis, Error> {
+    let mut found = find_delays(case, check, max_time, listener)?;
+    if let Some(path) = schedule_file {
+        found
+            .ablation
+            .add_option(&format!("--schedule {}", shell_path(path)));
+    }
+    let run = found.original;
+
+    let report = RootCauseReport {
+        schema: RootCauseReport::SCHEMA.to_owned(),
+        scenario: run.scenario,
+        version: run.version,
+        seed: run.seed,
+        same: FindingSignature::of(&found.finding),
+        found_ns: found.finding.at_ns,
+        futures: 0,
+        curve: Vec::new(),
+        turns: Vec::new(),
+        choices: Vec::new(),
+        steps: Vec::new(),
+    };
+    Ok(RootCauseAnalysis {
+        report,
+        losses: None,
+        needed_steps: Vec::new(),
+        needless_step: None,
+        needed_choices: Vec::new(),
+        delays: Some(found.ablation),
+    })
+}
+
+/// The time at which each timeline step first ran, by its index.
+#[derive(Default)]
+struct StepTimes(BTreeMap<usize, Time>);
+
+impl Sink for StepTimes {
+    fn record(&mut self, _: &Record) {}
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.0.entry(index).or_insert(at);
+    }
+}
+
+/// Returns the effect of resetting each choice of a given schedule, and the choices that the
+/// finding needs, apart from faults and decisive `losses`.
+fn test_choices(
+    variations: &RootCauseRerunner,
+    finding: &Finding,
+    decided: &[RecordedChoice],
+    losses: Option<&PacketLossAblation>,
+) -> Result<(Vec<RandomChoiceAblation>, Vec<NeededEvent>), Error> {
+    let describe = |choice: &RecordedChoice, without| NeededEvent {
+        at_ns: (!variations.follows_schedule()).then(|| choice.at.nanos()),
+        words: describe_choice(&choice.name, choice.answer),
+        without,
+        command: variations.command(&variations.without_choices(&[choice])),
+    };
+
+    if !variations.follows_schedule() {
+        let needed = choices::find_needed(variations, finding, decided)?.into_iter();
+        let needed = needed.map(|choice| describe(choice, Recurrence::Gone));
+        return Ok((Vec::new(), needed.collect()));
+    }
+
+    let tried: Vec<&RecordedChoice> = decided.iter().take(2 * MAX_ABLATIONS).collect();
+    let recurrences = variations.reset_each(&tried)?;
+    let decisive = losses.map_or(&[][..], |losses| &losses.decisive);
+    let mut needed = Vec::new();
+    for (choice, recurrence) in tried.iter().zip(&recurrences) {
+        let name = choice.name.to_string();
+        let has_own_statement =
+            choices::is_fault(choice) || decisive.iter().any(|loss| loss.choice == name);
+        if let Some(without @ (Recurrence::Altered | Recurrence::Gone)) = recurrence
+            && !has_own_statement
+        {
+            needed.push(describe(choice, *without));
+        }
+    }
+    Ok((summarize_choices(&tried, &recurrences), needed))
+}
+
+/// Ablates the choices of a jump, and attaches the story lines that lead up to it.
+fn analyse_jump(
+    variations: &RootCauseRerunner,
+    jump: &ReproductionRateChange<'_>,
+    story: &[StoryLine],
+) -> Result<RootCauseInterval, Error> {
+    let choices = &jump.choices[..jump.choices.len().min(MAX_ABLATIONS)];
+    let recurrences = variations.reset_each(choices)?;
+    Ok(RootCauseInterval {
+        from_ns: jump.from.nanos(),
+        until_ns: jump.until.nanos(),
+        before: jump.before,
+        after: jump.after,
+        choices: summarize_choices(choices, &recurrences),
+        story: last_lines(story, jump.until),
+    })
+}
+
+/// Pairs each choice with the fate of the finding without it, if that run had a report.
+fn summarize_choices(
+    choices: &[&RecordedChoice],
+    recurrences: &[Option<Recurrence>],
+) -> Vec<RandomChoiceAblation> {
+    let tried = choices.iter().zip(recurrences);
+    let tried = tried.filter_map(|(choice, recurrence)| {
+        Some(RandomChoiceAblation {
+            choice: choice.name.to_string(),
+            answer: choice.answer,
+            words: describe_choice(&choice.name, choice.answer),
+            survives: (*recurrence)? == Recurrence::Same,
+        })
+    });
+    tried.collect()
+}
+
+fn summarize_step(step: &NeededEvent) -> TimelineStepAblation {
+    TimelineStepAblation {
+        words: step.words.clone(),
+        survives: step.without == Recurrence::Same,
+    }
+}
+
+/// Removes each timeline step and each randomly scheduled fault, one at a time. The result omits
+/// one without which the scenario cannot run.
+fn ablate_steps(
+    variations: &RootCauseRerunner,
+    decided: &[RecordedChoice],
+    times: &StepTimes,
+) -> Result<Vec<NeededEvent>, Error> {
+    let mut steps = Vec::new();
+    let mut runs = Vec::new();
+
+    let written = variations.case.plan.written["timeline"].as_array();
+    for (index, step) in written.into_iter().flatten().enumerate() {
+        if let Some(run) = Counterfactual::without_steps(variations.case, [index]) {
+            let at_ns = times.0.get(&index).map(|at| at.nanos());
+            steps.push((at_ns, describe_step(step)));
+            runs.push(run);
+        }
+    }
+    for fault in decided.iter().filter(|choice| choices::is_fault(choice)) {
+        steps.push((None, describe_choice(&fault.name, fault.answer)));
+        runs.push(variations.without_choices(&[fault]));
+    }
+
+    let results = runs.iter().zip(variations.recurrences(&runs)?);
+    let tested = steps.into_iter().zip(results);
+    let tested = tested.filter_map(|((at_ns, words), (run, recurrence))| {
+        Some(NeededEvent {
+            at_ns,
+            words,
+            without: recurrence?,
+            command: variations.command(run),
+        })
+    });
+    Ok(tested.collect())
+}
+
+/// Executes the run and returns its non-default choices. Those of a `given` schedule have no time.
+fn run_recorded(
+    case: &RunSpec,
+    given: Option<&Schedule>,
+    step_times: &mut StepTimes,
+) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
+    let Some(given) = given else {
+        return case.run_recording_choices(step_times);
+    };
+    let decided = |(name, answer): (&RandomChoiceName, &ChoiceValue)| RecordedChoice {
+        at: Time::ZERO,
+        name: name.clone(),
+        answer: *answer,
+        calm: *answer,
+    };
+    let decided = given.choices.iter().map(decided).collect();
+    Ok((case.run(step_times)?, decided))
+}
+
+/// Returns the last story lines before `until`.
+fn last_lines(story: &[StoryLine], until: Time) -> Vec<StoryLine> {
+    const LINES: usize = 3;
+    let before = story.partition_point(|line| line.at_ns < until.nanos());
+    story[before.saturating_sub(LINES)..before].to_vec()
+}

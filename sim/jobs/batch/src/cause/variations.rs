@@ -1,0 +1,87 @@
+//! Reruns a failing run with one change at a time, to test whether the failure still occurs.
+
+use std::sync::Arc;
+
+use rebound_engine::{RecordedChoice, Time};
+use rebound_sim::results::{FindingIdentity, Recurrence};
+use rebound_sim::scenario::shell_path;
+use rebound_sim::trace::NoTrace;
+use rebound_sim::world::ScenarioRunner;
+
+use crate::counterfactual::Counterfactual;
+use crate::error::Error;
+use crate::pool::{Pool, ResultOrder};
+use crate::run_spec::RunSpec;
+
+/// Other random choices for the run.
+#[derive(Clone, Debug)]
+pub(super) enum RootCauseExperiment {
+    /// Another seed.
+    Seed(u64),
+    /// The random continuation with this number, from this instant.
+    Continuation(Time, u64),
+}
+
+/// The run to vary.
+pub(super) struct RootCauseRerunner<'a> {
+    /// The original run.
+    pub case: &'a RunSpec,
+    /// The path from which the run's schedule was read, if it has one.
+    pub schedule_file: Option<&'a str>,
+    pub wanted: FindingIdentity,
+    pub threads: usize,
+}
+
+impl RootCauseRerunner<'_> {
+    /// Returns whether a schedule replaces the seed.
+    pub(super) fn follows_schedule(&self) -> bool {
+        self.case.given_choices().is_some()
+    }
+
+    /// Runs each variation and returns whether it reproduces the finding.
+    pub(super) fn try_all(&self, variations: Vec<RootCauseExperiment>) -> Result<Vec<bool>, Error> {
+        let runner = || ScenarioRunner::new(Arc::clone(&self.case.plan), self.case.version);
+        let reproduces = |runner: &mut ScenarioRunner, variation| {
+            let report = match variation {
+                RootCauseExperiment::Seed(seed) => runner.run(seed, &mut NoTrace),
+                RootCauseExperiment::Continuation(at, number) => {
+                    runner.run_reseeded(self.case.seed, (at, number), &mut NoTrace)
+                }
+            };
+            Ok(self.wanted.find(&report).is_some())
+        };
+        Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
+    }
+
+    /// Returns the fate of the finding in each run, or `None` for one that ends without a report.
+    pub(super) fn recurrences<'r>(
+        &self,
+        runs: impl IntoIterator<Item = &'r Counterfactual, IntoIter: Send>,
+    ) -> Result<Vec<Option<Recurrence>>, Error> {
+        Pool::new(self.threads, ResultOrder::OfJobs).map(runs, |run| {
+            Ok(run.run()?.map(|report| self.wanted.recurrence_in(&report)))
+        })
+    }
+
+    /// Returns the run in which `choices` have their defaults.
+    pub(super) fn without_choices(&self, choices: &[&RecordedChoice]) -> Counterfactual {
+        Counterfactual::without_choices(self.case, choices.iter().map(|choice| &choice.name))
+    }
+
+    /// Returns the fate of the finding without each one of `choices`.
+    pub(super) fn reset_each(
+        &self,
+        choices: &[&RecordedChoice],
+    ) -> Result<Vec<Option<Recurrence>>, Error> {
+        let runs = choices.iter().map(|choice| self.without_choices(&[choice]));
+        self.recurrences(&runs.collect::<Vec<_>>())
+    }
+
+    /// Returns the command that executes `run`.
+    pub(super) fn command(&self, run: &Counterfactual) -> String {
+        match self.schedule_file {
+            Some(path) => format!("{} --schedule {}", run.command(), shell_path(path)),
+            None => run.command(),
+        }
+    }
+}

@@ -1,0 +1,340 @@
+//! The comparison of a kept seed with the harm and the findings that its entry has stored.
+//!
+//! A run without a clear difference costs nothing further. Otherwise the entry's further runs are
+//! repeated, and `evidence` decides whether the difference is chance.
+
+mod evidence;
+mod of_tests;
+mod record;
+
+use std::cell::OnceCell;
+
+use rebound_engine::Schedule;
+use rebound_sim::harm_change::{HarmChange, HarmTrend};
+use rebound_sim::results::{CheckId, FindingIdentity, RunHarm, RunReport, Verdict};
+use rebound_sim::trace::NoTrace;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::file::RegressionEntry;
+use super::tasks::RegressionTask;
+use crate::error::RunError;
+use evidence::{FurtherEvidence, FurtherRunPair};
+use record::{KeptRunRecord, MAX_SEEDS, with_any_harm};
+
+pub(crate) use record::FurtherRuns;
+pub(super) use record::identities_of;
+
+/// The events that the further seeds of one entry may take. Unlike a time limit, this gives every
+/// machine the same file.
+const EVENT_BUDGET: u64 = 1_000_000;
+
+/// The fewest further seeds. Real servers and programs get no more, because their events are slow.
+const MIN_SEEDS: u64 = 8;
+
+/// A run with its harm, which is `None` if the run could not be simulated.
+pub(super) struct MeasuredRun {
+    pub report: RunReport,
+    pub harm: Option<RunHarm>,
+}
+
+impl MeasuredRun {
+    fn record(&self) -> Option<KeptRunRecord> {
+        let harm = self.harm.as_ref()?;
+        Some(KeptRunRecord::new(harm, identities_of(&self.report)))
+    }
+}
+
+/// A clear difference between the harm of a kept seed and the harm that its entry has stored.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct KeptHarmChange {
+    /// The scenario's path.
+    pub scenario: String,
+    /// The behaviour that nodes followed.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The seed, as a decimal string.
+    pub seed: String,
+    #[serde(flatten)]
+    pub change: HarmChange,
+    /// True if further runs do not explain the change by chance. A new or grown harm then fails the
+    /// seed, unless it was kept under another model version or `--fail-on` excuses it.
+    pub is_confirmed: bool,
+}
+
+/// The differences between a run and its entry that the verdict and the trace hash do not show.
+#[derive(Clone, Debug, Default)]
+pub(super) struct BaselineComparison {
+    pub harm: Vec<KeptHarmChange>,
+    /// A sentence or two for each difference.
+    pub remarks: Vec<String>,
+    /// True if a further harm or another finding is confirmed.
+    pub has_regressed: bool,
+}
+
+impl RegressionTask {
+    /// Runs `seed`, or `schedule` in its place.
+    pub(super) fn measure(
+        &self,
+        seed: u64,
+        schedule: Option<&Schedule>,
+    ) -> Result<MeasuredRun, RunError> {
+        self.run_spec(seed).with_runner(|runner| {
+            let report = match schedule {
+                Some(schedule) => runner.follow(seed, schedule, &mut NoTrace),
+                None => runner.run(seed, &mut NoTrace),
+            };
+            let harm = runner.extensions(&report).harm;
+            MeasuredRun { report, harm }
+        })
+    }
+
+    /// Returns the record of a further run. One that breaks says nothing about the kept seed.
+    fn record_of(&self, seed: u64, schedule: Option<&Schedule>) -> Option<KeptRunRecord> {
+        self.measure(seed, schedule).ok()?.record()
+    }
+
+    /// Executes the further runs of `entry`, whose seed has taken `events`.
+    pub(super) fn measure_further_runs(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        events: u64,
+    ) -> FurtherRuns {
+        let count = if self.plan.choices.is_some() {
+            // The scenario's own choices replace the seed, so all seeds give one run.
+            1
+        } else if entry.has_real_software() {
+            MIN_SEEDS
+        } else {
+            (EVENT_BUDGET / events.max(1)).clamp(MIN_SEEDS, MAX_SEEDS)
+        };
+
+        let seeds = further_seeds(seed, count);
+        let mut runs: Vec<_> = seeds.map(|seed| self.record_of(seed, None)).collect();
+        if let Some(schedule) = &entry.schedule {
+            runs.push(self.record_of(seed, Some(schedule)));
+        }
+        FurtherRuns::of(&runs, entry.schedule.is_some())
+    }
+}
+
+fn further_seeds(kept: u64, count: u64) -> impl Iterator<Item = u64> {
+    (1..=count).map(move |distance| kept.wrapping_add(distance))
+}
+
+/// The stored results of one entry, with the means to repeat its further runs.
+pub(super) struct KeptBaseline<'a> {
+    task: &'a RegressionTask,
+    entry: &'a RegressionEntry,
+    seed: u64,
+    kept: KeptRunRecord,
+    further: &'a FurtherRuns,
+    evidence: OnceCell<FurtherEvidence>,
+}
+
+impl<'a> KeptBaseline<'a> {
+    /// Returns `None` for an entry that is judged by its verdict and checks alone: one of an earlier
+    /// release or of the other architecture, or one whose expected result the user has edited.
+    pub fn of(
+        task: &'a RegressionTask,
+        entry: &'a RegressionEntry,
+        seed: u64,
+    ) -> Option<KeptBaseline<'a>> {
+        let kept = KeptRunRecord::new(entry.harm.as_ref()?, entry.identities.clone());
+        let is_edited = conclusive_checks()
+            .any(|check| kept.has_check(check) != entry.findings.contains(&check));
+        if is_edited || entry.architecture_mismatch().is_some() {
+            return None;
+        }
+
+        Some(KeptBaseline {
+            task,
+            entry,
+            seed,
+            kept,
+            further: entry.further_runs.as_ref()?,
+            evidence: OnceCell::new(),
+        })
+    }
+
+    /// Repeats the further runs, once.
+    fn evidence(&self) -> &FurtherEvidence {
+        self.evidence.get_or_init(|| {
+            let pair = |before: Option<KeptRunRecord>, seed: Option<u64>, schedule| {
+                Some(FurtherRunPair {
+                    seed,
+                    before: before?,
+                    after: self.task.record_of(seed.unwrap_or(self.seed), schedule)?,
+                })
+            };
+
+            let mut pairs = Vec::new();
+            for (index, seed) in further_seeds(self.seed, self.further.seeds).enumerate() {
+                pairs.extend(pair(self.further.record(index), Some(seed), None));
+            }
+            if let Some(schedule) = &self.entry.schedule {
+                let before = self.further.record_of_schedule();
+                pairs.extend(pair(before, None, Some(schedule)));
+            }
+            FurtherEvidence(pairs)
+        })
+    }
+
+    /// Compares a run of the entry's seed with the kept one.
+    pub fn compare_seed(&self, run: &MeasuredRun) -> BaselineComparison {
+        self.compare(&self.kept, run)
+    }
+
+    /// Compares a run of the entry's schedule with the run that the schedule had then.
+    pub fn compare_schedule(&self, run: &MeasuredRun) -> BaselineComparison {
+        match self.further.record_of_schedule() {
+            Some(before) => self.compare(&before, run),
+            None => BaselineComparison::default(),
+        }
+    }
+
+    fn compare(&self, before: &KeptRunRecord, run: &MeasuredRun) -> BaselineComparison {
+        let mut comparison = BaselineComparison::default();
+        let Some(after) = run.record() else {
+            return comparison;
+        };
+
+        for change in HarmChange::of_all(|harm| [before.figure(harm), after.figure(harm)]) {
+            self.judge_harm(change, &mut comparison);
+        }
+        self.judge_findings(before, &after, &mut comparison);
+
+        if comparison.has_regressed && self.entry.other_model_error().is_some() {
+            let remark = "The new model version may explain that.";
+            comparison.remarks.push(remark.to_owned());
+        }
+        comparison
+    }
+
+    fn judge_harm(&self, change: HarmChange, comparison: &mut BaselineComparison) {
+        let is_confirmed = self.evidence().confirms_harm(&change);
+        let meaning = match change.trend {
+            HarmTrend::Improved if is_confirmed => "That is an improvement.".to_owned(),
+            HarmTrend::Improved => "That improvement may be chance.".to_owned(),
+            HarmTrend::New | HarmTrend::Grown if !is_confirmed => UNCONFIRMED.to_owned(),
+            HarmTrend::New => "That is a new kind of harm.".to_owned(),
+            HarmTrend::Grown => {
+                let evidence = self.evidence();
+                let moves = evidence.moves_of_harm(&change);
+                let runs = evidence.0.len();
+                format!(
+                    "Of {runs} further runs, {} rose too, and {} fell.",
+                    moves.new, moves.gone
+                )
+            }
+        };
+
+        comparison.has_regressed |= is_confirmed && change.is_regression();
+        comparison.remarks.push(format!("{change} {meaning}"));
+        comparison.harm.push(KeptHarmChange {
+            scenario: self.task.plan.path.clone(),
+            version: self.task.version.name.to_owned(),
+            seed: self.entry.seed.clone(),
+            change,
+            is_confirmed,
+        });
+    }
+
+    /// Remarks on the findings of a kept check that have come or gone. The report already names a
+    /// check that has come or gone as a whole.
+    fn judge_findings(
+        &self,
+        before: &KeptRunRecord,
+        after: &KeptRunRecord,
+        comparison: &mut BaselineComparison,
+    ) {
+        let mut remarks = Vec::new();
+        for finding in &after.findings {
+            if before.shows(finding) {
+                continue;
+            }
+
+            let name = describe(finding);
+            let any_harm = with_any_harm(finding);
+            if before.shows(&any_harm) {
+                // The figures decide whether that is worse, because they have margins.
+                remarks.push(format!("The finding {name} is behind another harm."));
+                continue;
+            }
+
+            let is_confirmed = self.evidence().confirms_finding(&any_harm);
+            comparison.has_regressed |= is_confirmed;
+            if before.has_check(finding.signature.check) {
+                let meaning = if is_confirmed { CONFIRMED } else { UNCONFIRMED };
+                remarks.push(format!("The finding {name} is new. {meaning}"));
+            }
+        }
+
+        for finding in &before.findings {
+            let has_check = after.has_check(finding.signature.check);
+            if has_check && !after.shows(&with_any_harm(finding)) {
+                remarks.push(format!("This run lacks the finding {}.", describe(finding)));
+            }
+        }
+
+        // Identities that differ only in their harm are neighbours, and have the same sentence.
+        remarks.dedup();
+        comparison.remarks.extend(remarks);
+    }
+
+    /// Explains each check that the seed's run has gained or lost by chance. Returns `None` if chance
+    /// does not explain all that differs from the entry.
+    pub fn excuse_checks(&self, run: &MeasuredRun) -> Option<Vec<String>> {
+        let entry = self.entry;
+        let after = run.record()?;
+
+        let mut checks_now = run.report.findings.iter().map(|finding| finding.check);
+        let is_inconclusive = entry.verdict == Verdict::Inconclusive
+            || run.report.verdict == Verdict::Inconclusive
+            || entry.findings.iter().any(|check| check.is_inconclusive())
+            || checks_now.any(CheckId::is_inconclusive);
+        // These have rules of their own, and a crash is never tolerated as chance.
+        let has_defect = entry.symptom.is_some()
+            || !entry.crashes.is_empty()
+            || after.has_check(CheckId::ServerCrash);
+        if is_inconclusive || has_defect || entry.has_trace_of(&run.report) {
+            return None;
+        }
+
+        let mut remarks = Vec::new();
+        for check in conclusive_checks() {
+            let name = check.name();
+            let had = self.kept.has_check(check);
+            let has = after.has_check(check);
+            if has && !had {
+                if !self.evidence().excuses_new_check(check) {
+                    return None;
+                }
+                remarks.push(format!(
+                    "Other seeds already had {name}, and it has not become more frequent."
+                ));
+            } else if had && !has {
+                let seed = self.evidence().seed_that_still_has(check)?;
+                remarks.push(format!("Seed {seed} has {name} now."));
+            }
+        }
+        (!remarks.is_empty()).then_some(remarks)
+    }
+}
+
+const CONFIRMED: &str = "Further runs confirm that.";
+const UNCONFIRMED: &str = "Further runs do not confirm that, so it may be chance.";
+
+fn conclusive_checks() -> impl Iterator<Item = CheckId> {
+    CheckId::ALL
+        .into_iter()
+        .filter(|check| !check.is_inconclusive())
+}
+
+fn describe(finding: &FindingIdentity) -> String {
+    match finding.owner {
+        Some(owner) => format!("{} (owner: {})", finding.signature, owner.name()),
+        None => finding.signature.to_string(),
+    }
+}

@@ -1,0 +1,399 @@
+//! Execution of one regression seed or one expectation of `rebound check`.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::check::expectation::ExpectationTally;
+use rebound_engine::Schedule;
+use rebound_sim::results::{
+    Cause, CheckOutcome, MODEL, Owner, RunReport, ScenarioTestKind, ScenarioTestResult, Verdict,
+};
+use rebound_sim::scenario::{Expectation, replay_command, shell_path};
+use rebound_sim::world::ScenarioRunner;
+
+use super::baseline::{BaselineComparison, KeptBaseline, MeasuredRun};
+use super::change::KeptSeedChange;
+use super::file::RegressionEntry;
+use super::foreign_seeds;
+use super::tasks::RegressionTask;
+use crate::error::Error;
+use crate::panics::try_run;
+use crate::program_test::KeptTest;
+use crate::verify::{RunSpec, mismatch, rdrand_note};
+
+/// The result of a check task.
+#[derive(Clone, Debug)]
+pub struct RegressionTaskResult {
+    /// The entry for the report.
+    pub item: ScenarioTestResult,
+    /// The seed to replay if the result is not as expected.
+    pub seed: Option<u64>,
+    /// The report of the run, for a regression entry.
+    pub run: Option<RunReport>,
+}
+
+/// The result of a task, with the entry that `--keep` would write for it.
+pub(super) struct JudgedTask {
+    pub result: RegressionTaskResult,
+    /// `None` for an expectation, and for a run that has tested nothing.
+    pub kept: Option<RegressionEntry>,
+    /// `None` for an expectation, and for a seed that has its recorded result or cannot be compared
+    /// with it.
+    pub change: Option<KeptSeedChange>,
+}
+
+impl JudgedTask {
+    pub fn without_run(item: ScenarioTestResult) -> JudgedTask {
+        JudgedTask {
+            result: RegressionTaskResult {
+                item,
+                seed: None,
+                run: None,
+            },
+            kept: None,
+            change: None,
+        }
+    }
+}
+
+/// The run by which an entry is judged.
+struct DecidingRun {
+    run: MeasuredRun,
+    /// True if it followed the entry's schedule.
+    is_by_schedule: bool,
+    /// The schedule's run, if that does not give the expected findings either.
+    failed_schedule: Option<RunReport>,
+}
+
+impl RegressionTask {
+    pub(super) fn entry_item(
+        &self,
+        entry: &RegressionEntry,
+        outcome: CheckOutcome,
+        found: String,
+        replay: Option<String>,
+    ) -> ScenarioTestResult {
+        let mut expected = entry.describe();
+        if let Some(model) = entry.other_model_error()
+            && outcome != CheckOutcome::Passed
+        {
+            expected.push_str(&format!(" in model version {model} (now {MODEL})"));
+        }
+        ScenarioTestResult {
+            kind: ScenarioTestKind::Regression,
+            scenario: self.plan.path.clone(),
+            version: self.version.name.to_owned(),
+            seeds: entry.seed.clone(),
+            outcome,
+            expected,
+            found,
+            note: Some(entry.regression().note).filter(|note| !note.is_empty()),
+            replay,
+        }
+    }
+
+    /// Returns the reason why a run would have the same result with any bug, as a clause.
+    fn why_untested(&self, run: &RunReport) -> Option<String> {
+        let mut failed = run.steps.iter().filter(|step| step.failed());
+        // A finding is a result, unless a program had it before any fault.
+        let has_no_fault =
+            self.plan.programs().is_some() && failed.clone().count() == run.steps.len();
+        let is_inconclusive = run.verdict == Verdict::Inconclusive;
+        if (is_inconclusive || has_no_fault)
+            && let Some(step) = failed.next()
+        {
+            return Some(format!("the step \"{}\" did not take effect", step.action));
+        }
+
+        if !is_inconclusive {
+            return None;
+        }
+
+        let is_idle = |cause: &str| {
+            [Cause::Untouched, Cause::NoCommands]
+                .iter()
+                .any(|idle| idle.name() == cause)
+        };
+        // The model's own budget or gaps can be the subject of a seed, but not for a program.
+        let finding = run
+            .findings
+            .iter()
+            .find(|finding| is_idle(&finding.cause) || self.plan.programs().is_some());
+        finding.map(|finding| finding.why.clone())
+    }
+
+    /// Returns the run of `seed`.
+    pub(super) fn run_spec(&self, seed: u64) -> RunSpec {
+        RunSpec::new(Arc::clone(&self.plan), self.version, seed)
+    }
+
+    /// Runs `seed`, or `schedule` in its place, in two fresh worlds and compares the reports.
+    fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<MeasuredRun, Error> {
+        let first = self.measure(seed, schedule)?;
+        let again = self.measure(seed, schedule)?;
+        if again.report != first.report {
+            let text = mismatch(seed, &first.report.trace_hash, &again.report.trace_hash)
+                + &rdrand_note(&self.plan, self.version);
+            return Err(Error::Nondeterminism(format!("{}: {text}", self.plan.path)));
+        }
+        Ok(first)
+    }
+
+    /// Judges an entry of the regression file `file`.
+    ///
+    /// # Errors
+    /// If a run is not deterministic or the model panics.
+    pub(super) fn judge_entry(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        file: &Path,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<JudgedTask, Error> {
+        let judged = self.judge_seed(seed, entry, file, fail_on)?;
+        let has_passed = |judged: &JudgedTask| judged.result.item.outcome == CheckOutcome::Passed;
+        if has_passed(&judged)
+            || entry.other_model_error().is_none()
+            || !self.plan.may_end_at_loop()
+        {
+            return Ok(judged);
+        }
+
+        // An earlier release ended no run at a busy loop, so its entry has the whole run's findings.
+        let mut earlier = self.clone();
+        Arc::make_mut(&mut earlier.plan).follow_loops();
+        let whole = earlier.judge_seed(seed, entry, file, fail_on)?;
+        if !has_passed(&whole) {
+            return Ok(judged);
+        }
+        Ok(JudgedTask {
+            kept: judged.kept,
+            ..whole
+        })
+    }
+
+    /// Runs an entry's seed. If that no longer gives the expected findings and the entry's schedule
+    /// does, the schedule's run decides instead.
+    fn deciding_run(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        baseline: Option<&KeptBaseline<'_>>,
+    ) -> Result<DecidingRun, Error> {
+        let judge = |run: &MeasuredRun| entry.judge(&self.plan, &run.report);
+        let mut deciding = DecidingRun {
+            run: self.run_twice(seed, None)?,
+            is_by_schedule: false,
+            failed_schedule: None,
+        };
+        let (Some(schedule), CheckOutcome::Failed) = (&entry.schedule, judge(&deciding.run)) else {
+            return Ok(deciding);
+        };
+
+        let scheduled = self.run_twice(seed, Some(schedule))?;
+        match judge(&scheduled) {
+            CheckOutcome::Failed => deciding.failed_schedule = Some(scheduled.report),
+            // A schedule leaves out most faults, so it must not hide what the seed has gained.
+            CheckOutcome::Drifted
+                if entry.other_model_error().is_none()
+                    && baseline.is_some_and(|it| it.compare_seed(&deciding.run).has_regressed) => {}
+            CheckOutcome::Drifted | CheckOutcome::Passed | CheckOutcome::NotJudged => {
+                deciding.run = scheduled;
+                deciding.is_by_schedule = true;
+            }
+        }
+        Ok(deciding)
+    }
+
+    /// Judges an entry of the regression file `file`, by its seed or its schedule.
+    ///
+    /// # Errors
+    /// If a run is not deterministic or the model panics.
+    fn judge_seed(
+        &self,
+        seed: u64,
+        entry: &RegressionEntry,
+        file: &Path,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<JudgedTask, Error> {
+        if let Some(test) = KeptTest::of(&self.plan, self.version, seed) {
+            return self.judge_kept_test(&test, entry, fail_on);
+        }
+
+        let baseline = KeptBaseline::of(self, entry, seed);
+        let deciding = self.deciding_run(seed, entry, baseline.as_ref())?;
+        let run = &deciding.run.report;
+
+        // An audit's entry measures a figure, and its random steps need not all apply.
+        let untested = if entry.symptom.is_none() {
+            self.why_untested(run)
+        } else {
+            None
+        };
+        let mut outcome = entry.judge(&self.plan, run);
+        let mut comparison = BaselineComparison::default();
+        if untested.is_some() {
+            if outcome != CheckOutcome::Failed {
+                outcome = CheckOutcome::NotJudged;
+            }
+        } else if let Some(baseline) = &baseline {
+            (outcome, comparison) = judge_by_baseline(baseline, entry, &deciding, outcome, fail_on);
+        }
+
+        let kept = entry.kept_with_harm(&self.plan, &deciding.run);
+        let mut found = kept.describe();
+        if let Some(why) = &untested {
+            found += &format!(": {why}");
+        }
+        let mut replay = self.replay(outcome, Some(seed));
+        if deciding.is_by_schedule {
+            found.push_str(", by the entry's schedule");
+            let file = shell_path(&file.to_string_lossy());
+            replay = replay.map(|command| format!("{command} --schedule {file}"));
+        }
+
+        let mut item = self.entry_item(entry, outcome, found, replay);
+        if is_excused(run, fail_on) {
+            excuse(&mut item);
+        }
+        let has_remarks = !comparison.remarks.is_empty();
+        if has_remarks {
+            item.found += &format!(". {}", comparison.remarks.join(" "));
+        }
+
+        // A seed from the other architecture gives another run, which says nothing of the kept one.
+        let has_changed = (outcome != CheckOutcome::Passed || has_remarks)
+            && entry.architecture_mismatch().is_none();
+        let runs: Vec<&RunReport> = [run].into_iter().chain(&deciding.failed_schedule).collect();
+        let change = has_changed
+            .then(|| KeptSeedChange::of_runs(self, entry, &kept, &runs, outcome).with(comparison));
+
+        let result = RegressionTaskResult {
+            item,
+            // The seed without the schedule would replay a different run.
+            seed: (!deciding.is_by_schedule).then_some(seed),
+            run: Some(deciding.run.report),
+        };
+        let mut judged = JudgedTask {
+            result,
+            kept: untested.is_none().then(|| kept.clone()),
+            change,
+        };
+        foreign_seeds::restrict(&mut judged, entry, &kept);
+
+        let item = &mut judged.result.item;
+        if item.replay.is_none() {
+            item.replay = self.replay(item.outcome, Some(seed));
+        }
+        Ok(judged)
+    }
+
+    /// Judges an expectation by the seeds `0..seeds`.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub(super) fn judge_expectation(
+        &self,
+        expectation: &Expectation,
+        seeds: u64,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<RegressionTaskResult, Error> {
+        let mut tally = ExpectationTally::new(expectation);
+        let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.version);
+        let mut unexcused_seed = None;
+        for seed in 0..seeds {
+            let run = try_run(&self.plan, self.version, &mut runner, seed)?;
+            tally.add(seed, &run);
+            if !is_excused(&run, fail_on) {
+                unexcused_seed.get_or_insert(seed);
+            }
+        }
+
+        let outcome = tally.outcome();
+        // With `fail_on`, the seed to replay is the first that it does not excuse.
+        let violating_seed = if outcome == CheckOutcome::Failed {
+            fail_on.and(unexcused_seed).or(tally.violating_seed())
+        } else {
+            None
+        };
+
+        let mut item = ScenarioTestResult {
+            kind: ScenarioTestKind::Expectation,
+            scenario: self.plan.path.clone(),
+            version: self.version.name.to_owned(),
+            seeds: format!("0..{seeds}"),
+            outcome,
+            expected: tally.expected(),
+            found: tally.found(),
+            note: self.server_expectation().map(|entry| entry.reason.clone()),
+            replay: self.replay(outcome, violating_seed.or(Some(0))),
+        };
+        if unexcused_seed.is_none() {
+            excuse(&mut item);
+        }
+        Ok(RegressionTaskResult {
+            item,
+            seed: violating_seed,
+            run: None,
+        })
+    }
+
+    fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
+        if outcome == CheckOutcome::Passed {
+            return None;
+        }
+        Some(replay_command(&self.plan, self.version, seed?))
+    }
+}
+
+/// Corrects `outcome`, which rests on the verdict, the checks and the trace hash alone, by the stored
+/// harm and findings.
+fn judge_by_baseline(
+    baseline: &KeptBaseline<'_>,
+    entry: &RegressionEntry,
+    deciding: &DecidingRun,
+    outcome: CheckOutcome,
+    fail_on: Option<&[Owner]>,
+) -> (CheckOutcome, BaselineComparison) {
+    let run = &deciding.run;
+    let mut comparison = if deciding.is_by_schedule {
+        baseline.compare_schedule(run)
+    } else {
+        baseline.compare_seed(run)
+    };
+
+    if comparison.has_regressed {
+        // A new model version can move every figure and rename a cause, through no fault of the user.
+        let is_comparable = entry.other_model_error().is_none();
+        let outcome = if is_comparable {
+            CheckOutcome::Failed
+        } else {
+            outcome
+        };
+        return (outcome, comparison);
+    }
+
+    // `--fail-on` lets a failed seed pass, which a drifted one would not.
+    if outcome == CheckOutcome::Failed
+        && !is_excused(&run.report, fail_on)
+        && let Some(remarks) = baseline.excuse_checks(run)
+    {
+        comparison.remarks.extend(remarks);
+        return (CheckOutcome::Drifted, comparison);
+    }
+    (outcome, comparison)
+}
+
+/// Returns whether a run is clean apart from findings of other owners than `fail_on`.
+pub(super) fn is_excused(run: &RunReport, fail_on: Option<&[Owner]>) -> bool {
+    fail_on.is_some_and(|owners| run.verdict_for(owners) == Verdict::Clean)
+}
+
+/// Passes an item that has failed only for the findings of other owners.
+pub(super) fn excuse(item: &mut ScenarioTestResult) {
+    if item.outcome == CheckOutcome::Failed {
+        (item.outcome, item.replay) = (CheckOutcome::Passed, None);
+        item.found
+            .push_str("; no finding has an owner of --fail-on");
+    }
+}

@@ -1,0 +1,200 @@
+//! The regression entries whose scenarios `test` has saved. They get the verdict of `test`.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use rebound_sim::results::{CheckOutcome, Owner, Verdict};
+use rebound_trial::judge::{ReasonKind, TrialResult};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::change::KeptSeedChange;
+use super::execute::{JudgedTask, excuse};
+use super::file::RegressionEntry;
+use super::tasks::RegressionTask;
+use crate::error::Error;
+use crate::program_test::{FailoverResult, KeptTest, TestError, TestFinding};
+
+/// The harm of an outage that does not end by itself.
+pub(super) const NO_RECOVERY: &str = "no-recovery";
+
+/// The result of a failover, without the figures that any change to the program moves.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct KeptTestResult {
+    /// The checks, rules and limits that fail.
+    pub failures: BTreeSet<String>,
+    /// The checks that show harm for which the program is not to blame, and `no-recovery`.
+    pub harms: BTreeSet<String>,
+    /// The checks and limits that are undecided beside a failure.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub doubts: BTreeSet<String>,
+}
+
+impl KeptTestResult {
+    fn of(row: &FailoverResult) -> KeptTestResult {
+        let checks =
+            |list: &[TestFinding]| BTreeSet::from_iter(list.iter().map(|it| it.check.clone()));
+        let mut harms = checks(&row.harms);
+        harms.remove(ReasonKind::Outage.name());
+        harms.remove(ReasonKind::Paused.name());
+        // An entry of an earlier release lacks these harms, and an endless loop is a failure.
+        harms.remove(ReasonKind::BusyLoop.name());
+        harms.remove(ReasonKind::DroppedJob.name());
+        // A changed log line must not fail a check, unless the test has `--max-errors`.
+        harms.remove(ReasonKind::NewErrors.name());
+        harms.extend(
+            row.worst
+                .filter(|it| it.outage().needs_repair())
+                .map(|_| NO_RECOVERY.to_owned()),
+        );
+        KeptTestResult {
+            failures: checks(&row.failures),
+            harms,
+            doubts: checks(&row.doubts),
+        }
+    }
+
+    /// Returns the names of the failures and the harms.
+    pub(super) fn problems(&self) -> BTreeSet<String> {
+        self.failures.union(&self.harms).cloned().collect()
+    }
+
+    /// Adds the differences from `expected` to `change`.
+    fn list_changes(&self, expected: &KeptTestResult, change: &mut KeptSeedChange) {
+        for name in expected.problems().difference(&self.problems()) {
+            if self.doubts.contains(name) {
+                change.unconfirmed.push(name.clone());
+            } else {
+                change.gone.push(name.clone());
+            }
+        }
+
+        let failures = self.failures.difference(&expected.failures);
+        let harms = self.harms.difference(&expected.harms);
+        let new: BTreeSet<&String> = failures.chain(harms).collect();
+        change.new.extend(new.into_iter().cloned());
+    }
+
+    /// New harm counts, because a program can prevent harm that is not its fault, as with `WAIT`.
+    fn has_more_than(&self, expected: &KeptTestResult) -> bool {
+        !self.failures.is_subset(&expected.failures) || !self.harms.is_subset(&expected.harms)
+    }
+}
+
+impl fmt::Display for KeptTestResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let parts = [("FAILED", &self.failures), ("harm", &self.harms)].into_iter();
+        let parts = parts.filter(|(_, checks)| !checks.is_empty());
+        let text = parts.map(|(word, checks)| {
+            format!("{word} ({})", Vec::from_iter(checks.clone()).join(", "))
+        });
+        f.write_str(
+            &text
+                .reduce(|one, next| format!("{one}, {next}"))
+                .unwrap_or("ok".to_owned()),
+        )
+    }
+}
+
+fn describe_remedies(finding: &TestFinding) -> String {
+    if finding.remedies.is_empty() {
+        " No remedy is known.".to_owned()
+    } else {
+        format!(" Remedy: {}", finding.remedies.join(" "))
+    }
+}
+
+impl RegressionTask {
+    pub(super) fn judge_kept_test(
+        &self,
+        test: &KeptTest,
+        entry: &RegressionEntry,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<JudgedTask, Error> {
+        let judged = |outcome, found| {
+            let replay = (outcome != CheckOutcome::Passed).then(|| test.command());
+            JudgedTask::without_run(self.entry_item(entry, outcome, found, replay))
+        };
+        let (row, gone) = match test.run() {
+            Ok(result) => result,
+            Err(TestError::Job(error)) => return Err(error),
+            Err(untestable) => return Ok(judged(CheckOutcome::Failed, untestable.to_string())),
+        };
+        let found = KeptTestResult::of(&row);
+        let expected = entry.expected_test_result();
+        let is_decided = row.verdict != Verdict::Inconclusive;
+        // The findings of an earlier release's entry include those that do not fail a test.
+        let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;
+        // An expected failure must not hide a new doubt.
+        let has_new_doubt = entry.test.is_some() && !found.doubts.is_subset(&expected.doubts);
+        let comparison = self.compare_kept_test(test, entry, row.worst.filter(|_| is_decided));
+        // A new model version can move every figure, through no fault of the program.
+        let has_grown = comparison.has_regressed && entry.other_model_error().is_none();
+        let outcome = if found.has_more_than(&expected) || is_fixed || has_grown {
+            CheckOutcome::Failed
+        } else if !is_decided || has_new_doubt || entry.verdict == Verdict::Inconclusive {
+            CheckOutcome::NotJudged
+        } else {
+            CheckOutcome::Passed
+        };
+        let mut text = if row.result() == TrialResult::Harm && found.harms.is_empty() {
+            // A long outage is no harm by which entries differ, but it is not "ok".
+            format!("harm ({})", row.harm().join(", "))
+        } else if is_decided {
+            found.to_string()
+        } else {
+            row.result().word().to_owned()
+        };
+        text.extend(gone.map(|request| format!(" at the present requests, in place of {request}")));
+        let is_news = |it: &&TestFinding| {
+            !expected.failures.contains(&it.check) && outcome != CheckOutcome::Passed
+        };
+        let reason = row.findings().find(is_news).map(|it| &it.why);
+        text.extend(
+            reason
+                .or(row.not_judged.keys().next().filter(|_| !is_decided))
+                .map(|why| format!(": {why}")),
+        );
+        if let Some(finding) = row.findings().find(is_news) {
+            text += &describe_remedies(finding);
+        }
+        if let Some(mismatch) = entry.architecture_mismatch() {
+            text += &format!(" ({mismatch})");
+        }
+        let has_remarks = !comparison.remarks.is_empty();
+        if has_remarks {
+            text = format!(
+                "{}. {}",
+                text.trim_end_matches('.'),
+                comparison.remarks.join(" ")
+            );
+        }
+        let mut judged = judged(outcome, text);
+        // A failure is the client's, harm is another owner's, and a limit or a growth holds for all.
+        let exceeds_limit = row
+            .failures
+            .iter()
+            .any(|failure| matches!(failure.kind(), Some(ReasonKind::Limit(_))));
+        let counts = |owner: &Owner| {
+            exceeds_limit
+                || has_grown
+                || if *owner == Owner::Client {
+                    !found.failures.is_empty()
+                } else {
+                    !found.harms.is_subset(&expected.harms)
+                }
+        };
+        if is_decided && fail_on.is_some_and(|owners| !owners.iter().any(counts)) {
+            excuse(&mut judged.result.item);
+        }
+        if (outcome == CheckOutcome::Failed || has_remarks) && is_decided && entry.test.is_some() {
+            let mut change = KeptSeedChange::of_entry(self, entry);
+            found.list_changes(&expected, &mut change);
+            change.has_drifted = outcome == CheckOutcome::Passed;
+            judged.change = Some(change.with(comparison));
+        }
+        judged.kept = is_decided.then(|| entry.kept_by_test(found, row.worst, self.version));
+        Ok(judged)
+    }
+}

@@ -1,0 +1,351 @@
+//! `rebound check`: reruns pinned regression seeds and verifies each scenario's expected results.
+
+mod baseline;
+mod change;
+mod execute;
+mod expectation;
+mod file;
+mod foreign_seeds;
+mod keep;
+mod kept_tests;
+mod location;
+mod new_seeds;
+mod retest;
+mod schedule_files;
+mod selection;
+mod subject;
+mod tasks;
+mod versions;
+
+use std::path::{Path, PathBuf};
+
+use rebound_sim::results::{
+    CheckOutcome, MODEL, Owner, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
+};
+use rebound_sim::scenario::ScenarioOverride;
+use rebound_sim::valkey::Behaviour;
+
+use crate::error::Error;
+use crate::observer::ProgressListener;
+use crate::pool::{Pool, ResultOrder, available_threads};
+use crate::{files, memory_limit};
+use execute::JudgedTask;
+use file::RegressionEntry;
+use new_seeds::NewSeedSearch;
+use selection::TaskSelection;
+
+pub use execute::RegressionTaskResult;
+pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
+pub use file::RegressionFile;
+pub use location::FileLocation;
+pub use selection::SkippedFile;
+pub use subject::CheckSubject;
+pub use tasks::{
+    InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
+    scenario_files,
+};
+
+pub use baseline::KeptHarmChange;
+pub use change::KeptSeedChange;
+pub use retest::{RetestedSeed, retest};
+pub use versions::KeptVersionWarning;
+
+/// The options of [`check`].
+#[derive(Clone, Debug)]
+pub struct RegressionCheckOptions {
+    /// The folder with the scenarios and `regressions.json`.
+    pub folder: PathBuf,
+    /// The number of seeds to run for each expectation.
+    pub seeds_per_scenario: u64,
+    /// The number of worker threads.
+    pub threads: usize,
+    /// Rewrites `regressions.json` to expect the current results.
+    pub keep: bool,
+}
+
+impl RegressionCheckOptions {
+    /// The default number of seeds for each expectation.
+    pub const SEEDS_PER_SCENARIO: u64 = 20;
+
+    /// Returns the default options, with all available threads.
+    pub fn new(folder: impl Into<PathBuf>) -> RegressionCheckOptions {
+        RegressionCheckOptions {
+            folder: folder.into(),
+            seeds_per_scenario: RegressionCheckOptions::SEEDS_PER_SCENARIO,
+            threads: available_threads(),
+            keep: false,
+        }
+    }
+}
+
+/// The progress of [`check`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct RegressionCheckProgress {
+    /// The number of finished tasks.
+    pub judged: usize,
+    /// The total number of tasks.
+    pub of: usize,
+    /// The failures since the previous progress report.
+    pub failed: Vec<ScenarioTestResult>,
+}
+
+/// The result of [`check`].
+#[derive(Debug)]
+pub struct RegressionCheckResults {
+    /// The report.
+    pub report: ScenarioTestReport,
+    /// Each task with its result, in the order of the report.
+    pub items: Vec<(RegressionTask, RegressionTaskResult)>,
+    /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
+    pub kept: Vec<ScenarioTestResult>,
+}
+
+/// The parts of a folder that a check has not tested as their author may expect.
+#[derive(Debug, Default)]
+pub struct CheckOmissions {
+    /// The files of which nothing was checked.
+    pub skipped: Vec<SkippedFile>,
+    /// The kept seeds that run another version than their scenario names.
+    pub warnings: Vec<KeptVersionWarning>,
+}
+
+/// The change of each item of a check. Only a kept seed can have one.
+pub type KeptSeedChanges = Vec<Option<KeptSeedChange>>;
+
+/// An error that prevented a report.
+#[derive(Debug, thiserror::Error)]
+#[error("{error}")]
+pub struct RegressionCheckError {
+    /// The first error.
+    pub error: Error,
+    /// Every problem in the files, with its location.
+    pub mistakes: Vec<InputFileError>,
+    /// The result of every task, if one of them could not be run.
+    pub items: Vec<(RegressionTask, Result<RegressionTaskResult, Error>)>,
+}
+
+impl<E: Into<Error>> From<E> for RegressionCheckError {
+    fn from(error: E) -> RegressionCheckError {
+        RegressionCheckError {
+            error: error.into(),
+            mistakes: Vec::new(),
+            items: Vec::new(),
+        }
+    }
+}
+
+/// Checks the regression file and all expectations in the folder.
+///
+/// # Errors
+/// If a file is invalid, a seed is not deterministic, the model panics, or the observer stops the
+/// check.
+pub fn check(
+    options: &RegressionCheckOptions,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<RegressionCheckResults, RegressionCheckError> {
+    check_with_overrides(options, None, &[], observer)
+}
+
+/// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
+///
+/// Real servers get a scenario's first expectation that names their release. Without one, they get
+/// those that name the modelled version nearest to theirs, and those that name no behaviour. A
+/// regression entry is for either the model or real servers. With overrides all entries are left
+/// out, because each has its own.
+///
+/// # Errors
+/// As [`check`], and if an override does not fit a scenario.
+pub fn check_with_overrides(
+    options: &RegressionCheckOptions,
+    servers: Option<&'static Behaviour>,
+    overrides: &[ScenarioOverride],
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<RegressionCheckResults, RegressionCheckError> {
+    check_and_list_skipped(options, servers, overrides, observer).map(|(results, _)| results)
+}
+
+/// Like [`check_with_overrides`], and also returns the files of which nothing was checked.
+///
+/// # Errors
+/// As [`check_with_overrides`].
+pub fn check_and_list_skipped(
+    options: &RegressionCheckOptions,
+    servers: Option<&'static Behaviour>,
+    overrides: &[ScenarioOverride],
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
+    let subject = CheckSubject {
+        servers,
+        overrides,
+        ..CheckSubject::default()
+    };
+    // This function has never written the file for real servers.
+    let options = RegressionCheckOptions {
+        keep: options.keep && servers.is_none(),
+        ..options.clone()
+    };
+    let (results, omissions, _) = check_subject(&options, &subject, observer)?;
+    Ok((results, omissions.skipped))
+}
+
+/// Like [`check_and_list_skipped`], for any software. `check --keep` also adds the flagged seeds of real
+/// servers and programs. It also returns how each item differs from its entry.
+///
+/// # Errors
+/// As [`check_with_overrides`], and if a program cannot run.
+pub fn check_subject(
+    options: &RegressionCheckOptions,
+    subject: &CheckSubject<'_>,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, CheckOmissions, KeptSeedChanges), RegressionCheckError> {
+    let file = regression_file(&options.folder);
+    // Each regression entry has its own overrides. A check with any overrides therefore leaves the
+    // entries out, unless it names runs to keep.
+    let has_regressions = subject.overrides.is_empty() || subject.names_runs();
+    let keeps = options.keep && has_regressions;
+    let stored = if has_regressions {
+        RegressionFile::read(&file)?
+    } else {
+        Vec::new()
+    };
+
+    let (pinned, scenarios) = tasks::discover(
+        &options.folder,
+        options.seeds_per_scenario,
+        &stored,
+        subject,
+    )?;
+    let mut selection = TaskSelection::default();
+    if !subject.names_runs() {
+        selection = TaskSelection::new(pinned, &scenarios, subject)?;
+        selection.skip_other_entries(&file, &stored, subject);
+    }
+
+    let mut entries = stored.clone();
+    if keeps && (subject.has_real_software() || !subject.seeds_to_keep.is_empty()) {
+        if !options.folder.exists() {
+            files::prepare_folder(&options.folder)?;
+        }
+        let mut search = NewSeedSearch {
+            options,
+            subject,
+            entries: &mut entries,
+            selection: &mut selection,
+            observer,
+        };
+        for scenario in &scenarios {
+            search.search(scenario)?;
+        }
+    }
+
+    selection.skip_scenarios_without_tasks(&scenarios);
+    if subject.scenarios.is_empty() {
+        selection.skip_unrelated_files(&options.folder)?;
+    }
+    let omissions = CheckOmissions {
+        skipped: std::mem::take(&mut selection.skipped),
+        warnings: versions::warnings(&options.folder, &entries, &selection.pinned),
+    };
+
+    let items: Vec<RegressionTask> = selection.tasks().cloned().collect();
+    let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
+    let selected: Vec<_> = selection
+        .pinned
+        .iter()
+        .map(|pinned| &entries[pinned.entry])
+        .collect();
+    let judged = judge_all(&items, &selected, &file, subject.fail_on, threads, observer)?;
+    if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
+        return Err(RegressionCheckError {
+            error: error.clone(),
+            mistakes: Vec::new(),
+            items: items
+                .into_iter()
+                .zip(judged.into_iter().map(|task| Ok(task?.result)))
+                .collect(),
+        });
+    }
+
+    let mut judged: Vec<JudgedTask> = judged.into_iter().flatten().collect();
+    let kept = if keeps {
+        keep::update_entries(
+            &mut entries,
+            stored.len(),
+            &selection.pinned,
+            &mut judged,
+            threads,
+        )?
+    } else {
+        Vec::new()
+    };
+    if entries != stored {
+        RegressionFile::update(&file, &stored, entries)?;
+    }
+
+    let (judged, changes): (Vec<_>, _) = judged
+        .into_iter()
+        .map(|task| (task.result, task.change))
+        .unzip();
+    let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
+    let results = RegressionCheckResults {
+        report: ScenarioTestReport {
+            schema: ScenarioTestReport::SCHEMA.to_owned(),
+            model: MODEL.to_owned(),
+            totals: ScenarioTestTotals::of(&report),
+            items: report,
+        },
+        items: items.into_iter().zip(judged).collect(),
+        kept,
+    };
+    Ok((results, omissions, changes))
+}
+
+/// Judges items in parallel; the results are in the items' order. The first items belong to
+/// `entries`, which were read from `file`.
+fn judge_all(
+    items: &[RegressionTask],
+    entries: &[&RegressionEntry],
+    file: &Path,
+    fail_on: Option<&[Owner]>,
+    threads: usize,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<Vec<Result<JudgedTask, Error>>, Error> {
+    // Errors count as results, so that one broken task does not stop the others.
+    let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
+        Ok::<_, Error>(match &item.what {
+            RegressionTaskKind::Seed(seed, _) => {
+                item.judge_entry(*seed, entries[index], file, fail_on)
+            }
+            RegressionTaskKind::Expectation(index, seeds) => item
+                .judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
+                .map(|result| JudgedTask {
+                    result,
+                    kept: None,
+                    change: None,
+                }),
+        })
+    };
+
+    // Each tick reports only the failures since the previous one.
+    let mut reported = 0;
+    let tick = |judged: &[Result<JudgedTask, Error>]| {
+        let new = judged[reported..]
+            .iter()
+            .flatten()
+            .map(|task| &task.result.item);
+        let failed = new.filter(|item| item.outcome == CheckOutcome::Failed);
+        reported = judged.len();
+        observer.progress(&RegressionCheckProgress {
+            judged: judged.len(),
+            of: items.len(),
+            failed: failed.cloned().collect(),
+        })
+    };
+
+    let pool = Pool::new(threads, ResultOrder::OfJobs);
+    let judged = pool.results_observed(items.iter().enumerate(), || (), judge, tick)?;
+    if judged.len() < items.len() {
+        return Err(Error::Stopped);
+    }
+    Ok(judged)
+}

@@ -1,0 +1,332 @@
+//! The runs of one retested seed, and the rules that decide whether each finding is gone.
+
+use std::cmp::Ordering;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_engine::Schedule;
+use rebound_sim::results::{CheckId, Owner, RunHarm, RunReport};
+use rebound_sim::trace::NoTrace;
+
+use super::target::SeedRetest;
+use crate::audit::pinned::PinnedSymptom;
+use crate::check::execute::is_excused;
+use crate::error::{Error, RunError};
+use crate::program_test::KeptTest;
+use crate::run_spec::RunSpec;
+use rebound_trial::paired::{is_conclusive, rules_out};
+
+/// The fate of one finding in a retest.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub(super) enum FindingFate {
+    Gone,
+    Remains,
+    New,
+    NotJudged,
+}
+
+/// The run that shows a finding which remains or is new.
+#[derive(Clone, Debug)]
+pub(super) enum RetestWitness {
+    Seed(u64),
+    /// The kept schedule.
+    Schedule,
+    /// A kept test, with the command that repeats it.
+    Test(String),
+}
+
+/// The causes of findings, by the name of their check.
+pub(super) type CausesByCheck = BTreeMap<String, BTreeSet<String>>;
+
+/// Everything that the runs of one retest have shown.
+#[derive(Debug, Default)]
+pub(super) struct RetestEvidence {
+    /// By the name of the check, or of an audit's symptom.
+    pub fates: BTreeMap<String, FindingFate>,
+    /// The reason why the runs could have missed a finding.
+    pub doubt: Option<String>,
+    /// The first run that fails the retest. `--fail-on` can excuse all of them.
+    pub witness: Option<RetestWitness>,
+    /// The causes of the kept findings, if the kept run was repeated.
+    pub kept_causes: Option<CausesByCheck>,
+    pub ran_schedule: bool,
+    /// Whether further seeds could show one of the findings that are gone.
+    pub needs_other_seeds: bool,
+    /// The number of further seeds with a conclusive run.
+    pub other_seeds: u64,
+}
+
+impl RetestEvidence {
+    /// Returns the names of the findings with this `fate`.
+    pub fn with_fate(&self, fate: FindingFate) -> Vec<String> {
+        let matching = self.fates.iter().filter(|(_, own)| **own == fate);
+        matching.map(|(name, _)| name.clone()).collect()
+    }
+
+    fn not_judged(kept: BTreeSet<String>, reason: String) -> RetestEvidence {
+        let fates = kept.into_iter().map(|name| (name, FindingFate::NotJudged));
+        RetestEvidence {
+            fates: fates.collect(),
+            doubt: Some(reason),
+            ..RetestEvidence::default()
+        }
+    }
+}
+
+/// One run of a retest.
+struct RetestRun {
+    report: RunReport,
+    harm: RunHarm,
+}
+
+impl SeedRetest<'_> {
+    /// Runs the seed and its schedule on the software under test.
+    ///
+    /// # Errors
+    /// If the model panics.
+    pub fn collect_evidence(&self, fail_on: Option<&[Owner]>) -> Result<RetestEvidence, Error> {
+        if let Some(reason) = &self.obstacle {
+            return Ok(RetestEvidence::not_judged(
+                self.kept_names(),
+                reason.clone(),
+            ));
+        }
+        if let Some(test) = KeptTest::of(&self.task.plan, self.task.version, self.seed) {
+            return self.repeat_test(&test);
+        }
+
+        let runs = match self.run_seed_and_schedule(&self.task.run_spec(self.seed)) {
+            Ok(runs) => runs,
+            Err(RunError::Process(why)) => {
+                return Ok(RetestEvidence::not_judged(
+                    self.kept_names(),
+                    why.to_string(),
+                ));
+            }
+            Err(RunError::Job(error)) => return Err(error),
+        };
+
+        let mut evidence = self.judge_runs(&runs, fail_on);
+        self.judge_symptom(&runs[0].report, &mut evidence);
+        if !evidence.with_fate(FindingFate::Gone).is_empty() {
+            self.confirm_with_control(&mut evidence)?;
+            // A scenario with its own choices has the same run for every seed.
+            evidence.needs_other_seeds = self.task.plan.choices.is_none();
+        }
+        Ok(evidence)
+    }
+
+    /// A seed from the other architecture gives another run, so it cannot show that a finding is
+    /// gone. A kept test can, because it places its fault at a request.
+    pub fn doubt_foreign_seed(&self, evidence: &mut RetestEvidence) {
+        if self.entry.test.is_some() {
+            return;
+        }
+        let Some(mismatch) = self.entry.architecture_mismatch() else {
+            return;
+        };
+
+        for name in evidence.with_fate(FindingFate::Gone) {
+            evidence.fates.insert(name, FindingFate::NotJudged);
+        }
+        evidence.doubt.get_or_insert(mismatch);
+    }
+
+    /// Returns the checks whose findings the entry has kept. The others only say that a run showed
+    /// nothing.
+    fn kept_checks(&self) -> impl Iterator<Item = CheckId> {
+        let checks = self.entry.findings.iter().copied();
+        checks.filter(|check| !check.is_inconclusive())
+    }
+
+    fn kept_names(&self) -> BTreeSet<String> {
+        match &self.entry.test {
+            Some(result) => result.problems(),
+            None => self
+                .kept_checks()
+                .map(|check| check.name().to_owned())
+                .collect(),
+        }
+    }
+
+    /// Returns the run of the seed, and then that of the kept schedule if there is one.
+    ///
+    /// Another version shifts the timing, so the seed's losses and delays may miss the failover.
+    /// The schedule names the few choices that the finding needs.
+    fn run_seed_and_schedule(&self, case: &RunSpec) -> Result<Vec<RetestRun>, RunError> {
+        let follow = |schedule: &Schedule| {
+            case.with_runner(|runner| RetestRun {
+                report: runner.follow(self.seed, schedule, &mut NoTrace),
+                harm: runner.harm().clone(),
+            })
+        };
+
+        let (report, extensions) = case.try_run(&mut NoTrace)?;
+        let harm = extensions.harm.unwrap_or_default();
+        let mut runs = vec![RetestRun { report, harm }];
+        if let Some(schedule) = &self.entry.schedule {
+            runs.push(follow(schedule)?);
+        }
+        Ok(runs)
+    }
+
+    /// A finding remains if any run has it, and is gone only if every run rules it out.
+    fn judge_runs(&self, runs: &[RetestRun], fail_on: Option<&[Owner]>) -> RetestEvidence {
+        // A schedule is of no use if the other version makes none of its choices.
+        let ran_schedule = match (&self.entry.schedule, runs) {
+            (Some(kept), [_, run]) => {
+                kept.choices.is_empty() || run.report.unmet_choices.len() < kept.choices.len()
+            }
+            (_, _) => false,
+        };
+        let mut evidence = RetestEvidence {
+            ran_schedule,
+            doubt: runs.iter().find_map(|run| why_inconclusive(&run.report)),
+            ..RetestEvidence::default()
+        };
+
+        let witnesses = [RetestWitness::Seed(self.seed), RetestWitness::Schedule];
+        for (RetestRun { report: run, .. }, witness) in runs.iter().zip(witnesses) {
+            let found = run.found().filter_map(CheckId::named);
+            for check in found.filter(|check| !check.is_inconclusive()) {
+                let fate = if self.entry.findings.contains(&check) {
+                    FindingFate::Remains
+                } else {
+                    FindingFate::New
+                };
+                evidence.fates.insert(check.name().to_owned(), fate);
+                if !is_excused(run, fail_on) {
+                    evidence.witness.get_or_insert(witness.clone());
+                }
+            }
+        }
+
+        for check in self.kept_checks() {
+            let name = check.name();
+            if evidence.fates.contains_key(name) {
+                continue;
+            }
+
+            // A write that is at risk when the run ends is not known to be safe.
+            let risk = runs.iter().find_map(|run| run.harm.risk.as_ref());
+            let fate = if let Some(risk) = risk
+                && check == CheckId::LostWrite
+            {
+                let reason = format!("writes are at risk, because {risk}");
+                evidence.doubt.get_or_insert(reason);
+                FindingFate::NotJudged
+            } else if runs
+                .iter()
+                .all(|run| rules_out(check, &self.task.plan, &run.report))
+            {
+                FindingFate::Gone
+            } else {
+                let reason = format!("the check {name} is off, or cannot judge these runs");
+                evidence.doubt.get_or_insert(reason);
+                FindingFate::NotJudged
+            };
+            evidence.fates.insert(name.to_owned(), fate);
+        }
+        evidence
+    }
+
+    /// Judges the figure for which an audit saved the scenario, such as the length of an outage.
+    fn judge_symptom(&self, run: &RunReport, evidence: &mut RetestEvidence) {
+        let Some(kept) = &self.entry.symptom else {
+            return;
+        };
+        let now = PinnedSymptom::measure(&kept.name, &self.task.plan, run);
+        let fate = match now.compare_figure(kept) {
+            None => return,
+            Some(Ordering::Less) if is_conclusive(run) => FindingFate::Gone,
+            Some(Ordering::Less) => FindingFate::NotJudged,
+            Some(Ordering::Equal) => FindingFate::Remains,
+            Some(Ordering::Greater) => FindingFate::New,
+        };
+
+        if matches!(fate, FindingFate::Remains | FindingFate::New) {
+            evidence
+                .witness
+                .get_or_insert(RetestWitness::Seed(self.seed));
+        }
+        evidence.fates.insert(kept.name.clone(), fate);
+    }
+
+    /// Repeats the run as it was kept. A finding that it no longer has went away with an edit of
+    /// the scenario or of the model, which says nothing about the software under test.
+    fn confirm_with_control(&self, evidence: &mut RetestEvidence) -> Result<(), Error> {
+        let Some(control) = &self.control else {
+            return Ok(());
+        };
+        let mut causes = CausesByCheck::new();
+        for run in self.run_seed_and_schedule(control)? {
+            for (check, found) in causes_of(&run.report) {
+                causes.entry(check).or_default().extend(found);
+            }
+        }
+
+        for check in self.kept_checks() {
+            let name = check.name();
+            if evidence.fates[name] == FindingFate::Gone && !causes.contains_key(name) {
+                evidence
+                    .fates
+                    .insert(name.to_owned(), FindingFate::NotJudged);
+                evidence.doubt.get_or_insert(format!(
+                    "the seed no longer has {name} under {} either",
+                    control.version.name
+                ));
+            }
+        }
+        evidence.kept_causes = Some(causes);
+        Ok(())
+    }
+
+    /// Repeats a failover that `test` has saved. Its rules, not a run's checks, name the findings.
+    fn repeat_test(&self, test: &KeptTest) -> Result<RetestEvidence, Error> {
+        let kept = self.kept_names();
+        let judged = self.task.judge_kept_test(test, self.entry, None)?;
+        let Some(result) = judged.kept.and_then(|entry| entry.test) else {
+            return Ok(RetestEvidence::not_judged(kept, judged.result.item.found));
+        };
+
+        let found = result.problems();
+        let mut evidence = RetestEvidence::default();
+        for name in kept.union(&found) {
+            let fate = match (kept.contains(name), found.contains(name)) {
+                (true, true) => FindingFate::Remains,
+                (false, _) => FindingFate::New,
+                (true, false) if result.doubts.contains(name) => FindingFate::NotJudged,
+                (true, false) => FindingFate::Gone,
+            };
+            evidence.fates.insert(name.clone(), fate);
+        }
+        evidence.doubt = (result.doubts.first()).map(|name| format!("{name} is undecided"));
+        evidence.witness = (!found.is_empty()).then(|| RetestWitness::Test(test.command()));
+        Ok(evidence)
+    }
+}
+
+/// Returns the causes of a run's findings.
+pub(super) fn causes_of(run: &RunReport) -> CausesByCheck {
+    let of_check = |check: &str| {
+        let causes = run.causes.get(check).into_iter().flat_map(BTreeMap::keys);
+        (check.to_owned(), causes.cloned().collect())
+    };
+    run.found().map(of_check).collect()
+}
+
+/// Returns the reason why a run would miss a finding, as a clause.
+fn why_inconclusive(run: &RunReport) -> Option<String> {
+    if is_conclusive(run) {
+        return None;
+    }
+    if let Some(step) = run.steps.iter().find(|step| step.failed()) {
+        return Some(format!("the step \"{}\" did not take effect", step.action));
+    }
+
+    let mut findings = run.findings.iter();
+    let finding = findings.find(|finding| finding.check.is_inconclusive());
+    Some(match finding {
+        Some(finding) => finding.why.clone(),
+        None => "the run is inconclusive".to_owned(),
+    })
+}

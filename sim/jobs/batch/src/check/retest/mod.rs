@@ -1,0 +1,155 @@
+//! `check --retest`: runs the kept seeds on another version or build, and reports which of their
+//! findings are gone, remain or are new. It writes no file.
+
+mod evidence;
+mod other_seeds;
+mod report;
+mod target;
+
+use std::path::Path;
+
+use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
+
+use super::file::{RegressionEntry, RegressionFile};
+use super::subject::CheckSubject;
+use super::tasks::{self, PinnedTask, RegressionTaskKind, regression_file};
+use super::{
+    KeptSeedChanges, RegressionCheckError, RegressionCheckOptions, RegressionCheckProgress,
+    RegressionCheckResults,
+};
+use crate::error::Error;
+use crate::memory_limit;
+use crate::observer::ProgressListener;
+use crate::pool::{Pool, ResultOrder};
+use target::SeedRetest;
+
+pub use report::RetestedSeed;
+
+/// Runs every kept seed of the folder on `subject`, whichever version it was kept under. Returns a
+/// [`RetestedSeed`] for each item of the results, and how the run as it was kept has changed.
+///
+/// An item passes if no finding remains and none is new. A seed that cannot run, or whose runs show
+/// nothing, is not judged.
+///
+/// # Errors
+/// If a file is invalid, an override does not fit a scenario, the model panics, or the observer
+/// stops the check.
+pub fn retest(
+    options: &RegressionCheckOptions,
+    subject: &CheckSubject<'_>,
+    observer: &mut impl ProgressListener<RegressionCheckProgress>,
+) -> Result<(RegressionCheckResults, Vec<RetestedSeed>, KeptSeedChanges), RegressionCheckError> {
+    let file = regression_file(&options.folder);
+    let entries = RegressionFile::read(&file)?;
+    let pinned = tasks::discover_kept_seeds(&options.folder, &entries, subject)?;
+    let retests = pinned
+        .iter()
+        .map(|pinned| SeedRetest::new(pinned.task.clone(), &entries[pinned.entry], subject));
+    let retests = retests.collect::<Result<Vec<_>, _>>()?;
+
+    let plans = retests.iter().map(|retest| &*retest.task.plan);
+    let threads = memory_limit::max_threads(options.threads, plans);
+    let mut runner = ObservedPool { threads, observer };
+    let fail_on = subject.fail_on;
+    let mut evidence = runner.map(&retests, |retest| retest.collect_evidence(fail_on))?;
+    other_seeds::search(
+        &retests,
+        &mut evidence,
+        options.seeds_per_scenario,
+        fail_on,
+        &mut runner,
+    )?;
+
+    for (retest, evidence) in retests.iter().zip(&mut evidence) {
+        retest.doubt_foreign_seed(evidence);
+    }
+
+    let (results, seeds) = assemble(&retests, &evidence, &file);
+
+    // An edit of the scenario can explain a finding that was not judged. `--keep` would record all
+    // seeds, so the advice needs the changes of all.
+    let changes = if seeds.iter().any(|seed| !seed.not_judged.is_empty()) {
+        judge_as_kept(&pinned, &entries, &file, &mut runner)?
+    } else {
+        vec![None; seeds.len()]
+    };
+    Ok((results, seeds, changes))
+}
+
+/// Compares each seed of the model with its entry, as a plain check does.
+fn judge_as_kept(
+    pinned: &[PinnedTask],
+    entries: &[RegressionEntry],
+    file: &Path,
+    runner: &mut ObservedPool<'_, impl ProgressListener<RegressionCheckProgress>>,
+) -> Result<KeptSeedChanges, Error> {
+    runner.map(pinned, |pinned| {
+        let entry = &entries[pinned.entry];
+        let RegressionTaskKind::Seed(seed, _) = pinned.task.what else {
+            return Ok(None);
+        };
+        if entry.has_real_software() {
+            return Ok(None);
+        }
+        Ok(pinned.task.judge_entry(seed, entry, file, None)?.change)
+    })
+}
+
+fn assemble(
+    retests: &[SeedRetest<'_>],
+    evidence: &[evidence::RetestEvidence],
+    file: &Path,
+) -> (RegressionCheckResults, Vec<RetestedSeed>) {
+    let mut items = Vec::new();
+    let mut seeds = Vec::new();
+    for (retest, evidence) in retests.iter().zip(evidence) {
+        let seed = RetestedSeed::new(retest, evidence);
+        items.push((retest.task.clone(), seed.to_result(retest, evidence, file)));
+        seeds.push(seed);
+    }
+
+    let results: Vec<_> = items
+        .iter()
+        .map(|(_, result)| result.item.clone())
+        .collect();
+    let results = RegressionCheckResults {
+        report: ScenarioTestReport {
+            schema: ScenarioTestReport::SCHEMA.to_owned(),
+            model: MODEL.to_owned(),
+            totals: ScenarioTestTotals::of(&results),
+            items: results,
+        },
+        items,
+        kept: Vec::new(),
+    };
+    (results, seeds)
+}
+
+/// A thread pool that reports its progress as that of a check.
+struct ObservedPool<'a, O> {
+    threads: usize,
+    observer: &'a mut O,
+}
+
+impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
+    /// Returns the result of `work` for each job, in the order of the jobs.
+    fn map<J: Sync, T: Send>(
+        &mut self,
+        jobs: &[J],
+        work: impl Fn(&J) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
+        let tick = |results: &[T]| {
+            self.observer.progress(&RegressionCheckProgress {
+                judged: results.len(),
+                of: jobs.len(),
+                failed: Vec::new(),
+            })
+        };
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        let results = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
+        if results.len() < jobs.len() {
+            return Err(Error::Stopped);
+        }
+        Ok(results)
+    }
+}

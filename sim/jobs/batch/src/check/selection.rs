@@ -1,0 +1,199 @@
+//! Selection of the tasks that apply to the model or to real servers, with a reason for each file
+//! that is left out.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_sim::scenario::{SCENARIO_EXTENSIONS, ServerExpectation};
+use rebound_sim::valkey::Behaviour;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::file::RegressionEntry;
+use super::subject::CheckSubject;
+use super::tasks::{
+    PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, is_unrelated_file,
+};
+use crate::error::Error;
+use crate::files;
+
+/// A scenario whose expectations were not checked, or a regression file with seeds that were not.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SkippedFile {
+    /// The file's path.
+    pub file: String,
+    /// Why it was skipped.
+    pub reason: String,
+}
+
+/// The work that applies to the software under test. Its plans have the overrides and the programs.
+#[derive(Default)]
+pub(super) struct TaskSelection {
+    pub pinned: Vec<PinnedTask>,
+    pub expectations: Vec<RegressionTask>,
+    pub skipped: Vec<SkippedFile>,
+}
+
+impl TaskSelection {
+    /// Selects the tasks that `subject` can run.
+    pub fn new(
+        pinned: Vec<PinnedTask>,
+        scenarios: &[ScenarioTasks],
+        subject: &CheckSubject<'_>,
+    ) -> Result<TaskSelection, Error> {
+        let mut selection = TaskSelection::default();
+        for mut entry in pinned {
+            if let Some(reason) = subject.obstacle(&entry.task.plan) {
+                selection.skip(&entry.task.plan.path, reason);
+            } else {
+                entry.task.plan = subject.apply(&entry.task.plan)?;
+                selection.pinned.push(entry);
+            }
+        }
+
+        for ScenarioTasks { plan, expectations } in scenarios {
+            let applicable = match (subject.obstacle(plan), subject.servers) {
+                _ if expectations.is_empty() => continue,
+                (Some(reason), _) => Err(reason),
+                (None, Some(servers)) => for_servers(expectations, servers),
+                (None, None) => for_model(expectations),
+            };
+            match applicable {
+                Ok(mut tasks) => {
+                    let plan = subject.apply(plan)?;
+                    for task in &mut tasks {
+                        task.plan = Arc::clone(&plan);
+                    }
+                    selection.expectations.extend(tasks);
+                }
+                Err(reason) => selection.skip(&plan.path, reason),
+            }
+        }
+        Ok(selection)
+    }
+
+    /// Lists `file` as skipped, once for each reason.
+    pub fn skip(&mut self, file: &str, reason: String) {
+        let skipped = SkippedFile {
+            file: file.to_owned(),
+            reason,
+        };
+        if !self.skipped.contains(&skipped) {
+            self.skipped.push(skipped);
+        }
+    }
+
+    /// Lists the regression file if it has entries that are not about `subject`.
+    pub fn skip_other_entries(
+        &mut self,
+        file: &Path,
+        entries: &[RegressionEntry],
+        subject: &CheckSubject<'_>,
+    ) {
+        let path = file.to_string_lossy();
+        if !subject.overrides.is_empty() && file.exists() {
+            self.skip(
+                &path,
+                "regression seeds have their own settings; --retest runs them with --set"
+                    .to_owned(),
+            );
+        }
+        for entry in entries.iter().filter(|entry| !entry.applies_to(subject)) {
+            let reason = match &*entry.required_options().join(" ") {
+                "" => "regression seeds of the model, which run without --server and programs, or with --retest"
+                    .to_owned(),
+                options => format!("regression seeds that run with exactly {options}"),
+            };
+            self.skip(&path, reason);
+        }
+    }
+
+    /// Lists the scenarios that have no task, and no other reason for that.
+    pub fn skip_scenarios_without_tasks(&mut self, scenarios: &[ScenarioTasks]) {
+        for ScenarioTasks { plan, expectations } in scenarios {
+            let is_own = |path: &str| files::are_same(path.as_ref(), plan.path.as_ref());
+            let is_reported = !expectations.is_empty()
+                || self
+                    .pinned
+                    .iter()
+                    .any(|pinned| is_own(&pinned.task.plan.path))
+                || self.skipped.iter().any(|skipped| skipped.file == plan.path);
+            if !is_reported {
+                let reason = r#"no expectation, and no kept seed that applies; add "expect": [{"verdict": "clean"}]"#;
+                self.skip(&plan.path, reason.to_owned());
+            }
+        }
+    }
+
+    /// Lists the YAML files in `folder` that were taken for those of other tools.
+    pub fn skip_unrelated_files(&mut self, folder: &Path) -> Result<(), Error> {
+        for path in files::list(folder, &SCENARIO_EXTENSIONS)? {
+            if is_unrelated_file(&path) {
+                self.skip(&path.to_string_lossy(), "not a scenario".to_owned());
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the tasks in the order of the report.
+    pub fn tasks(&self) -> impl Iterator<Item = &RegressionTask> {
+        self.pinned
+            .iter()
+            .map(|pinned| &pinned.task)
+            .chain(&self.expectations)
+    }
+}
+
+/// Returns the first expectation that names the release of `servers`.
+pub(super) fn expectation_of<'t>(
+    tasks: &'t [RegressionTask],
+    servers: &Behaviour,
+) -> Option<(&'t RegressionTask, &'t ServerExpectation)> {
+    let builds = servers.binaries()?.builds();
+    tasks.iter().find_map(|task| {
+        let entry = task.server_expectation()?;
+        entry.applies_to(builds.first()?).then_some((task, entry))
+    })
+}
+
+fn for_model(tasks: &[RegressionTask]) -> Result<Vec<RegressionTask>, String> {
+    let modelled = tasks
+        .iter()
+        .filter(|task| task.server_expectation().is_none());
+    let modelled: Vec<RegressionTask> = modelled.cloned().collect();
+    if modelled.is_empty() {
+        return Err("all expectations are about real servers; pass --server PATH".to_owned());
+    }
+    Ok(modelled)
+}
+
+fn for_servers(
+    tasks: &[RegressionTask],
+    servers: &'static Behaviour,
+) -> Result<Vec<RegressionTask>, String> {
+    let retarget = |task: &RegressionTask| RegressionTask {
+        version: servers,
+        ..task.clone()
+    };
+    match expectation_of(tasks, servers) {
+        Some((_, entry)) if entry.skip => return Err(entry.reason.clone()),
+        Some((task, _)) => return Ok(vec![retarget(task)]),
+        None => {}
+    }
+    let nearest = servers.name_in_scenarios();
+    let applies = |task: &&RegressionTask| {
+        let RegressionTaskKind::Expectation(index, _) = task.what else {
+            return false;
+        };
+        let is_for_any = task.plan.written["expect"][index]["behaviours"].is_null();
+        task.server_expectation().is_none() && (is_for_any || task.version.name == nearest)
+    };
+    let general: Vec<RegressionTask> = tasks.iter().filter(applies).map(retarget).collect();
+    if general.is_empty() {
+        return Err(format!(
+            "no expectation names this server or {nearest}, the nearest modelled version"
+        ));
+    }
+    Ok(general)
+}

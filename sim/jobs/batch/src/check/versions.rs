@@ -1,0 +1,111 @@
+//! Detection of kept seeds that no longer run the version that their scenario names.
+
+use std::fmt;
+use std::path::Path;
+use std::sync::Arc;
+
+use rebound_sim::scenario::{shell_path, shell_word};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::file::RegressionEntry;
+use super::tasks::{PinnedTask, RegressionTaskKind};
+use crate::run_spec::RunSpec;
+
+/// A kept seed that runs another version than its scenario now names.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct KeptVersionWarning {
+    /// The scenario's path.
+    pub scenario: String,
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The version that the seed runs.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The version that the scenario names.
+    #[serde(rename = "scenario_behaviour")]
+    pub scenario_version: String,
+    /// The command that keeps the seed under the scenario's version too.
+    pub command: String,
+}
+
+impl fmt::Display for KeptVersionWarning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "kept seed {} runs version {}, but {} now names {}; keep it for that version with `{}`",
+            self.seed, self.version, self.scenario, self.scenario_version, self.command
+        )
+    }
+}
+
+/// Returns the warnings about `tasks`, which belong to the `entries` of the file in `folder`.
+pub(super) fn warnings(
+    folder: &Path,
+    entries: &[RegressionEntry],
+    tasks: &[PinnedTask],
+) -> Vec<KeptVersionWarning> {
+    tasks
+        .iter()
+        .filter_map(|pinned| warning(folder, entries, pinned))
+        .collect()
+}
+
+fn warning(
+    folder: &Path,
+    entries: &[RegressionEntry],
+    pinned: &PinnedTask,
+) -> Option<KeptVersionWarning> {
+    let entry = &entries[pinned.entry];
+    let plan = &pinned.task.plan;
+    let kept = pinned.task.version;
+    let RegressionTaskKind::Seed(seed, _) = pinned.task.what else {
+        return None;
+    };
+    if kept.binaries().is_some() || kept.name == plan.version.name {
+        return None;
+    }
+
+    // The difference is deliberate if it was there when the seed was kept, or if the scenario has
+    // an expectation about that version.
+    let was_chosen = entry.scenario_version.as_deref() == Some(plan.version.name);
+    let mut expected = plan
+        .expect
+        .iter()
+        .flat_map(|expectation| &expectation.versions);
+    if was_chosen || expected.any(|version| version.name == kept.name) {
+        return None;
+    }
+
+    // Nothing goes untested if another entry runs this seed on the scenario's version.
+    let current = RunSpec::new(Arc::clone(plan), plan.version, seed);
+    let options = entry.required_options();
+    if entries
+        .iter()
+        .any(|other| other.pins(folder, &current) && other.required_options() == options)
+    {
+        return None;
+    }
+
+    let mut command = vec![format!(
+        "rebound check {} --scenarios {} --keep --seed {seed}",
+        shell_path(&plan.path),
+        shell_path(&folder.to_string_lossy())
+    )];
+    command.extend(
+        entry
+            .set
+            .iter()
+            .map(|change| format!("--set {}", shell_word(change))),
+    );
+    command.extend(options);
+
+    Some(KeptVersionWarning {
+        scenario: plan.path.clone(),
+        seed: seed.to_string(),
+        version: kept.name.to_owned(),
+        scenario_version: plan.version.name.to_owned(),
+        command: command.join(" "),
+    })
+}

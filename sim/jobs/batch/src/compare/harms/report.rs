@@ -1,0 +1,137 @@
+//! The report types of the table of harms.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::compare::report::CompareReport;
+use crate::own_versions::OwnVersions;
+
+/// The report of a comparison: `rebound compare --format json`.
+//
+// It has the fields that the released `CompareReport` cannot gain.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "CompareReport")]
+pub struct TabulatedComparison {
+    /// The figures.
+    #[serde(flatten)]
+    pub report: CompareReport,
+    /// The harm to clients: a table for each scenario, or one for all `variants`. Missing with
+    /// `--suggest`, and in reports of earlier releases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tables: Vec<HarmTable>,
+}
+
+impl From<CompareReport> for TabulatedComparison {
+    fn from(report: CompareReport) -> TabulatedComparison {
+        TabulatedComparison {
+            report,
+            tables: Vec::new(),
+        }
+    }
+}
+
+/// The harm to clients under each behaviour or variant.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HarmTable {
+    /// The rows. The first is the baseline.
+    pub rows: Vec<HarmRow>,
+    /// The processes whose version is not that of each row. Missing if there are none, or if the
+    /// scenario's file was not at hand when shards were merged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_versions: Option<OwnVersions>,
+}
+
+/// The harm to clients under one behaviour or variant.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct HarmRow {
+    /// The name of the behaviour or variant.
+    pub label: String,
+    /// The number of runs.
+    pub runs: u64,
+    /// The number of flagged runs.
+    pub flagged: u64,
+    /// The number of inconclusive runs.
+    pub inconclusive: u64,
+    /// The client groups, in the scenario's order.
+    pub groups: Vec<GroupHarm>,
+    /// True if the runs had a hand-over, in which this version lets the demoted primary answer
+    /// reads. Those can be stale, even if none of these runs shows it.
+    pub allows_stale_reads: bool,
+    /// Each check that has findings here or in the first row. Null for the first row, and if an
+    /// earlier release ran some of the seeds.
+    pub against_first: Option<Vec<FindingChange>>,
+}
+
+/// The harm to one client group. Counts are totals over all runs. A count is null if it is
+/// unknown: none was found, but some run could not have shown one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct GroupHarm {
+    /// The group's name.
+    pub group: String,
+    /// The clients that the `bounce` check flagged.
+    pub bounced_clients: Option<u64>,
+    /// The errors that reached applications, by code.
+    pub errors: BTreeMap<String, u64>,
+    /// The commands that had not ended when their run did.
+    pub unfinished_commands: u64,
+    /// The longest time that a client's reads went unserved, in nanoseconds. Null without reads.
+    pub read_wait_ns: Option<u64>,
+    /// The longest time that a client's writes went unserved, in nanoseconds. Null without writes.
+    pub write_wait_ns: Option<u64>,
+    /// The commands whose acknowledged writes were gone at the end.
+    pub lost_writes: Option<u64>,
+    /// The reads that returned an overwritten value.
+    pub stale_reads: Option<u64>,
+}
+
+/// The findings of one check, compared seed by seed with the first row.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct FindingChange {
+    /// The check's name.
+    pub check: String,
+    /// The seeds with a finding in the first row.
+    pub before: u64,
+    /// The seeds with a finding in this row.
+    pub after: u64,
+    /// The seeds with a finding in the first row, whose run in this row rules one out.
+    pub gone: u64,
+    /// The seeds with a finding in this row, whose run in the first row rules one out.
+    pub new: u64,
+    /// The seeds with a finding in one row, whose other run was inconclusive or lacked the check.
+    pub not_judged: u64,
+    /// The two-sided p-value of McNemar's exact test of `gone` against `new`.
+    pub p_value: f64,
+    /// The conclusion.
+    pub trend: FindingTrend,
+}
+
+/// The conclusion from a check's findings in paired seeds.
+#[derive(
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(rename_all = "kebab-case")]
+pub enum FindingTrend {
+    /// No seed has the finding any more, and that is significant.
+    Gone,
+    /// Significantly fewer seeds have it.
+    Rarer,
+    /// No seed has it any more, but too few had it to rule out chance.
+    PerhapsGone,
+    /// Both rows have it, and neither in significantly more seeds.
+    Remains,
+    /// Only this row has it, but in too few seeds to rule out chance.
+    PerhapsNew,
+    /// Significantly more seeds have it.
+    MoreFrequent,
+    /// Only this row has it, and that is significant.
+    New,
+    /// Only one row has it, and runs of the other could not have shown it.
+    NotJudged,
+}

@@ -1,0 +1,291 @@
+//! Sums the harm of runs over their seeds, and pairs each run's findings with the baseline's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
+use rebound_sim::valkey::{Behaviour, RedirectDuringFailover};
+use serde::{Deserialize, Serialize};
+
+use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
+use crate::compare::metrics::{Metric, RunMetrics};
+use crate::compare::report::VersionResults;
+use rebound_trial::paired::PairedVerdicts;
+
+/// The harm in one row of a comparison.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::compare) struct HarmTally {
+    /// The runs that were added. Those of an earlier release's checkpoint are not among them.
+    runs: u64,
+    groups: Vec<GroupHarmTally>,
+    /// By the name of the check.
+    findings: BTreeMap<String, PairedFindingTally>,
+}
+
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct GroupHarmTally {
+    bounced_clients: PartlyKnownSum,
+    lost_writes: PartlyKnownSum,
+    stale_reads: PartlyKnownSum,
+}
+
+/// A sum over runs, some of which may not know their count.
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PartlyKnownSum {
+    sum: u64,
+    unknown_runs: u64,
+}
+
+/// The seeds with a finding of one check in this row or in the baseline. See [`FindingChange`].
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct PairedFindingTally {
+    before: u64,
+    after: u64,
+    gone: u64,
+    new: u64,
+    not_judged: u64,
+}
+
+impl HarmTally {
+    /// Returns whether no run was added.
+    pub fn is_empty(&self) -> bool {
+        self.runs == 0
+    }
+
+    /// Adds a run, with the baseline's run of the same seed.
+    pub fn add(&mut self, run: &(RunReport, RunMetrics), baseline: &(RunReport, RunMetrics)) {
+        self.runs += 1;
+
+        let groups = &run.1.harm().groups;
+        self.grow_to(groups.len());
+        for (tally, counts) in self.groups.iter_mut().zip(groups) {
+            tally.bounced_clients.add(counts.bounced_clients);
+            tally.lost_writes.add(counts.lost_writes);
+            tally.stale_reads.add(counts.stale_reads);
+        }
+
+        let names: BTreeSet<&str> = baseline.0.found().chain(run.0.found()).collect();
+        let checks = names.into_iter().filter_map(CheckId::named);
+        for check in checks.filter(|check| !check.is_inconclusive()) {
+            let tally = self.findings.entry(check.name().to_owned()).or_default();
+            tally.add(has_finding(check, baseline), has_finding(check, run));
+        }
+    }
+
+    /// Adds the runs of other seeds.
+    pub fn append(&mut self, other: &HarmTally) {
+        self.runs += other.runs;
+
+        self.grow_to(other.groups.len());
+        for (tally, more) in self.groups.iter_mut().zip(&other.groups) {
+            tally.bounced_clients.append(more.bounced_clients);
+            tally.lost_writes.append(more.lost_writes);
+            tally.stale_reads.append(more.stale_reads);
+        }
+
+        for (check, more) in &other.findings {
+            let tally = self.findings.entry(check.clone()).or_default();
+            tally.before += more.before;
+            tally.after += more.after;
+            tally.gone += more.gone;
+            tally.new += more.new;
+            tally.not_judged += more.not_judged;
+        }
+    }
+
+    fn grow_to(&mut self, groups: usize) {
+        if self.groups.len() < groups {
+            self.groups.resize(groups, GroupHarmTally::default());
+        }
+    }
+
+    /// Returns the row for `results`, which are those of the same runs under `version`.
+    pub fn report(
+        &self,
+        label: &str,
+        version: &Behaviour,
+        results: &VersionResults,
+        is_baseline: bool,
+    ) -> HarmRow {
+        let runs = results.verdicts.total();
+        let is_complete = self.runs == runs;
+
+        let groups = results.groups.iter().enumerate().map(|(index, group)| {
+            let tally = if is_complete {
+                self.groups.get(index)
+            } else {
+                None
+            };
+            group_harm(group, tally)
+        });
+        let changes = self.findings.iter();
+        let changes = changes.map(|(check, tally)| tally.report(check));
+
+        let hand_overs = results.figures.get(Metric::HandOver.name());
+        let had_hand_over = hand_overs.is_some_and(|hand_overs| hand_overs.max > 0);
+        HarmRow {
+            label: label.to_owned(),
+            runs,
+            flagged: results.verdicts.flagged,
+            inconclusive: results.verdicts.inconclusive,
+            groups: groups.collect(),
+            allows_stale_reads: had_hand_over && answers_reads_when_demoted(version),
+            against_first: (is_complete && !is_baseline).then(|| changes.collect()),
+        }
+    }
+}
+
+/// Returns whether a run has a finding of `check`, or `None` if it could not have shown one.
+fn has_finding(check: CheckId, (report, metrics): &(RunReport, RunMetrics)) -> Option<bool> {
+    if report.found().any(|name| name == check.name()) {
+        Some(true)
+    } else if metrics.harm().ruled_out.contains(&check) {
+        Some(false)
+    } else {
+        None
+    }
+}
+
+/// Returns whether the old primary answers reads during a hand-over, in which the target may
+/// already accept writes. Only the redirect gate can stop them, because the pause is for writes.
+fn answers_reads_when_demoted(version: &Behaviour) -> bool {
+    !version.capa || version.while_in_progress == RedirectDuringFailover::FallThrough
+}
+
+fn group_harm(group: &ClientGroupReport, tally: Option<&GroupHarmTally>) -> GroupHarm {
+    // A blocking pop has no latency, but it can have an outage.
+    let wait = |service: &LatencyAndOutageReport| {
+        let is_measured = service.latency.count > 0 || service.longest_outage_ns > 0;
+        is_measured.then_some(service.longest_outage_ns)
+    };
+    GroupHarm {
+        group: group.group.clone(),
+        bounced_clients: tally.and_then(|tally| tally.bounced_clients.known()),
+        errors: group.errors.clone(),
+        unfinished_commands: group.commands.unfinished,
+        read_wait_ns: wait(&group.reads),
+        write_wait_ns: wait(&group.writes),
+        lost_writes: tally.and_then(|tally| tally.lost_writes.known()),
+        stale_reads: tally.and_then(|tally| tally.stale_reads.known()),
+    }
+}
+
+impl PartlyKnownSum {
+    fn add(&mut self, count: Option<u64>) {
+        match count {
+            Some(count) => self.sum += count,
+            None => self.unknown_runs += 1,
+        }
+    }
+
+    fn append(&mut self, other: PartlyKnownSum) {
+        self.sum += other.sum;
+        self.unknown_runs += other.unknown_runs;
+    }
+
+    /// Returns the sum, unless it is a zero that some run could not establish.
+    fn known(self) -> Option<u64> {
+        (self.sum > 0 || self.unknown_runs == 0).then_some(self.sum)
+    }
+}
+
+impl PairedFindingTally {
+    /// Adds a seed. Each argument is a result of [`has_finding`].
+    fn add(&mut self, before: Option<bool>, after: Option<bool>) {
+        self.before += u64::from(before == Some(true));
+        self.after += u64::from(after == Some(true));
+        match (before, after) {
+            (Some(true), Some(false)) => self.gone += 1,
+            (Some(false), Some(true)) => self.new += 1,
+            (None, _) | (_, None) => self.not_judged += 1,
+            (Some(true), Some(true)) | (Some(false), Some(false)) => {}
+        }
+    }
+
+    fn verdicts(&self) -> PairedVerdicts {
+        PairedVerdicts {
+            gone: self.gone,
+            new: self.new,
+        }
+    }
+
+    /// A finding is gone only if every seed that had it was judged again. A change that makes the
+    /// failover fail must not look like a fix.
+    fn trend(&self) -> FindingTrend {
+        let is_significant = self.verdicts().is_significant();
+        let is_all_gone = self.after == 0 && self.not_judged == 0;
+        let is_all_new = self.before == 0 && self.not_judged == 0;
+
+        match (is_significant, is_all_gone, is_all_new) {
+            (true, true, _) => FindingTrend::Gone,
+            (true, _, true) => FindingTrend::New,
+            (true, ..) if self.gone > self.new => FindingTrend::Rarer,
+            (true, ..) => FindingTrend::MoreFrequent,
+            (false, true, _) => FindingTrend::PerhapsGone,
+            (false, _, true) => FindingTrend::PerhapsNew,
+            (false, ..) if self.before > 0 && self.after > 0 => FindingTrend::Remains,
+            (false, ..) => FindingTrend::NotJudged,
+        }
+    }
+
+    fn report(&self, check: &str) -> FindingChange {
+        FindingChange {
+            check: check.to_owned(),
+            before: self.before,
+            after: self.after,
+            gone: self.gone,
+            new: self.new,
+            not_judged: self.not_judged,
+            p_value: self.verdicts().p_value(),
+            trend: self.trend(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trend_needs_enough_seeds_that_were_judged_twice() {
+        const GONE: (Option<bool>, Option<bool>) = (Some(true), Some(false));
+        const NEW: (Option<bool>, Option<bool>) = (Some(false), Some(true));
+        const BOTH: (Option<bool>, Option<bool>) = (Some(true), Some(true));
+        const UNJUDGED: (Option<bool>, Option<bool>) = (Some(true), None);
+
+        for (seeds, expected) in [
+            (vec![(6, GONE)], FindingTrend::Gone),
+            (vec![(5, GONE)], FindingTrend::PerhapsGone),
+            (vec![(6, GONE), (1, BOTH)], FindingTrend::Rarer),
+            (vec![(6, GONE), (1, UNJUDGED)], FindingTrend::Rarer),
+            (vec![(40, UNJUDGED)], FindingTrend::NotJudged),
+            (vec![(4, GONE), (3, NEW)], FindingTrend::Remains),
+            (vec![(9, BOTH)], FindingTrend::Remains),
+            (vec![(1, NEW)], FindingTrend::PerhapsNew),
+            (vec![(6, NEW), (1, BOTH)], FindingTrend::MoreFrequent),
+            (vec![(6, NEW)], FindingTrend::New),
+        ] {
+            let mut tally = PairedFindingTally::default();
+            for &(count, (before, after)) in &seeds {
+                for _ in 0..count {
+                    tally.add(before, after);
+                }
+            }
+            assert_eq!(tally.trend(), expected, "{seeds:?}");
+        }
+    }
+
+    #[test]
+    fn one_unjudged_run_makes_a_zero_unknown() {
+        let mut sum = PartlyKnownSum::default();
+        sum.add(Some(0));
+        assert_eq!(sum.known(), Some(0));
+        sum.add(None);
+        assert_eq!(sum.known(), None);
+        sum.add(Some(3));
+        assert_eq!(sum.known(), Some(3));
+    }
+}

@@ -1,0 +1,47 @@
+//! `rebound compare`: runs the same seeds under several server behaviours (versions and fixes) or
+//! scenario variants, and reports metrics with confidence intervals.
+//!
+//! Random streams are named after what they decide, so one seed gives every behaviour the same
+//! arrivals, delays, losses and faults, as long as it draws the same choices. Runs are therefore
+//! compared in pairs, seed by seed.
+
+mod findings;
+mod hand_over;
+mod harms;
+mod intervals;
+mod load;
+mod metrics;
+
+mod postponed;
+mod report;
+mod run;
+mod series;
+mod state;
+mod suggest;
+mod table;
+mod variants;
+mod work;
+
+pub use findings::CheckFindingCounts;
+pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, TabulatedComparison};
+pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
+
+pub use report::{
+    CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference, ScenarioComparison,
+    VersionResults,
+};
+pub use run::{
+    CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_versions, compare,
+};
+pub use run::{ComparisonSoFar, compare_or_stop};
+pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
+pub(crate) use state::CompareCheckpointState;
+pub use state::checkpointed_versions;
+pub use suggest::suggest;
+pub use table::{ComparisonAccumulator, ComparisonTallies};
+pub use variants::tabulate_variants;
+pub use variants::{
+    DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,
+    SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,
+    VariantMetricVerdict, VariantSummary, compare_variants,
+};

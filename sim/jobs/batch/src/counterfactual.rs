@@ -1,0 +1,77 @@
+//! A run with one part changed, and the command that repeats it.
+//!
+//! The change is a list of `--set` overrides, so the run and the command cannot differ.
+
+use std::sync::Arc;
+
+use rebound_engine::RandomChoiceName;
+use rebound_sim::results::RunReport;
+use rebound_sim::scenario::{Plan, Removal, ScenarioOverride};
+use rebound_sim::trace::NoTrace;
+
+use crate::error::{Error, RunError};
+use crate::run_spec::RunSpec;
+
+/// A changed run.
+pub(crate) struct Counterfactual(pub RunSpec);
+
+impl Counterfactual {
+    /// Returns `case` with further overrides.
+    ///
+    /// # Errors
+    /// If the changed scenario is invalid.
+    pub fn with(case: &RunSpec, overrides: &[ScenarioOverride]) -> Result<Counterfactual, Error> {
+        let case = case.unrecorded();
+        let plan = Arc::new(case.plan.with_overrides(overrides)?);
+        Ok(Counterfactual(RunSpec { plan, ..case }))
+    }
+
+    /// Returns `case` without the timeline steps at these indices, if that is a valid scenario.
+    pub fn without_steps(
+        case: &RunSpec,
+        steps: impl IntoIterator<Item = usize>,
+    ) -> Option<Counterfactual> {
+        let removals = steps.into_iter().map(|index| Removal::Step(index).into());
+        Counterfactual::with(case, &removals.collect::<Vec<_>>()).ok()
+    }
+
+    /// Returns `case` with these random choices at their defaults.
+    pub fn without_choices<'c>(
+        case: &RunSpec,
+        choices: impl IntoIterator<Item = &'c RandomChoiceName>,
+    ) -> Counterfactual {
+        // The run itself resets them, so thousands of them need no edits of the document.
+        let mut plan = Plan::clone(&case.unrecorded().plan);
+        let removals = choices.into_iter().cloned().map(Removal::Choice);
+        plan.overrides.extend(removals.map(ScenarioOverride::from));
+        Counterfactual(RunSpec {
+            plan: Arc::new(plan),
+            ..case.clone()
+        })
+    }
+
+    /// Executes the run. Returns `None` if its command would end without a report, as when a real
+    /// server cannot continue.
+    ///
+    /// # Errors
+    /// If Rebound panics.
+    pub fn run(&self) -> Result<Option<RunReport>, Error> {
+        match self.0.try_run(&mut NoTrace) {
+            Ok((report, _)) => Ok(Some(report)),
+            Err(RunError::Process(_) | RunError::Job(Error::Input(_))) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Returns the command that executes the run. It lacks any `--schedule`, whose path a run does
+    /// not know.
+    pub fn command(&self) -> String {
+        let case = &self.0;
+        format!(
+            "rebound run {} --seed {} {}",
+            case.plan.arguments(),
+            case.seed,
+            case.version.options()
+        )
+    }
+}

@@ -1,0 +1,152 @@
+//! The report types of a run's explanation.
+
+use std::collections::BTreeMap;
+
+use rebound_diagnosis::report::{ExplainedOutage, FindingOrigin};
+use rebound_sim::results::{CheckId, Finding, RunExtensions, RunReport};
+use rebound_sim::scenario::programs::ProgramReport;
+use schemars::JsonSchema;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use rebound_advice::report::FindingFix;
+
+/// The report of one run with its explanation: `rebound run --format json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename = "RunReport", deny_unknown_fields)]
+pub struct ExplainedRunReport {
+    /// The results.
+    #[serde(flatten)]
+    pub report: RunReport,
+    /// The explanation. Older reports have an empty one.
+    #[serde(flatten, serialize_with = "serialize_without_programs")]
+    pub explanation: RunExplanation,
+    /// The results that `report` has no field for.
+    #[serde(flatten)]
+    pub extensions: RunExtensions,
+}
+
+impl ExplainedRunReport {
+    /// Joins a report and its explanation.
+    pub fn new(report: RunReport, explanation: RunExplanation) -> ExplainedRunReport {
+        let mut extensions = RunExtensions::default();
+        extensions.programs.clone_from(&explanation.programs);
+        ExplainedRunReport::extended(report, extensions, explanation)
+    }
+
+    /// Joins all results of a run and their explanation.
+    pub fn extended(
+        report: RunReport,
+        extensions: RunExtensions,
+        mut explanation: RunExplanation,
+    ) -> ExplainedRunReport {
+        explanation.programs.clone_from(&extensions.programs);
+        ExplainedRunReport {
+            report,
+            explanation,
+            extensions,
+        }
+    }
+}
+
+/// Omits the released copy of [`RunExtensions::programs`], which would be a duplicate key.
+fn serialize_without_programs<S: Serializer>(
+    explanation: &RunExplanation,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    let mut explanation = explanation.clone();
+    explanation.programs.clear();
+    explanation.serialize(serializer)
+}
+
+impl<'de> Deserialize<'de> for ExplainedRunReport {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // The first part that knows a key takes it, so `extensions` gets the programs.
+        #[derive(Deserialize)]
+        #[serde(deny_unknown_fields)]
+        struct StoredRun {
+            #[serde(flatten)]
+            report: RunReport,
+            #[serde(flatten)]
+            extensions: RunExtensions,
+            #[serde(flatten)]
+            explanation: RunExplanation,
+        }
+        let run = StoredRun::deserialize(deserializer)?;
+        Ok(Self::extended(run.report, run.extensions, run.explanation))
+    }
+}
+
+/// The facts about a run beyond its results. Most take further runs to establish.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct RunExplanation {
+    /// The worst outage of each client group that had any, the longest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outages: Vec<ExplainedOutage>,
+    /// The steps that the most harmful findings depend on. Missing if the runs that test this
+    /// would take too long.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub required_steps: Vec<RequiredSteps>,
+    /// The origins of the findings about states of the servers, where the run shows them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub origins: Vec<FindingOrigin>,
+    /// The commands that `errors` counts under `REDIRECT`, by the error code of their last redirect.
+    /// Only a run of a cluster has it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub redirect_errors: BTreeMap<String, u64>,
+    /// The change that reduces the worst harm. Missing if the run is not flagged, or if no search
+    /// was asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fix: Option<FindingFix>,
+    /// The programs that took part. Missing if there were none.
+    // A copy of `RunExtensions::programs`, kept because this field has been released.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramReport>,
+}
+
+impl RunExplanation {
+    /// Returns the indices of the steps that `finding` depends on, if they were tested.
+    pub fn steps_of(&self, finding: &Finding) -> Option<&[usize]> {
+        Some(&self.required_steps_of(finding)?.steps)
+    }
+
+    /// Returns the results of the tests of the steps, for the worst finding of a cause.
+    pub fn required_steps_of(&self, finding: &Finding) -> Option<&RequiredSteps> {
+        let mut all = self.required_steps.iter();
+        all.find(|required| required.check == finding.check && required.cause == finding.cause)
+    }
+
+    /// Returns the origin of a finding of `report`, if it is known.
+    pub fn origin_of(&self, finding: &Finding, report: &RunReport) -> Option<&FindingOrigin> {
+        (self.origins.iter()).find(|origin| report.findings.get(origin.finding) == Some(finding))
+    }
+}
+
+/// The timeline steps that are enough for a kind of finding with the run's seed. The others
+/// were removed one after another, and the finding stayed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RequiredSteps {
+    /// The finding's check.
+    pub check: CheckId,
+    /// The finding's cause.
+    pub cause: String,
+    /// The indices in `timeline`, in ascending order. Empty if the finding needs no step.
+    pub steps: Vec<usize>,
+    /// The command that runs the scenario with only these steps. Earlier releases lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub command: Option<String>,
+    /// Those of them without which the whole scenario lacks the finding, as far as they were tested.
+    /// Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub necessary: Vec<NecessaryStep>,
+}
+
+/// A timeline step without which a run lacks a finding.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NecessaryStep {
+    /// The index in `timeline`.
+    pub step: usize,
+    /// The command that runs the scenario without it.
+    pub command: String,
+}

@@ -1,0 +1,177 @@
+//! Finds the timeline steps that a finding depends on, by repeating the run without them.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
+use rebound_sim::scenario::ActionTarget;
+use rebound_sim::trace::NoTrace;
+use rebound_sim::valkey::NodeId;
+
+use super::report::{NecessaryStep, RequiredSteps};
+use crate::counterfactual::Counterfactual;
+use crate::error::Error;
+use crate::run_spec::RunSpec;
+
+/// The number of causes whose steps are sought, the most harmful first.
+const CAUSES: usize = 2;
+
+/// The events that all further runs may have together, on the model and on real servers. Each takes
+/// about two seconds. A limit on time would make the report depend on the machine.
+const EVENT_BUDGETS: [u64; 2] = [4_000_000, 40_000];
+
+/// The start of real servers costs as much as this many events.
+const REAL_START_EVENTS: u64 = 3_000;
+
+/// The runs of a scenario with subsets of its steps.
+struct StepSubsets<'a> {
+    case: &'a RunSpec,
+    /// The number of runs that the budget allows.
+    affordable: u64,
+    /// The report of each subset, or `None` if that scenario cannot run.
+    reports: BTreeMap<Vec<usize>, Option<RunReport>>,
+}
+
+impl StepSubsets<'_> {
+    fn all(&self) -> Vec<usize> {
+        (0..self.case.plan.timeline.len()).collect()
+    }
+
+    fn can_afford(&self, runs: usize) -> bool {
+        (self.reports.len() + runs) as u64 <= self.affordable
+    }
+
+    fn with_only(&self, steps: &[usize]) -> Option<Counterfactual> {
+        let others = self.all().into_iter().filter(|step| !steps.contains(step));
+        Counterfactual::without_steps(self.case, others)
+    }
+
+    /// Returns the fate of the finding in the run with only `steps`, or `None` if that cannot run.
+    fn fate(
+        &mut self,
+        finding: &FindingIdentity,
+        steps: &[usize],
+    ) -> Result<Option<Recurrence>, Error> {
+        if !self.reports.contains_key(steps) {
+            let report = self.with_only(steps).map(|run| run.run()).transpose()?;
+            self.reports.insert(steps.to_vec(), report.flatten());
+        }
+        let report = self.reports[steps].as_ref();
+        Ok(report.map(|report| finding.recurrence_in(report)))
+    }
+
+    /// Returns a small set of steps with which the run has the finding, which is about `node`.
+    fn sufficient(
+        &mut self,
+        finding: &FindingIdentity,
+        node: Option<NodeId>,
+    ) -> Result<Vec<usize>, Error> {
+        // Steps go one after another, so that of two which are each enough, one stays. That should
+        // be the one in the finding's own shard, and otherwise the earlier one.
+        let plan = &self.case.plan;
+        let own_shard = node.map(|node| plan.shard_of(node));
+        let is_in_own_shard = |index: &usize| {
+            let target = plan.timeline[*index].action.target();
+            matches!(target, ActionTarget::Node(node) if Some(plan.shard_of(node)) == own_shard)
+        };
+        let (own, others): (Vec<_>, Vec<_>) =
+            self.all().into_iter().rev().partition(is_in_own_shard);
+
+        let mut steps = self.all();
+        for index in others.into_iter().chain(own) {
+            let fewer = without(&steps, index);
+            if self.fate(finding, &fewer)? == Some(Recurrence::Same) {
+                steps = fewer;
+            }
+        }
+
+        // Two neighbours can be needless together, as when one restarts what the other has stopped.
+        let mut index = 0;
+        while index + 1 < steps.len() && self.can_afford(1) {
+            let fewer = [&steps[..index], &steps[index + 2..]].concat();
+            if self.fate(finding, &fewer)? == Some(Recurrence::Same) {
+                steps = fewer;
+            } else {
+                index += 1;
+            }
+        }
+        Ok(steps)
+    }
+
+    /// Returns those of `steps` without which the whole scenario lacks the finding's cause.
+    fn necessary(
+        &mut self,
+        finding: &FindingIdentity,
+        steps: &[usize],
+    ) -> Result<Vec<NecessaryStep>, Error> {
+        let mut necessary = Vec::new();
+        for &step in steps {
+            let others = without(&self.all(), step);
+            let is_affordable = self.reports.contains_key(&others) || self.can_afford(1);
+            if is_affordable
+                && self.fate(finding, &others)? == Some(Recurrence::Gone)
+                && let Some(run) = self.with_only(&others)
+            {
+                let command = run.command();
+                necessary.push(NecessaryStep { step, command });
+            }
+        }
+        Ok(necessary)
+    }
+}
+
+fn without(steps: &[usize], removed: usize) -> Vec<usize> {
+    let others = steps.iter().copied().filter(|step| *step != removed);
+    others.collect()
+}
+
+/// Returns the steps of the most harmful findings, as far as the budget allows.
+///
+/// # Errors
+/// If Rebound panics.
+pub(super) fn required_steps(
+    case: &RunSpec,
+    report: &RunReport,
+) -> Result<Vec<RequiredSteps>, Error> {
+    let count = case.plan.written["timeline"].as_array().map_or(0, Vec::len);
+    // The requests of real clients do not fit another timeline.
+    if case.plan.visit.is_some() || count != report.steps.len() {
+        return Ok(Vec::new());
+    }
+
+    let is_real = case.version.binaries().is_some();
+    let cost = report.events + u64::from(is_real) * REAL_START_EVENTS;
+    let by_seed = RunSpec::new(Arc::clone(&case.plan), case.version, case.seed);
+    let mut subsets = StepSubsets {
+        case: &by_seed,
+        affordable: EVENT_BUDGETS[usize::from(is_real)] / cost.max(1),
+        reports: BTreeMap::new(),
+    };
+
+    // Recorded choices do not fit another timeline either, so the seed alone must give the same run.
+    if case.given_choices().is_some()
+        && (!subsets.can_afford(1) || by_seed.run(&mut NoTrace)?.trace_hash != report.trace_hash)
+    {
+        return Ok(Vec::new());
+    }
+
+    let mut all = Vec::new();
+    for group in report.by_cause().iter().take(CAUSES) {
+        let finding = group.worst_first()[0];
+        if count == 0 || !subsets.can_afford(count) || finding.check.is_inconclusive() {
+            break;
+        }
+
+        let identity = FindingIdentity::of_mechanism(finding);
+        let node = finding.data.as_ref().and_then(|data| data.node);
+        let steps = subsets.sufficient(&identity, node)?;
+        all.push(RequiredSteps {
+            check: finding.check,
+            cause: finding.cause.clone(),
+            necessary: subsets.necessary(&identity, &steps)?,
+            command: subsets.with_only(&steps).map(|run| run.command()),
+            steps,
+        });
+    }
+    Ok(all)
+}

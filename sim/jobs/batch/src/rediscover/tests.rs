@@ -1,0 +1,62 @@
+//! Tests of the criteria for a found target, and that guidance beats uniform search.
+
+use rebound_sim::valkey::InjectedDefect;
+
+use super::*;
+use crate::swarm::tests::options;
+
+fn benchmark(
+    known: impl Fn(&'static Behaviour) -> BenchmarkTargetBug,
+    most: u64,
+) -> FaultSearchBenchmark {
+    let version = Behaviour::named("8.0.1").expect("a version");
+    FaultSearchBenchmark {
+        plan: options("0..1", FaultSearchStrategy::Coverage).plan,
+        version,
+        known: vec![known(version)],
+        most,
+    }
+}
+
+/// The median of three starts.
+fn seeds(benchmark: &FaultSearchBenchmark, guide: FaultSearchStrategy) -> Option<u64> {
+    let found = rediscover(&[(benchmark, guide)], 3, 1).expect("searches");
+    median(&found[0][0], 3)
+}
+
+fn two_primaries(by: &'static str) -> FaultSearchBenchmark {
+    let hazard = KnownFailureSignature {
+        check: "two-primaries".to_owned(),
+        cause: "none-written".to_owned(),
+        by: [by].into(),
+    };
+    benchmark(|_| BenchmarkTargetBug::Hazard(hazard.clone()), 150)
+}
+
+#[test]
+#[ignore = "large: an unguided search must exhaust its seeds"]
+fn only_guided_search_finds_a_lost_reply() {
+    let by_reset = two_primaries("reset");
+    assert!(seeds(&by_reset, FaultSearchStrategy::Coverage).is_some());
+    assert_eq!(seeds(&by_reset, FaultSearchStrategy::Nothing), None);
+    // The same runs have the finding, but by other means.
+    assert!(seeds(&two_primaries("REPLICAOF"), FaultSearchStrategy::Nothing).is_some());
+}
+
+#[test]
+fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
+    let with = |defect| {
+        let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
+        let benchmark = benchmark(|sound| BenchmarkTargetBug::Broken(broken(sound)), 60);
+        seeds(&benchmark, FaultSearchStrategy::Coverage)
+    };
+    assert!(with(InjectedDefect::DemotedForGood).is_some());
+    // It changes every trace from the first handshake on, and does no harm.
+    assert_eq!(with(InjectedDefect::VersionUnsaid), None);
+}
+
+#[test]
+fn a_median_needs_more_than_half_of_the_starts() {
+    assert_eq!(median(&[9, 0, 2, 5], 4), Some(9));
+    assert_eq!(median(&[9, 0, 2, 0], 4), None);
+}

@@ -1,0 +1,280 @@
+//! The scenario file of a minimised run: its description, expectation and formatting.
+
+use rebound_engine::CompactSort;
+use rebound_sim::results::FindingSignature;
+use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections};
+use rebound_view::describe_choice;
+use serde_json::{Value, json};
+
+use super::candidate::{ShrinkCandidate, list};
+use crate::run_spec::RunSpec;
+
+/// The order of a scenario's fields. Unlisted fields follow.
+const ORDER: [&str; 20] = [
+    "name",
+    "description",
+    "source",
+    "reproduces",
+    "unknowns",
+    "known_problems",
+    "behaviour",
+    "platform",
+    "nodes",
+    "names",
+    "dns",
+    "cluster",
+    "config",
+    "server_config",
+    "network",
+    "clients",
+    "sentinel",
+    "timeline",
+    "phases",
+    "choices",
+];
+
+/// Returns the scenario for `run`, the minimised form of `case`.
+pub(super) fn minimised_scenario(
+    run: &ShrinkCandidate,
+    same: &FindingSignature,
+    case: &RunSpec,
+) -> Value {
+    let origin = &case.plan.name;
+    let version = case.version.name;
+    let seed = case.seed;
+
+    let mut scenario = run.scenario.clone();
+    // A name may have 100 characters, and the suffix takes up to 26.
+    let stem: String = origin.chars().take(74).collect();
+    scenario["name"] = json!(format!("{stem}-seed-{seed}"));
+    scenario["description"] = json!(description(run, same));
+    scenario["source"] = json!(format!(
+        "Shrunk from {origin}, seed {seed}, under {version}."
+    ));
+    scenario["choices"] = json!(*run.choices);
+    scenario["behaviour"] = json!(case.version.name_in_scenarios());
+
+    // An expectation would also apply to the model, which may not have the defect of a real server
+    // or of a program.
+    if case.version.binaries().is_none() && case.plan.programs().is_none() {
+        scenario["expect"] = json!([{
+            "behaviours": [version],
+            "verdict": "flagged",
+            "findings": [same.check.name()],
+        }]);
+    }
+    scenario
+}
+
+fn description(run: &ShrinkCandidate, same: &FindingSignature) -> String {
+    let steps = list(&run.scenario, "timeline").iter();
+    // A description is part of the scenario, whose hash must not change.
+    let steps = steps.map(|step| step_clause(step, str::to_owned));
+    let choices = run.choices.choices.iter();
+    let choices = choices.map(|(name, answer)| describe_choice(name, *answer));
+    let sentences = steps
+        .chain(choices)
+        .map(|clause| to_sentence(&clause) + " ");
+    format!("{}It shows {same}.", sentences.collect::<String>())
+}
+
+fn to_sentence(clause: &str) -> String {
+    let mut letters = clause.chars();
+    let first = letters.next().map(|first| first.to_uppercase().to_string());
+    format!("{}{}.", first.unwrap_or_default(), letters.as_str())
+}
+
+/// Describes a timeline step as a clause.
+pub(crate) fn describe_step(item: &Value) -> String {
+    step_clause(item, |name| QuotedName(name).to_string())
+}
+
+/// Returns a string without its quotes, and any other value as JSON.
+fn plain_text(value: &Value) -> String {
+    value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// Describes a timeline step: when it runs, then what it does. `spell` formats a host's name.
+fn step_clause(item: &Value, spell: fn(&str) -> String) -> String {
+    format!(
+        "{}, {}",
+        timing_clause(item, spell),
+        action_clause(item, spell)
+    )
+}
+
+/// Describes when a step runs: its time or trigger, its delay, and the state that it waits for.
+fn timing_clause(item: &Value, spell: fn(&str) -> String) -> String {
+    let host = |value: &Value| spell(&plain_text(value));
+    let when = match (item.get("at"), item.get("when").and_then(Value::as_object)) {
+        (Some(at), _) => format!("at {}", plain_text(at)),
+        (None, Some(when)) if when.contains_key("request") => {
+            let stage = when
+                .get("stage")
+                .map_or(String::new(), |stage| format!(" ({})", plain_text(stage)));
+            format!(
+                "when the program sends {}{stage}",
+                plain_text(&when["request"])
+            )
+        }
+        (None, Some(when)) => {
+            let node = when.get("node").map_or_else(|| "Sentinel".to_owned(), host);
+            let rest = when.iter().filter(|(field, _)| *field != "node");
+            let rest = rest.map(|(field, value)| match field.as_str() {
+                "failover_state" => format!("enters {}", plain_text(value)),
+                _ => format!("{field} {}", plain_text(value)),
+            });
+            format!("when {node} {}", rest.collect::<Vec<_>>().join(" and "))
+        }
+        (None, None) if item["then"] == true => "once the previous step has run".to_owned(),
+        (None, None) => "at the start".to_owned(),
+    };
+
+    let after = item.get("after").map_or(String::new(), |after| {
+        format!(" and after {}", plain_text(after))
+    });
+    let wait = item
+        .get("wait_for")
+        .map_or(String::new(), |wait| match wait.get("node") {
+            Some(node) => format!(" and {} is {}", host(node), plain_text(&wait["is"])),
+            None => " and the cluster is healthy".to_owned(),
+        });
+    format!("{when}{after}{wait}")
+}
+
+/// Describes what a step does.
+fn action_clause(item: &Value, spell: fn(&str) -> String) -> String {
+    let action = item["do"].as_object().and_then(|all| all.iter().next());
+    let Some((kind, fields)) = action else {
+        return "continue".to_owned();
+    };
+
+    let host = |value: &Value| spell(&plain_text(value));
+    match (kind.as_str(), fields.get("run").and_then(Value::as_array)) {
+        ("command" | "send", Some(run)) => {
+            let commands: Vec<String> = run.iter().map(plain_text).collect();
+            let node = fields.get("node").map(host).unwrap_or_default();
+            format!("run {} on {node}", commands.join(", "))
+        }
+        ("exercise", _) => {
+            let families = fields.get("families").and_then(Value::as_array);
+            let names: Vec<String> = families.into_iter().flatten().map(plain_text).collect();
+            if names.is_empty() {
+                "send commands of all families".to_owned()
+            } else {
+                format!("send commands of these families: {}", names.join(", "))
+            }
+        }
+        ("sentinel", _) if fields["failover"].is_string() => format!(
+            "ask a Sentinel for a {} failover",
+            plain_text(&fields["failover"])
+        ),
+        (kind, _) => describe_action(kind, fields, spell),
+    }
+}
+
+/// Describes an action that sends no commands, from its key and its fields in a scenario.
+fn describe_action(kind: &str, fields: &Value, spell: fn(&str) -> String) -> String {
+    let names_in = |value: &Value| -> Vec<String> {
+        let values = value
+            .as_array()
+            .map_or(std::slice::from_ref(value), Vec::as_slice);
+        values.iter().filter_map(Value::as_str).map(spell).collect()
+    };
+    let names = |field: &str| names_in(&fields[field]);
+
+    let groups = fields["groups"].as_array().into_iter().flatten();
+    let groups: Vec<String> = groups.map(|group| names_in(group).join(", ")).collect();
+    let target = match (names("from"), names("to")) {
+        _ if !groups.is_empty() => groups.join(" from "),
+        (_, to) if to.is_empty() => [names("node"), names("name")].concat().join(", "),
+        (from, to) if from.is_empty() => format!("{} to {}", names("name").concat(), to.join(", ")),
+        (from, to) if kind == "reshard" => format!("{} to {}", from.concat(), to.concat()),
+        (from, to) => describe_connections(from, to, fields["both_ways"] == true),
+    };
+
+    let mut text =
+        ActionKind::named(kind).map_or_else(|| kind.to_owned(), |kind| kind.instruction(&target));
+    if fields["direction"].is_string() {
+        text.push_str(" in one direction");
+    }
+    for (field, lead) in [
+        ("behaviour", "as"),
+        ("address", "at"),
+        ("lasts", "for"),
+        ("restart_after", "and restart it after"),
+    ] {
+        if let Some(value) = fields[field].as_str() {
+            text += &format!(" {lead} {value}");
+        }
+    }
+    text
+}
+
+/// Formats a scenario with one line per field, and per element of a list of objects.
+pub fn text(scenario: &Value) -> String {
+    let Some(fields) = scenario.as_object() else {
+        return scenario.to_string();
+    };
+    let rank = |name: &str| ORDER.iter().take_while(|known| **known != name).count();
+    let mut names: Vec<&String> = fields.keys().collect();
+    names.compact_sort_by_key(|name| (rank(name), name.as_str()));
+    let lines = names.into_iter().map(|name| {
+        let value = &fields[name];
+        let value = match (value.as_array(), value.as_object()) {
+            (Some(items), _) if items.iter().any(Value::is_object) => {
+                let items = items
+                    .iter()
+                    .map(|item| format!("    {}", format_on_one_line(item)));
+                format!("[\n{}\n  ]", items.collect::<Vec<_>>().join(",\n"))
+            }
+            (_, Some(members)) if is_long(name, members.len()) => {
+                let members = members.iter();
+                let members = members.map(|(name, value)| format!("    {}: {value}", json!(name)));
+                format!("{{\n{}\n  }}", members.collect::<Vec<_>>().join(",\n"))
+            }
+            (_, _) => format_on_one_line(value),
+        };
+        format!("  {}: {value}", json!(name))
+    });
+    format!("{{\n{}\n}}\n", lines.collect::<Vec<_>>().join(",\n"))
+}
+
+/// Returns whether the object in this field gets a line for each member.
+fn is_long(field: &str, members: usize) -> bool {
+    match field {
+        "choices" => members > 1,
+        "config" | "server_config" => members > 3,
+        _ => false,
+    }
+}
+
+/// Formats a value on one line, with identifying members first.
+fn format_on_one_line(value: &Value) -> String {
+    match value {
+        Value::Object(members) => {
+            let mut members: Vec<_> = members.iter().collect();
+            members.compact_sort_by_key(|(name, _)| !FIRST.contains(&name.as_str()));
+            let members = members
+                .into_iter()
+                .map(|(name, value)| format!("{}: {}", json!(name), format_on_one_line(value)));
+            format!("{{{}}}", members.collect::<Vec<_>>().join(", "))
+        }
+        Value::Array(items) => {
+            format!(
+                "[{}]",
+                items
+                    .iter()
+                    .map(format_on_one_line)
+                    .collect::<Vec<_>>()
+                    .join(", ")
+            )
+        }
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.to_string(),
+    }
+}
+
+/// The members that come first in an object.
+const FIRST: [&str; 7] = ["name", "at", "when", "then", "wait_for", "node", "from"];

@@ -1,0 +1,269 @@
+//! Coverage-guided fault search. Each seed runs the scenario with a few injected faults and
+//! commands, aimed at failovers and at states that no run has covered.
+//!
+//! Seeds run in rounds, and feedback is applied only between rounds, so the result does not depend
+//! on the number of threads.
+
+mod corpus;
+pub(crate) mod coverage;
+mod findings;
+pub(crate) mod fuzzer;
+mod late_pause;
+mod trial;
+
+use std::ops::ControlFlow;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use rebound_sim::results::{OwnerTally, SweepIdentity, SweepReport, SweepTally, Verdict};
+use rebound_sim::scenario::Plan;
+use rebound_sim::valkey::Behaviour;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+pub use coverage::{CoverageReport, UncoveredEvents};
+pub use findings::{FaultSearchFailure, FaultSearchFinding, MinimalFaultSet};
+pub use fuzzer::FaultSearchStrategy;
+
+use crate::error::Error;
+use crate::observer::ProgressListener;
+use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
+use crate::seeds::Seeds;
+use crate::sweep::SweepProgress;
+use coverage::CoverageReachabilityFacts;
+use findings::{FaultSearchFindings, FindingsWithMinimalTrial};
+use fuzzer::{ExecutedFaultTrial, Fuzzer};
+
+/// The options of [`swarm`].
+#[derive(Clone, Debug)]
+pub struct FaultSearchOptions {
+    /// The scenario.
+    pub plan: Arc<Plan>,
+    /// The behaviour of the nodes.
+    pub version: &'static Behaviour,
+    /// The seeds.
+    pub seeds: Seeds,
+    /// The maximum number of injections per run.
+    pub budget: u32,
+    /// The strategy for choosing injections.
+    pub guide: FaultSearchStrategy,
+    /// Ends the search after this many consecutive seeds without anything new.
+    pub until_covered: Option<u64>,
+    /// The number of worker threads.
+    pub threads: usize,
+    /// The wall-clock time after which the search stops, as if the observer had stopped it.
+    pub max_time: Option<Duration>,
+}
+
+impl FaultSearchOptions {
+    /// The default number of injections per run. More would slow runs down for little gain.
+    /// Unnecessary injections are removed from a finding's scenario anyway.
+    pub const BUDGET: u32 = 6;
+}
+
+/// The result of a fault search: `rebound sweep --swarm --format json`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+// Unknown fields are allowed, because the command also prints the owners of the findings.
+#[serde(rename = "SwarmReport")]
+pub struct FaultSearchReport {
+    /// Always `rebound.swarm/2`.
+    pub schema: String,
+    /// The maximum number of injections per run.
+    pub budget: u32,
+    /// The runs, summarised as a sweep. A seed does not reproduce its run without the injections.
+    pub sweep: SweepReport,
+    /// The coverage of the runs.
+    pub coverage: CoverageReport,
+    /// Each kind of finding, in the order of discovery.
+    pub finds: Vec<FaultSearchFinding>,
+}
+
+impl FaultSearchReport {
+    /// The value of [`FaultSearchReport::schema`].
+    pub const SCHEMA: &str = "rebound.swarm/2";
+}
+
+/// The result of [`swarm`].
+#[derive(Debug)]
+pub struct FaultSearchResult {
+    /// The report.
+    pub report: FaultSearchReport,
+    /// The final progress.
+    pub progress: SweepProgress,
+    /// True if the search ran out of seeds or of new coverage, false if it was stopped.
+    pub complete: bool,
+}
+
+/// Runs a fault search. The first run with each kind of finding is repeated in a fresh world.
+///
+/// # Errors
+/// If a run is not deterministic, the model panics, or a real server cannot continue.
+pub fn swarm(
+    options: &FaultSearchOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> Result<FaultSearchResult, Error> {
+    let (result, failure) = swarm_until_failure(options, observer);
+    failure.map_or(Ok(result), |failure| Err(failure.error))
+}
+
+/// Like [`swarm`], but if a run fails, returns that run with the result of the seeds before it.
+pub fn swarm_until_failure(
+    options: &FaultSearchOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> (FaultSearchResult, Option<FaultSearchFailure>) {
+    let (result, _, failure) = swarm_with_owners(options, observer);
+    (result, failure)
+}
+
+/// Like [`swarm_until_failure`], with the owners of the findings.
+pub fn swarm_with_owners(
+    options: &FaultSearchOptions,
+    observer: &mut impl ProgressListener<SweepProgress>,
+) -> (FaultSearchResult, OwnerTally, Option<FaultSearchFailure>) {
+    let mut fuzzer = Fuzzer::new(
+        &options.plan,
+        options.version,
+        options.guide,
+        options.budget,
+        options.seeds.0.clone(),
+    );
+    let pool = Pool::new(options.threads, ResultOrder::OfJobs);
+    let mut collector = FaultSearchCollector {
+        tally: SweepTally::default(),
+        without_new: 0,
+        round: Vec::new(),
+        progress: SweepProgress::default(),
+        began: Instant::now(),
+        max_time: options.max_time,
+        observer,
+        stopped: false,
+    };
+
+    let mut finds = FaultSearchFindings::default();
+    let mut failure = None;
+    while !collector.stopped
+        && !collector.is_covered(options)
+        && let Some(round) = fuzzer.next_round()
+        && collector.tick().is_continue()
+    {
+        let run = |(seed, trial): &(u64, _), stop: &_| {
+            let executed = fuzzer.run(trial)?;
+            Ok::<_, Error>((finds.examine(&fuzzer, *seed, &executed, stop)?, executed))
+        };
+        let work = |(): &mut (), job, stop: &_| run(job, stop).into();
+        if let Err(error) = pool.run(&round, || (), work, &mut collector) {
+            // The pool has delivered exactly the results before the first job that failed.
+            let (_, trial) = &round[collector.round.len()];
+            failure = Some(FaultSearchFailure::new(error, trial, options, &fuzzer));
+            collector.stopped = true;
+        }
+
+        // Feedback is applied only now, in the order of the seeds.
+        for ((seed, _), (examined, executed)) in
+            round.iter().zip(std::mem::take(&mut collector.round))
+        {
+            // The rest of the round is dropped, so that the end does not depend on its size.
+            if !collector.is_covered(options) {
+                finds.add(*seed, examined);
+                collector.take(*seed, executed, &mut fuzzer);
+            }
+        }
+    }
+
+    let result = FaultSearchResult {
+        report: collector.report(options, &fuzzer, &finds),
+        progress: collector.progress,
+        complete: !collector.stopped,
+    };
+    (result, collector.tally.owners().clone(), failure)
+}
+
+/// The collector of a running search.
+struct FaultSearchCollector<'o, O> {
+    tally: SweepTally,
+    /// The number of seeds since the last one that found something new.
+    without_new: u64,
+    /// The results of the current round, in the order of seeds.
+    round: Vec<(FindingsWithMinimalTrial, ExecutedFaultTrial)>,
+    progress: SweepProgress,
+    began: Instant,
+    max_time: Option<Duration>,
+    observer: &'o mut O,
+    stopped: bool,
+}
+
+impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
+    fn is_covered(&self, options: &FaultSearchOptions) -> bool {
+        options
+            .until_covered
+            .is_some_and(|most| self.without_new >= most)
+    }
+
+    /// Adds the run of a seed. Seeds must be added in ascending order.
+    fn take(&mut self, seed: u64, executed: ExecutedFaultTrial, fuzzer: &mut Fuzzer) {
+        self.without_new = if fuzzer.add_run(&executed) {
+            0
+        } else {
+            self.without_new + 1
+        };
+        self.tally.add(seed, &executed.report);
+        self.tally.merge(executed.tally);
+    }
+
+    fn report(
+        &self,
+        options: &FaultSearchOptions,
+        fuzzer: &Fuzzer,
+        finds: &FaultSearchFindings,
+    ) -> FaultSearchReport {
+        let plan = &options.plan;
+        let of = SweepIdentity {
+            scenario: &plan.name,
+            scenario_path: &plan.path,
+            scenario_hash: format!("{:032x}", plan.hash),
+            version: options.version.name,
+            not_compared: plan.not_compared(options.version),
+            seeds: options.seeds.0.clone(),
+        };
+        let domain = CoverageReachabilityFacts::new(plan, options.version);
+        FaultSearchReport {
+            schema: FaultSearchReport::SCHEMA.to_owned(),
+            budget: options.budget,
+            sweep: rebound_sim::results::SweepReport {
+                overrides: plan.override_texts(),
+                ..self.tally.report(of)
+            },
+            coverage: fuzzer.coverage.report(&domain, self.without_new),
+            finds: finds.report(options, fuzzer),
+        }
+    }
+}
+
+impl<O: ProgressListener<SweepProgress>>
+    JobResultCollector<(FindingsWithMinimalTrial, ExecutedFaultTrial)>
+    for FaultSearchCollector<'_, O>
+{
+    fn done(
+        &mut self,
+        _: usize,
+        (examined, executed): (FindingsWithMinimalTrial, ExecutedFaultTrial),
+    ) {
+        self.progress.seeds += 1;
+        self.progress.events += executed.report.events;
+        self.progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);
+        self.round.push((examined, executed));
+    }
+
+    fn tick(&mut self) -> ControlFlow<()> {
+        self.progress.elapsed = self.began.elapsed();
+        let late = self
+            .max_time
+            .is_some_and(|most| self.progress.elapsed >= most);
+        let stops = late || self.observer.progress(&self.progress).is_break();
+        self.stopped |= stops;
+        break_if(stops)
+    }
+}
+
+#[cfg(test)]
+pub(crate) mod tests;

@@ -1,0 +1,11 @@
+//! Integration tests of sweeps, comparisons, searches and shrinking.
+
+mod compare;
+mod explain;
+mod mutate;
+#[path = "../../../../tests/sampling/mod.rs"]
+mod sampling;
+mod shrink;
+mod states;
+mod stopped;
+mod worlds;

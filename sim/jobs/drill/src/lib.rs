@@ -1,0 +1,31 @@
+//! The drills of one deployment, behind `rebound drill` and `rebound init`.
+//! This crate is internal to Rebound, and has no stable API.
+//!
+//! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
+//! 2. `batch` runs a `sample` of each. Its `outcome` has the `harm`, the `cause` and the `evidence`.
+//!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
+//! 3. `risk` joins the drills that have one cause, and ranks them by harm.
+//! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
+//! 5. `sensitivity` varies the assumptions.
+//!
+//! `baseline` compares the rows and the defects of the files with earlier results.
+
+pub mod baseline;
+pub mod batch;
+pub mod cause;
+pub mod control;
+mod estimate;
+pub mod evidence;
+pub mod exceeded_limit;
+pub mod fixes;
+mod guess;
+pub mod harm;
+pub mod outcome;
+pub mod preparation;
+pub mod rehearsal;
+mod released_names;
+pub mod risk;
+pub mod sample;
+pub mod sensitivity;
+pub mod settings;
+mod turns;

@@ -1,0 +1,172 @@
+//! Runs a drill in each of its positions and with several seeds, to find its worst case.
+
+use itertools::Itertools;
+use rebound_batch::{Error, trials};
+use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
+use rebound_trial::measure::{MeasuredTrial, Trial};
+use rebound_view::count;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::harm::{DrillHarm, SECOND};
+use crate::settings::{DrillCommand, FIRST_SEED, RehearsalSettings};
+
+/// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
+/// which a few seeds can all miss, so it never ends early.
+const FEW_SEEDS: u64 = 3;
+const MORE_SEEDS: u64 = 8;
+const ROLLOUT_SEEDS: u64 = 20;
+/// The events after which a drill starts no further seed. A limit in seconds would make the result
+/// depend on the machine.
+const MAX_EVENTS: u64 = 6_000_000;
+/// The events for each position after which `rebound drill` is content with its first few seeds.
+const BRIEF_EVENTS: u64 = 400_000;
+/// The events that take as long as one virtual second of one real process.
+const EVENTS_PER_REAL_SECOND: u64 = 4_000;
+
+/// One run of a drill.
+#[derive(Copy, Clone, Serialize, Deserialize, JsonSchema)]
+pub struct DrillRun {
+    /// The value of `--position` that writes its scenario.
+    pub position: usize,
+    /// The value of `rebound run --seed`.
+    pub seed: u64,
+    /// Its answer.
+    pub harm: DrillHarm,
+}
+
+/// The runs of a drill.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+pub struct DrillSample {
+    /// Each run. The drill has the worst value of each figure.
+    pub runs: Vec<DrillRun>,
+    /// True if the limit on work left seeds out.
+    is_limited: bool,
+}
+
+impl DrillSample {
+    /// Runs the `positions` with each seed, and passes each trial to `visit`.
+    pub fn take(
+        drill: FailoverKind,
+        positions: &[(usize, Trial)],
+        settings: &RehearsalSettings,
+        mut visit: impl FnMut(MeasuredTrial),
+    ) -> Result<DrillSample, Error> {
+        let seeds = settings.seeds;
+        let mut sample = DrillSample::default();
+        let mut events = 0;
+        let default_seeds = if drill.is_rolling() {
+            ROLLOUT_SEEDS
+        } else {
+            MORE_SEEDS
+        };
+
+        for done in 0..seeds.unwrap_or(default_seeds) {
+            // Without `--seeds`, stop once the seed has proved irrelevant or the work is used up.
+            let is_settled = done >= FEW_SEEDS && !drill.is_rolling() && !sample.depends_on_seed();
+            let is_brief = done >= FEW_SEEDS && settings.command == DrillCommand::Drill;
+            let budget = if is_brief {
+                MAX_EVENTS.min(BRIEF_EVENTS * positions.len() as u64)
+            } else {
+                MAX_EVENTS
+            };
+            if seeds.is_none() && (is_settled || events >= budget) {
+                sample.is_limited = !is_settled;
+                break;
+            }
+
+            // A position is one way to meet the deployment, such as which pod is the primary.
+            for &(position, ref trial) in positions {
+                settings.check_interrupt()?;
+                let seed = FIRST_SEED + done;
+                let measured = trials::measure(trial, seed)?;
+
+                // Real servers add a cost for each process and virtual second, expressed in events.
+                let processes = (trial.plan.nodes.len() + trial.plan.sentinels().count()) as u64;
+                let rate = trial
+                    .version
+                    .binaries()
+                    .map_or(0, |_| processes * EVENTS_PER_REAL_SECOND);
+                for run in &measured.runs {
+                    events += run.report.events + run.report.virtual_ns / SECOND * rate;
+                }
+
+                let harm = DrillHarm::of_trial(&measured);
+                sample.runs.push(DrillRun {
+                    position,
+                    seed,
+                    harm,
+                });
+                visit(measured);
+            }
+        }
+        Ok(sample)
+    }
+
+    fn depends_on_seed(&self) -> bool {
+        let mut pairs = self.runs.iter().tuple_combinations();
+        pairs
+            .any(|(run, other)| run.position == other.position && run.harm.differs_from(other.harm))
+    }
+
+    pub fn worst(&self) -> Option<DrillHarm> {
+        self.runs
+            .iter()
+            .map(|run| run.harm)
+            .reduce(DrillHarm::worst)
+    }
+
+    /// Returns the worst figures of each seed, in the order of the seeds.
+    pub(crate) fn by_seed(&self) -> Vec<FailoverFigures> {
+        let seeds = self.runs.chunk_by(|run, next| run.seed == next.seed);
+        let worst = |runs: &[DrillRun]| {
+            let figures = runs.iter().map(|run| run.harm.measured);
+            figures.reduce(FailoverFigures::worst)
+        };
+        seeds.filter_map(worst).collect()
+    }
+
+    pub(crate) fn worst_in(&self, position: usize) -> Option<DrillHarm> {
+        let runs = self.runs.iter().filter(|run| run.position == position);
+        runs.map(|run| run.harm).reduce(DrillHarm::worst)
+    }
+
+    /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.
+    pub fn describe(&self) -> Vec<String> {
+        let total = self.runs.len();
+        // Reversed, so that `max_by_key` picks the first among equals.
+        let runs = || self.runs.iter().rev();
+        let mut sentences = Vec::new();
+        let mut add_frequency = |predicate: &str, hits: usize, worst: &DrillRun| {
+            if hits == 0 || hits == total {
+                return;
+            }
+            let seed = worst.seed;
+            let position = match worst.position {
+                0 => String::new(),
+                position => format!(" and --position {position}"),
+            };
+            sentences.push(format!(
+                "{predicate} in {hits} of {total} runs, at worst with seed {seed}{position}."
+            ));
+        };
+
+        if let Some(worst) = runs().max_by_key(|run| run.harm.loss()) {
+            let hits = runs().filter(|run| run.harm.loss() > Some(0));
+            add_frequency("Writes are lost", hits.count(), worst);
+        }
+        if let Some(worst) = runs().max_by_key(|run| run.harm.outage().severity()) {
+            let hits = runs().filter(|run| !run.harm.recovers_clearly_before(worst.harm));
+            add_frequency("The outage is about that long", hits.count(), worst);
+        }
+
+        if self.is_limited {
+            sentences.push(format!(
+                "The limit on work allowed only {} (--seeds).",
+                count(total as u64, "run")
+            ));
+        }
+        sentences
+    }
+}

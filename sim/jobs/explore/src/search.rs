@@ -1,0 +1,277 @@
+//! Breadth-first search over all interleavings.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::net::{Ipv4Addr, TcpListener};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use memory_stats::memory_stats;
+use rebound_batch::panics::catch_panic;
+use rebound_batch::verify::RunSpec;
+use rebound_batch::{Error, ProgressListener, ShrinkOptions, shrink};
+use rebound_sim::results::CheckId;
+use rebound_sim::scenario::{Plan, validate_document};
+use rebound_sim::valkey::Behaviour;
+use serde_json::Value;
+use stateright::{Checker, Model};
+
+use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
+use crate::model::ScenarioStateSpace;
+use crate::report::{
+    CheckVerdict, Counterexample, EarlyStopDetails, ExploreReport, ExploreStopReason,
+};
+use crate::scenario::UntimedScenario;
+use crate::step::SearchStep;
+use crate::timed_run::confirm;
+use crate::violations::CHECKS;
+
+/// The options of [`explore`] and [`browse`].
+pub struct ExploreOptions {
+    /// The scenario.
+    pub plan: Arc<Plan>,
+    /// The behaviour of the nodes.
+    pub version: &'static Behaviour,
+    /// The requested bounds.
+    pub asked: RequestedSearchBounds,
+    /// Restricts the search to one check.
+    pub check: Option<CheckId>,
+    /// The number of states at which the search stops.
+    pub most_states: u64,
+    /// The resident memory of the process, in bytes, at which the search stops.
+    pub most_bytes: u64,
+    /// The number of threads for minimising counterexamples. The search itself uses one.
+    pub threads: usize,
+}
+
+impl ExploreOptions {
+    /// The checks that the model checker supports.
+    pub const SUPPORTED_CHECKS: &[CheckId] = &CHECKS;
+
+    fn untimed_scenario(&self, bounds: ExplorationBounds) -> Result<UntimedScenario, Error> {
+        UntimedScenario::new(&self.plan, self.version, bounds).map_err(Error::Input)
+    }
+}
+
+/// The progress of [`explore`].
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub struct ExploreProgress {
+    /// The bounds being explored.
+    pub bounds: ExplorationBounds,
+    /// The number of distinct states so far.
+    pub states: u64,
+    /// The current depth, in steps.
+    pub depth: u64,
+}
+
+/// The interval between progress reports.
+const TICK: Duration = Duration::from_millis(50);
+
+/// The result of a search within one set of bounds.
+struct BoundedSearchResult {
+    bounds: ExplorationBounds,
+    states: u64,
+    depth: u64,
+    stopped: Option<EarlyStopDetails>,
+    broken: Vec<(CheckId, Counterexample)>,
+}
+
+/// Explores a scenario. The result does not depend on the machine unless the observer or the memory
+/// limit ends the search.
+///
+/// # Errors
+/// If the scenario cannot be explored, or the model panics.
+pub fn explore(
+    options: &ExploreOptions,
+    observer: &mut dyn ProgressListener<ExploreProgress>,
+) -> Result<ExploreReport, Error> {
+    // This supplies the checks and the ignored parts, which do not depend on the bounds.
+    let first = options.untimed_scenario(ExplorationBounds::default())?;
+    let mut wanted: Vec<CheckId> = first.enabled_checks().collect();
+    if let Some(check) = options.check {
+        if !wanted.contains(&check) {
+            return Err(Error::Input(not_explored(check, &wanted)));
+        }
+        wanted = vec![check];
+    }
+
+    // Each round has larger bounds, and looks only for the checks that no round has broken yet.
+    let mut found = BTreeMap::new();
+    let mut last = None;
+    for bounds in options.asked.bounds_in_order() {
+        let scenario = match options.untimed_scenario(bounds) {
+            // These bounds are too large, so the previous result stands.
+            Err(_) if last.is_some() => break,
+            scenario => scenario?,
+        };
+
+        let open: Vec<CheckId> = (wanted.iter().copied())
+            .filter(|check| !found.contains_key(check))
+            .collect();
+        if open.is_empty() {
+            break;
+        }
+
+        let searched = search(options, scenario, &open, observer)?;
+        let complete = searched.stopped.is_none();
+        // A complete search of smaller bounds says more than a partial search of larger ones.
+        if !complete && last.is_some() {
+            break;
+        }
+        found.extend(searched.broken.iter().cloned());
+        last = Some(searched);
+        if !complete {
+            break;
+        }
+    }
+
+    let last = last.ok_or(Error::Stopped)?;
+    let verdict_of = |check: CheckId| CheckVerdict {
+        check,
+        broken: found.remove(&check),
+    };
+    Ok(ExploreReport {
+        schema: ExploreReport::SCHEMA.to_owned(),
+        scenario: options.plan.name.clone(),
+        version: options.version.name.to_owned(),
+        bounds: last.bounds,
+        states: last.states,
+        depth: last.depth,
+        complete: last.stopped.is_none(),
+        stopped: last.stopped,
+        checks: wanted.into_iter().map(verdict_of).collect(),
+        left_out: first.left_out(),
+    })
+}
+
+fn not_explored(check: CheckId, known: &[CheckId]) -> String {
+    let known: Vec<&str> = known.iter().map(|check| check.name()).collect();
+    format!(
+        "model checking does not support {}: expected {}",
+        check.name(),
+        known.join(", ")
+    )
+}
+
+/// Serves `stateright`'s interactive state browser on `port` of localhost, until the program ends.
+/// Calls `ready` first.
+///
+/// # Errors
+/// If the scenario cannot be explored, the port is not free, or `ready` fails.
+pub fn browse<E: From<Error>>(
+    options: &ExploreOptions,
+    port: u16,
+    ready: impl FnOnce() -> Result<(), E>,
+) -> Result<Infallible, E> {
+    let scenario = options.untimed_scenario(options.asked.bounds_in_order()[0])?;
+    let checks: Vec<CheckId> = scenario.enabled_checks().collect();
+    let here = (Ipv4Addr::LOCALHOST, port);
+    let taken = |error| Error::Input(format!("port {port} cannot be opened: {error}"));
+    drop(TcpListener::bind(here).map_err(taken)?);
+    ready()?;
+    let all = ScenarioStateSpace::new(scenario, &checks, &Arc::default(), u64::MAX);
+    let _ = all.checker().serve(here);
+    Err(Error::Stopped.into())
+}
+
+/// Searches all interleavings within one set of bounds.
+fn search(
+    options: &ExploreOptions,
+    scenario: UntimedScenario,
+    checks: &[CheckId],
+    observer: &mut dyn ProgressListener<ExploreProgress>,
+) -> Result<BoundedSearchResult, Error> {
+    let bounds = scenario.bounds;
+    let halt = Arc::new(AtomicBool::new(false));
+    let exploration = ScenarioStateSpace::new(scenario, checks, &halt, options.most_states);
+
+    // With one thread the search is deterministic, and its first counterexample is a shortest one.
+    let mut checker = exploration.checker().spawn_bfs();
+    let handles = checker.handles();
+
+    // The search runs on its own thread. This one reports progress and enforces the other limits.
+    let mut limit = ExploreStopReason::States;
+    while handles.iter().any(|handle| !handle.is_finished()) {
+        let progress = ExploreProgress {
+            bounds,
+            states: checker.unique_state_count() as u64,
+            depth: checker.max_depth() as u64,
+        };
+        let bytes = memory_stats().map_or(0, |memory| memory.physical_mem as u64);
+        let reached = if observer.progress(&progress).is_break() {
+            Some(ExploreStopReason::Interrupt)
+        } else {
+            (bytes > options.most_bytes).then_some(ExploreStopReason::Memory)
+        };
+        // Only the first limit that halts the search is reported.
+        if let Some(reached) = reached
+            && !halt.swap(true, Ordering::Relaxed)
+        {
+            limit = reached;
+        }
+        std::thread::sleep(TICK);
+    }
+    catch_panic(|| {
+        for handle in handles {
+            handle
+                .join()
+                .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+        }
+    })?;
+
+    // Reading a discovery replays its path through the model, so no limit may be left in force.
+    let halted = halt.swap(false, Ordering::Relaxed);
+    let model = checker.model();
+    let stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));
+    model.lift_limit();
+
+    let discoveries = checker.discoveries();
+    let mut broken = Vec::new();
+    for check in checks {
+        if let Some(path) = discoveries.get(check.name()) {
+            let steps = path.clone().into_actions();
+            let counterexample = build_counterexample(options, model, &steps, *check)?;
+            broken.push((*check, counterexample));
+        }
+    }
+
+    // A search that has broken every check had nothing left to find.
+    let all_found = broken.len() == checks.len();
+    Ok(BoundedSearchResult {
+        bounds,
+        states: checker.unique_state_count() as u64,
+        depth: checker.max_depth() as u64,
+        stopped: if all_found { None } else { stopped },
+        broken,
+    })
+}
+
+fn build_counterexample(
+    options: &ExploreOptions,
+    model: &ScenarioStateSpace,
+    steps: &[SearchStep],
+    check: CheckId,
+) -> Result<Counterexample, Error> {
+    let run =
+        confirm(model, steps, check).map(|run| minimise_timed_run(run, check, options.threads));
+    Ok(Counterexample {
+        bounds: model.scenario.bounds,
+        steps: model.describe_steps(steps),
+        run: run.transpose()?,
+    })
+}
+
+/// Minimises the timed run of a counterexample.
+fn minimise_timed_run(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
+    let plan = validate_document(&scenario, "explored.json")?;
+    let version = plan.version;
+    let case = RunSpec::new(Arc::new(plan), version, 1);
+    let options = ShrinkOptions {
+        case,
+        check: Some(check),
+        threads,
+        max_time: None,
+    };
+    Ok(shrink(&options, &mut ())?.shrunk)
+}

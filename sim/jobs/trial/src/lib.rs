@@ -1,0 +1,50 @@
+//! The failover trial: a deployment, a failover and some clients give figures.
+//!
+//! `rebound test` varies the program, and `rebound init` the settings. Both take these stages:
+//!
+//! 1. `catalogue` gives the steps of a failover at a `site`, which may be on a managed `platform`.
+//! 2. `measure` has the scenario executed, and `observation` collects what the run shows. If an
+//!    outage lasts as long as its fault, `prolong` gives a second scenario with a longer fault.
+//! 3. `whole_run` collects the `facts`, whose `figures` come from a `tally` and show its `harm`.
+//!    `output` adds the messages that the fault has added to a program's output.
+//! 4. `judge` turns the facts and the user's `limits` into a result. Read it first.
+//! 5. `growth` compares the figures of a row with those of a baseline.
+//!
+//! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
+//! the servers, and compares the figures of the runs that the judge accepts as measurements.
+//! `fitness` lists the settings that a server needs in order to succeed its primary.
+//!
+//! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
+
+pub mod benchmark;
+pub mod catalogue;
+pub mod churn;
+pub mod database_change;
+pub mod facts;
+pub mod features;
+pub mod figures;
+pub mod fitness;
+pub mod growth;
+pub mod harm;
+pub mod judge;
+pub mod late_errors;
+pub mod limits;
+pub mod measure;
+pub mod observation;
+pub mod on_request;
+pub mod output;
+pub mod paired;
+mod pauses;
+pub mod platform;
+mod prolong;
+pub mod request_site;
+pub mod rhythm;
+pub mod rollout;
+pub mod site;
+pub mod stall;
+mod steps;
+mod struck_sentinel;
+pub mod successor;
+pub mod tally;
+pub mod whole_run;
+mod wire;

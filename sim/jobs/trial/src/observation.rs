@@ -1,0 +1,457 @@
+//! The record of one run of a trial, and the sink that collects it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::sync::Arc;
+
+use rebound_client::{ClientEvent, CommandOutcome};
+use rebound_diagnosis::diagnosis::DiagnosedOutage;
+use rebound_diagnosis::events::{ClientOutage, Event, FaultKind, LostWritesByTime, Record, Sink};
+use rebound_diagnosis::report::ExplainedOutage;
+use rebound_diagnosis::state::DeploymentState;
+use rebound_diagnosis::state::recording::OutageRecorder;
+use rebound_diagnosis::words::Wording;
+use rebound_engine::{Duration, Time};
+use rebound_net::TcpEvent;
+use rebound_scenario::results::{
+    Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
+};
+use rebound_scenario::scenario::programs::ProgramExecution;
+use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
+use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
+use rebound_server::valkey::{NodeId, Role, ServerEvent};
+
+use crate::database_change::DatabaseChange;
+use crate::struck_sentinel::StruckSentinelWatch;
+use crate::successor::{DetachedSuccessor, SuccessorWatch};
+
+const SILENCE: Duration = ClientOutage::LONGEST_SILENCE;
+
+/// The think time of a probe, and so the resolution of its outages.
+pub const PROBE_THINK: Duration = Duration::millis(50);
+
+/// Returns whether a group of modelled clients is a probe, which a drill adds to the user's clients.
+pub fn is_probe(group: &str) -> bool {
+    group.ends_with("-writer") || group.ends_with("-reader")
+}
+
+/// Returns whether a step takes the host of a Sentinel down.
+pub fn stops_sentinel(step: &TimelineStep) -> bool {
+    step.action.kind() == ActionKind::HostDown
+        && matches!(step.action.target(), ActionTarget::Sentinel(_))
+}
+
+/// A command of a program that ended with a timeout.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct TimedOutCommand {
+    pub ended_at: Time,
+    pub waited: Duration,
+}
+
+/// The extent of a failover, from which a drill explains its harm.
+#[derive(Clone, Debug, Default)]
+pub struct FailoverExtent {
+    /// The running replicas that became primaries, in order.
+    pub promotions: Vec<NodeId>,
+    /// The total length of the periods in which the lost writes were acknowledged.
+    pub lost_span: Duration,
+    /// True if the hosts of all nodes were down at once.
+    pub has_lost_all_hosts: bool,
+}
+
+/// Returns the time that lost writes cover. A short gap between two of them is only think time.
+fn covered_time(lost: &LostWritesByTime) -> Duration {
+    let width = lost.width_ns();
+    let mut total = 0;
+    let mut previous = None;
+
+    for (index, _) in (0..).zip(lost.sums()).filter(|(_, sum)| **sum > 0) {
+        let start: u64 = index * width;
+        total += match previous {
+            Some(earlier) if start - earlier <= SILENCE.0 => start - earlier,
+            Some(_) | None => width,
+        };
+        previous = Some(start);
+    }
+    Duration(total)
+}
+
+/// One run of a trial.
+pub struct TrialRun {
+    /// The scenario, with the recording of any programs.
+    pub plan: Arc<Plan>,
+    pub report: RunReport,
+    pub extensions: RunExtensions,
+    /// The notable outages of each real client, and the worst of each group of modelled ones.
+    pub outages: Vec<ExplainedOutage>,
+    pub extent: FailoverExtent,
+    /// The time at which each step was due, by its index.
+    pub(crate) step_times: BTreeMap<usize, Time>,
+    /// The first promotion of a replica after the first step.
+    pub(crate) promoted_at: Option<Time>,
+    /// The first restart of a node.
+    pub(crate) restarted_at: Option<Time>,
+    pub(crate) has_fault: bool,
+    /// The last start or end of a fault.
+    pub(crate) last_fault_at: Option<Time>,
+    /// The nodes whose processes do not run at the end.
+    pub(crate) stopped_nodes: BTreeSet<NodeId>,
+    /// The nodes whose hosts are down at the end.
+    pub(crate) dead_hosts: Vec<NodeId>,
+    /// The times of the programs' connection attempts.
+    pub(crate) dials: Vec<Time>,
+    /// The pauses after a failure that the program also makes without the fault.
+    pub(crate) idle_periods: Vec<Range<Time>>,
+    /// The kinds of request that a reconnect has moved to another database.
+    pub(crate) database_changes: Vec<DatabaseChange>,
+    /// The programs' commands that ended with a timeout.
+    pub(crate) timeouts: Vec<TimedOutCommand>,
+    /// True if a Sentinel was disabled while no client had a connection to it.
+    pub(crate) has_struck_unused_sentinel: bool,
+    /// True if a node held a client's commands after its manual failover had ended.
+    pub has_leftover_pause: bool,
+    /// The first node that was promoted although it was not replicating when its primary stopped.
+    pub detached_successor: Option<DetachedSuccessor>,
+    /// Each report of a node's role, in order.
+    pub(crate) roles: Vec<(Time, NodeId, Role)>,
+}
+
+impl TrialRun {
+    /// Returns whether the run reached its end, and every step took effect.
+    pub fn is_complete(&self) -> bool {
+        !self.is_cut_short() && !self.report.steps.iter().any(StepReport::failed)
+    }
+
+    /// Returns whether a budget or a program's loop has ended the run.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.report.stopped.is_some() || self.has_endless_loop()
+    }
+
+    pub(crate) fn has_endless_loop(&self) -> bool {
+        self.busy_loops().any(|found| found.has_ended_run)
+    }
+
+    pub(crate) fn busy_loops(&self) -> impl Iterator<Item = &BusyLoop> {
+        let programs = self.plan.visit.iter();
+        programs.flat_map(|clients| clients.busy_loops())
+    }
+
+    /// Returns each execution of each program.
+    pub fn executions(&self) -> impl DoubleEndedIterator<Item = &ProgramExecution> {
+        self.extensions
+            .programs
+            .iter()
+            .flat_map(|program| &program.executions)
+    }
+
+    /// Returns the number of messages that subscribers missed, in order of their publication time.
+    /// A message counts once for each subscriber. Popped elements are not included.
+    pub fn lost_messages(&self) -> &[(Time, u64)] {
+        &self.extensions.lost_messages
+    }
+
+    /// Returns, for each request of a program that never got a reply, the time at which its client
+    /// was served again on another connection.
+    pub fn unanswered_requests(&self) -> Vec<Time> {
+        self.plan
+            .visit
+            .iter()
+            .flat_map(|clients| clients.overtaken_commands())
+            .filter(|command| !command.is_answered)
+            .map(|command| command.overtaken_at)
+            .collect()
+    }
+
+    /// Returns the possible duplicates whose harm only the program can know.
+    pub fn unjudged_repeats(&self) -> impl Iterator<Item = &UnjudgedRepeat> {
+        let programs = self.extensions.traffic.iter();
+        programs.flat_map(|traffic| &traffic.unjudged_repeats)
+    }
+
+    /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
+    pub fn began_at(&self) -> Time {
+        let due = self
+            .step_times
+            .iter()
+            .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]));
+        due.map(|(_, at)| *at).min().unwrap_or_default()
+    }
+
+    /// Returns the number of findings with `cause`.
+    pub(crate) fn count(&self, cause: Cause) -> u64 {
+        self.report.count_findings(cause)
+    }
+
+    /// Returns the lost writes of the probes.
+    pub(crate) fn lost_by_probes(&self) -> u64 {
+        // A program takes the name of the group that it replaces, whatever that is.
+        if self.plan.programs().is_some() {
+            return 0;
+        }
+
+        let harms = self.extensions.harm.iter().flat_map(|harm| &harm.groups);
+        let groups = self.plan.groups.iter().zip(harms);
+        let of_probes = groups.filter(|(group, _)| is_probe(&group.name));
+        of_probes.map(|(_, harm)| harm.lost_writes).sum()
+    }
+
+    /// Returns the request of a program that a finding is about.
+    pub(crate) fn request_of(&self, finding: &Finding) -> Option<String> {
+        let (data, clients) = finding.data.as_ref().zip(self.plan.visit.as_ref())?;
+        if data.cause == Cause::BusyLoop {
+            let found = self.busy_loops().find(|found| found.has_ended_run)?;
+            return found.request().map(str::to_owned);
+        }
+
+        let request = clients.command_request(data.client?, data.command?.0)?;
+        Some(request.label(&request.key))
+    }
+}
+
+/// Returns the last time at which the program of a recorded run had a connection or tried for one.
+pub fn last_contact(plan: &Plan) -> Time {
+    let departures = plan.visit.iter().flat_map(|clients| clients.departures());
+    departures
+        .map(|departure| departure.at)
+        .fold(Time::ZERO, Time::max)
+}
+
+/// The sink that collects a [`TrialRun`].
+pub struct TrialObserver {
+    /// The roles of the nodes.
+    state: DeploymentState,
+    extent: FailoverExtent,
+    /// The worst outages.
+    pub(crate) outages: Vec<ClientOutage>,
+    step_times: BTreeMap<usize, Time>,
+    pub(crate) promoted_at: Option<Time>,
+    restarted_at: Option<Time>,
+    has_fault: bool,
+    last_fault_at: Option<Time>,
+    stopped_nodes: BTreeSet<NodeId>,
+    dead_hosts: Vec<NodeId>,
+    dials: Vec<Time>,
+    timeouts: Vec<TimedOutCommand>,
+    struck_sentinel: StruckSentinelWatch,
+    successors: SuccessorWatch,
+    detached_successor: Option<DetachedSuccessor>,
+    roles: Vec<(Time, NodeId, Role)>,
+}
+
+impl TrialObserver {
+    pub fn new(plan: &Arc<Plan>) -> TrialObserver {
+        TrialObserver {
+            state: DeploymentState::new(plan, plan.version),
+            outages: Vec::new(),
+            extent: FailoverExtent::default(),
+            step_times: BTreeMap::new(),
+            promoted_at: None,
+            restarted_at: None,
+            has_fault: false,
+            last_fault_at: None,
+            stopped_nodes: BTreeSet::new(),
+            dead_hosts: Vec::new(),
+            dials: Vec::new(),
+            timeouts: Vec::new(),
+            struck_sentinel: StruckSentinelWatch::default(),
+            successors: SuccessorWatch::default(),
+            detached_successor: None,
+            roles: Vec::new(),
+        }
+    }
+
+    fn note_role(&mut self, id: NodeId, record: &Record) {
+        self.state.observe(record);
+        let node = self.state.node(id);
+        self.roles.push((record.at, id, node.is.role));
+
+        // A promotion before the first step is not a result of the trial's failover.
+        if node.promoted_at == record.at && !self.step_times.is_empty() {
+            self.promoted_at.get_or_insert(record.at);
+        }
+
+        let was_replica = node
+            .previous_report
+            .is_some_and(|role| role.primary.is_some());
+        if was_replica && node.is.primary.is_none() {
+            self.extent.promotions.push(id);
+            let detached = self.successors.note_promotion(&self.state.plan, id);
+            self.detached_successor = self.detached_successor.or(detached);
+        }
+    }
+
+    /// Completes the observation. If there were outages, it calls `repeat` to explain them.
+    pub fn finish<E>(
+        self,
+        results: (RunReport, RunExtensions),
+        repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
+    ) -> Result<TrialRun, E> {
+        let plan = Arc::clone(&self.state.plan);
+        let mut recorder = OutageRecorder::new(&plan, self.outages.iter());
+        if !self.outages.is_empty() {
+            repeat(&results.0, &mut recorder)?;
+        }
+
+        let mut outages = Vec::new();
+        let mut has_leftover_pause = false;
+        for outage in &self.outages {
+            let diagnosed = DiagnosedOutage::new(&recorder, outage);
+            has_leftover_pause |= diagnosed.has_leftover_pause();
+            outages.push(measured_part(&diagnosed, &plan));
+        }
+
+        Ok(TrialRun {
+            has_leftover_pause,
+            ..self.into_run(results, outages)
+        })
+    }
+
+    /// Completes the observation without a second run. The outages have no phases, and so no owners.
+    pub fn finish_unexplained(self, results: (RunReport, RunExtensions)) -> TrialRun {
+        let plan = &self.state.plan;
+        let empty = OutageRecorder::new(plan, self.outages.iter());
+
+        let mut outages = Vec::new();
+        for outage in &self.outages {
+            let mut bare = measured_part(&DiagnosedOutage::new(&empty, outage), plan);
+            bare.phases.clear();
+            outages.push(bare);
+        }
+        self.into_run(results, outages)
+    }
+
+    fn into_run(
+        self,
+        (report, extensions): (RunReport, RunExtensions),
+        outages: Vec<ExplainedOutage>,
+    ) -> TrialRun {
+        TrialRun {
+            database_changes: DatabaseChange::all(&self.state.plan),
+            plan: self.state.plan,
+            report,
+            extensions,
+            outages,
+            extent: self.extent,
+            step_times: self.step_times,
+            promoted_at: self.promoted_at,
+            restarted_at: self.restarted_at,
+            has_fault: self.has_fault,
+            last_fault_at: self.last_fault_at,
+            stopped_nodes: self.stopped_nodes,
+            dead_hosts: self.dead_hosts,
+            dials: self.dials,
+            idle_periods: Vec::new(),
+            timeouts: self.timeouts,
+            has_struck_unused_sentinel: self.struck_sentinel.has_missed_clients(),
+            has_leftover_pause: false,
+            detached_successor: self.detached_successor,
+            roles: self.roles,
+        }
+    }
+}
+
+/// Words the part of an outage that counts as harm, which is all that a trial keeps.
+fn measured_part(outage: &DiagnosedOutage, plan: &Plan) -> ExplainedOutage {
+    let mut part = outage.explain(Wording(plan)).measured_part();
+    part.measured = None;
+    part
+}
+
+impl Sink for TrialObserver {
+    fn record(&mut self, record: &Record) {
+        self.struck_sentinel.note_record(&self.state.plan, record);
+
+        match record.event {
+            Event::Node(id, ServerEvent::Role { .. }) => self.note_role(id, record),
+            Event::Fault { kind, from, .. } => {
+                let node = self.state.plan.node_at(from);
+                if matches!(kind, FaultKind::Crash | FaultKind::HostDown)
+                    && let Some(node) = node
+                {
+                    self.successors.note_stop(&self.state, node);
+                }
+
+                self.state.observe(record);
+                self.has_fault = true;
+                self.last_fault_at = Some(record.at);
+
+                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
+                    self.restarted_at.get_or_insert(record.at);
+                    self.dead_hosts.retain(|dead| Some(*dead) != node);
+                } else if kind == FaultKind::HostDown
+                    && let Some(node) = node
+                {
+                    self.dead_hosts.push(node);
+                    self.extent.has_lost_all_hosts |=
+                        self.dead_hosts.len() == self.state.plan.nodes.len();
+                }
+
+                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
+                    self.stopped_nodes.retain(|stopped| Some(*stopped) != node);
+                } else if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
+                    self.stopped_nodes.extend(node);
+                }
+            }
+            Event::Sentinel { what, .. } => {
+                self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+            }
+            Event::Net(TcpEvent::Dialled { from, .. }) => {
+                let plan = &self.state.plan;
+                if plan
+                    .client_at(from)
+                    .is_some_and(|client| plan.is_external(client))
+                {
+                    self.dials.push(record.at);
+                }
+            }
+            Event::Client(
+                client,
+                ClientEvent::Ended {
+                    outcome: CommandOutcome::TimedOut,
+                    took,
+                    ..
+                },
+            ) if self.state.plan.is_external(client) => {
+                self.timeouts.push(TimedOutCommand {
+                    ended_at: record.at,
+                    waited: took,
+                });
+            }
+            Event::Node(..) | Event::Net(_) | Event::Client(..) => {}
+        }
+    }
+
+    fn step(&mut self, at: Time, index: usize) {
+        self.step_times.entry(index).or_insert(at);
+
+        let plan = &self.state.plan;
+        if let Some(step) = plan.timeline.get(index) {
+            self.struck_sentinel.note_step(plan, at, step);
+        }
+    }
+
+    /// Keeps the longest ended and the longest open outage of each group and kind of command.
+    /// Each outage of a real client counts separately.
+    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        let plan = &self.state.plan;
+
+        let mut worst = BTreeMap::new();
+        for outage in outages {
+            let (group, index) = plan.group_of(outage.client.0);
+            let member =
+                plan.is_external(outage.client)
+                    .then_some((index, outage.since, outage.only_like));
+            let key = (group, member, outage.kind as usize, outage.has_ended);
+            let longest = worst.entry(key).or_insert(outage);
+            if outage.length() > longest.length() {
+                *longest = outage;
+            }
+        }
+
+        self.outages = worst.into_values().collect();
+    }
+
+    fn lost_writes(&mut self, lost: &LostWritesByTime) {
+        self.extent.lost_span = covered_time(lost);
+    }
+}
