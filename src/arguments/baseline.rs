@@ -9,6 +9,7 @@ use rebound_batch::baseline::{
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
 use rebound_sim::results::{MODEL, OwnerTally, SweepReport};
+use rebound_trial::judge::Tolerance;
 
 use super::input::{ReportInput, read_document, read_expecting};
 use crate::exit::Failure;
@@ -21,7 +22,7 @@ pub struct BaselineArguments {
     /// Label findings as new or known, compared with these JSON results, oldest first
     #[arg(long, value_name = "FILE")]
     since: Vec<PathBuf>,
-    /// Exit with 0 despite findings; with =known, only if none is new or regressed
+    /// Exit with 0 despite findings; with --since, only if none is new or worse
     #[arg(
         long,
         value_name = "WHICH",
@@ -121,6 +122,16 @@ impl BaselineArguments {
         let earlier = earlier.collect::<Result<Vec<_>, Failure>>()?;
         check_scenario(&earlier, scenario)?;
         Ok(earlier)
+    }
+
+    /// Returns the failures despite which the command passes. With a baseline, a new or worse one
+    /// never does.
+    pub fn tolerance(&self) -> Tolerance {
+        match self.exit_zero_on_findings {
+            None => Tolerance::None,
+            Some(ExitZeroOn::All) if self.since.is_empty() => Tolerance::All,
+            Some(ExitZeroOn::All | ExitZeroOn::Known) => Tolerance::Known,
+        }
     }
 
     /// Returns whether a flagged result with these findings fails the command.

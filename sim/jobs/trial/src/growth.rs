@@ -5,13 +5,11 @@ use rebound_scenario::results::Harm;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::chance::{DECIDING_SEEDS, PairedVerdicts, SeedShare};
 use crate::figures::{FailoverFigures, OutageLength};
 
 /// The seeds that are added to a row whose harm has grown.
-pub const FURTHER_SEEDS: u64 = 3;
-
-/// A growth that only some seeds show counts if chance explains it at most this often in a million.
-const MAX_CHANCE_PPM: u64 = 20_000;
+pub const FURTHER_SEEDS: u64 = DECIDING_SEEDS - 1;
 
 /// The meaning of a change in a row's harm.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -104,16 +102,25 @@ impl StoredHarm {
     }
 }
 
-/// Returns whether a growth in `grown` of `current` seeds is real, given that no `stored` seed has it.
+/// Returns whether a new failure or a growth is real, if it is in `worse` of `current` seeds and in
+/// none of the `stored` ones.
 ///
-/// A growth in every seed is. One in only some, as when a rollout loses a race, is real if the same
-/// luck would hardly have spared all stored seeds (Fisher's exact test).
-fn is_confirmed(stored: u64, current: u64, grown: u64) -> bool {
-    let mut chance_ppm = 1_000_000;
-    for drawn in 0..grown {
-        chance_ppm = chance_ppm * (current - drawn) / stored.saturating_add(current - drawn);
-    }
-    grown == current || chance_ppm <= MAX_CHANCE_PPM
+/// That is so if nearly all current seeds agree. If only some do, as when a rollout loses a race,
+/// there must be too many stored seeds for the same luck to have spared them all.
+pub fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
+    let votes = PairedVerdicts {
+        gone: current - worse,
+        new: worse,
+    };
+    let before = SeedShare {
+        count: 0,
+        of: stored,
+    };
+    let after = SeedShare {
+        count: worse,
+        of: current,
+    };
+    votes.is_rise() || after.exceeds(before, 1)
 }
 
 impl FailoverFigures {
@@ -173,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_growth_needs_every_seed_or_more_than_luck_explains() {
+    fn a_growth_needs_six_seeds_or_more_than_luck_explains() {
         let status = |stored_seeds, after, grown: usize, others: usize| {
             let stored = StoredHarm {
                 worst: losing(10),
@@ -187,8 +194,8 @@ mod tests {
             stored.weigh(change, &by_seed.concat()).status
         };
 
-        assert_eq!(status(1, 50, 4, 0), Regressed);
-        assert_eq!(status(1, 50, 3, 1), Chance);
+        assert_eq!(status(1, 50, 6, 0), Regressed);
+        assert_eq!(status(1, 50, 5, 1), Chance);
         assert_eq!(status(3, 50, 4, 2), Chance);
         assert_eq!(status(20, 50, 7, 16), Regressed);
         assert_eq!(status(20, 50, 2, 21), Chance);

@@ -18,6 +18,7 @@
 
 pub mod benchmark;
 pub mod catalogue;
+pub mod chance;
 pub mod churn;
 pub mod database_change;
 pub mod facts;

@@ -9,7 +9,8 @@ use super::harm::TargetHarm;
 use super::reruns::Rerun;
 use crate::change::{Change, ChangeBasis};
 use crate::rule::{ChangeAssessment, ChangeEffect, ChangedFigures, HarmAmounts};
-use rebound_trial::paired::{EvidenceGap, PairedVerdicts, evidence_gaps};
+use rebound_trial::chance::PairedVerdicts;
+use rebound_trial::paired::{EvidenceGap, added_gap};
 
 const LOSS: TargetHarm = TargetHarm::of(Harm::LostData);
 
@@ -27,14 +28,9 @@ impl RunPair {
         let before = &self.before.report;
         let after = &self.after.report;
 
-        // A comparison needs conclusive runs, since it claims that a finding is absent. A fix claims
-        // only a gain, so a gap that both runs have, such as a step that always fails, does no harm.
-        let old_gaps = evidence_gaps(before);
-        let mut gaps = evidence_gaps(after).into_iter();
-
         if let Some(stop) = &after.stopped {
             Some(format!("its run exceeds {}", stop.setting))
-        } else if let Some(gap) = gaps.find(|gap| !old_gaps.contains(gap)) {
+        } else if let Some(gap) = added_gap(before, after) {
             Some(match gap {
                 EvidenceGap::FailedStep(action) => {
                     format!("the step \"{action}\" then does not take effect")
@@ -131,7 +127,7 @@ impl PairedRuns {
     /// Returns whether a shift of the timing alone would rarely improve so many more seeds than it
     /// worsens.
     pub fn shows_gain(&self, harm: TargetHarm) -> bool {
-        self.verdicts(harm).is_significant_gain()
+        self.verdicts(harm).is_fall()
     }
 
     /// Returns whether the reads or the writes of some group never recover in more seeds than

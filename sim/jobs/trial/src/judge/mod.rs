@@ -1,14 +1,16 @@
 //! The judge, which turns the facts of one failover into its result.
 //!
 //! ```text
-//! TrialFacts ─► rules ─► TrialReason ─► policy ─► TrialResult
-//!                             └───────► words
+//! TrialFacts ─► rules ─► TrialReason ─► policy ─► TrialResult ─► Objection ─► verdict
+//!                             └───────► words                       ▲
+//!                                        findings of runs and kept seeds
 //! ```
 //!
 //! - Each function in `rules` reads the [facts](TrialFacts), and returns the reasons why the trial is
 //!   not "ok". No rule sees what another has returned.
 //! - [`TrialPolicy::severity`] is the table that gives each reason its result. The fields of the
 //!   policy are the only differences between the commands.
+//! - [`verdict`] decides whether a command passes. Every command that can fail for harm calls it.
 //! - `words` has the sentences. No result depends on them.
 //! - `row` keeps the reasons of a drill after its runs, so that `--accept` (`acceptance`) and later
 //!   doubts can act on them.
@@ -17,6 +19,7 @@
 //! compiler then asks for its severity and its words.
 
 mod acceptance;
+mod gate;
 mod outages;
 mod policy;
 mod reason;
@@ -29,6 +32,7 @@ mod words;
 use crate::facts::TrialFacts;
 use crate::figures::FailoverFigures;
 pub use acceptance::AcceptedFailure;
+pub use gate::{Objection, Tolerance, verdict};
 pub use policy::TrialPolicy;
 pub use reason::{ReasonKind, SessionProblem, TrialReason, UnknownFigure};
 pub use result::{TrialResult, result_cell};

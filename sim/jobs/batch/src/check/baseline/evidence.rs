@@ -7,7 +7,7 @@ use rebound_sim::harm_change::{HarmChange, HarmTrend};
 use rebound_sim::results::{CheckId, FindingIdentity};
 
 use super::record::KeptRunRecord;
-use rebound_trial::paired::PairedVerdicts;
+use rebound_trial::chance::PairedVerdicts;
 
 /// The two-sided p-value of the sign test up to which a change is real. Each edit of a scenario
 /// repeats this test for every kept seed, so it is stricter than that of a single comparison.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
 use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::VersionResults;
-use rebound_trial::paired::PairedVerdicts;
+use rebound_trial::chance::PairedVerdicts;
 
 /// The harm in one row of a comparison.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -13,7 +13,8 @@ use crate::compare::intervals::means_with_intervals;
 use crate::compare::metrics::{Metric, MetricUnit, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
 use crate::compare::table::{ComparisonAccumulator, to_signed};
-use rebound_trial::paired::{PairedVerdicts, is_conclusive};
+use rebound_trial::chance::PairedVerdicts;
+use rebound_trial::paired::is_conclusive;
 
 /// With fewer seeds, no difference is significant.
 pub(in crate::compare) const MIN_SEEDS: u64 = 5;
