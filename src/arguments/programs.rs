@@ -154,7 +154,7 @@ impl ProgramArguments {
             "there is nothing to run: name a scenario, or add -- PROGRAM"
         } else if has_variables && !self.for_scripts.has_scripts {
             "--env and --plain-env are for programs: add -- PROGRAM or --program GROUP=COMMAND"
-        } else if plan.extensions().is_on_request {
+        } else if plan.is_on_request {
             "\"on_request\" is for programs: add -- PROGRAM"
         } else if !self.address_map.is_empty() {
             "--map is for programs: add -- PROGRAM or --program GROUP=COMMAND"

@@ -37,7 +37,7 @@ pub fn add(ci_report: &mut CiReport, run: &verify::RunSpec, report: &RunReport) 
     };
 
     let checks = judged_checks(report.real_servers.as_ref(), false);
-    for check in checks.filter(|check| run.plan.is_check_enabled(*check)) {
+    for check in checks.filter(|check| run.plan.checks.is_enabled(*check)) {
         let findings = report.findings_total.get(check.name());
         let found = findings.map(|total| count(*total, "finding"));
         push(base.for_check(check, found), &[check]);

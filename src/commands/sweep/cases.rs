@@ -60,7 +60,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
     for check in checks {
         if finished
             .plan
-            .is_none_or(|plan| plan.is_check_enabled(check))
+            .is_none_or(|plan| plan.checks.is_enabled(check))
         {
             ci_report.cases.push(finished.check_case(check));
         }

@@ -144,7 +144,7 @@ fn a_changed_line_has_the_time_of_its_last_run_before_the_limit() {
     let [(plain_hash, _), (hash, hits)] =
         [None, Some(Time::ZERO + Duration::millis(2_500))].map(|until| {
             let mut plan = scenario::parse(&text, "s.json").unwrap();
-            plan.extensions_mut().times_lines_until = until;
+            plan.execution.times_lines_until = until;
             let mut sink = CoverageRecorder::default();
             (
                 ScenarioRunner::new(plan.into(), build)

@@ -111,7 +111,7 @@ impl ScenarioPatch {
         for edit in &self.nodes {
             document["nodes"][edit.node][&edit.field] = edit.value.clone().into();
         }
-        for (index, _) in &plan.extensions().proxies {
+        for (index, _) in &plan.proxies {
             let check = &mut document["names"][index]["health_check"];
             if self.closes_sessions {
                 check["closes_connections"] = true.into();

@@ -95,7 +95,7 @@ impl RunSpec {
         }
 
         let mut case = self.unrecorded();
-        Arc::make_mut(&mut case.plan).extensions_mut().keeps_journal = true;
+        Arc::make_mut(&mut case.plan).execution.keeps_journal = true;
         case
     }
 

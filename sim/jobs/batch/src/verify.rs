@@ -56,7 +56,7 @@ impl RunSpec {
             let mut case = self.clone();
             let plan = Arc::make_mut(&mut case.plan);
             plan.limits.max_memory = plan.limits.max_memory.min(memory);
-            plan.extensions_mut().discards_server_logs = true;
+            plan.execution.discards_server_logs = true;
             thread::Builder::new().spawn(move || case.run(&mut NoTrace))
         });
         move |first| {

@@ -136,7 +136,7 @@ impl UntimedScenario {
 
     /// Returns the supported checks that the scenario enables.
     pub(crate) fn enabled_checks(&self) -> impl Iterator<Item = CheckId> {
-        let on = |check: &CheckId| self.plan.is_check_enabled(*check);
+        let on = |check: &CheckId| self.plan.checks.is_enabled(*check);
         CHECKS.into_iter().filter(on)
     }
 }
@@ -236,10 +236,10 @@ fn check_supported(plan: &Plan) -> Result<(), String> {
     if plan.describe_unknowns(plan.version).is_some() {
         return refuse("\"unknowns\"", plain);
     }
-    if !plan.extensions().proxies.is_empty() {
+    if !plan.proxies.is_empty() {
         return refuse("\"health_check\"", plain);
     }
-    if !plan.extensions().restart_roles.is_empty() {
+    if !plan.restart_roles.is_empty() {
         return refuse("\"restarts_as\"", plain);
     }
     if plan.describe_known_problems().is_some() {

@@ -96,11 +96,26 @@ fn generate(seed: u64, backend: ScenarioBackend) -> Value {
     scenario
 }
 
+/// The checks that no random scenario turns off. A change to this list changes the scenario of every
+/// seed.
+const ALWAYS_ON: [CheckId; 10] = [
+    CheckId::ServerCrash,
+    CheckId::UnsafeElection,
+    CheckId::BrokenInvariant,
+    CheckId::ProgramFailed,
+    CheckId::NotSimulated,
+    CheckId::NotJudged,
+    CheckId::BudgetExceeded,
+    CheckId::BrokenDurability,
+    CheckId::StillBlocked,
+    CheckId::SentinelDisagreement,
+];
+
 /// Turns some checks on or off.
 fn random_checks(draw: &mut Draw) -> Value {
     let mut checks = json!({});
     for check in CheckId::ALL {
-        if !check.is_always_on() && draw.once_in(4) {
+        if !ALWAYS_ON.contains(&check) && draw.once_in(4) {
             checks[check.name()] = json!({"enabled": draw.once_in(2) || draw.once_in(2)});
         }
     }

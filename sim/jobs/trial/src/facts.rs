@@ -191,7 +191,7 @@ impl TrialMiss {
         }
 
         let step = report.steps.iter().find(|step| step.failed())?;
-        let awaits_request = step.index == 0 && plan.request_triggers().next().is_some();
+        let awaits_request = step.index == 0 && !plan.awaited_requests.is_empty();
         if awaits_request && step.outcome == StepOutcome::NeverTriggered {
             return Some(TrialMiss::RequestNotRepeated);
         }

@@ -107,7 +107,7 @@ impl UnmetLimit {
 impl HarmLimits {
     /// Takes each missing limit from the test that saved `plan`.
     pub fn or_saved_in(self, plan: &Plan) -> HarmLimits {
-        let saved = plan.extensions().saved_limits;
+        let saved = plan.saved_limits;
         HarmLimits {
             outage: self.outage.or(saved.outage),
             failed_calls: self.failed_calls.or(saved.failed_calls),

@@ -33,8 +33,8 @@ pub fn is_conclusive(run: &RunReport) -> bool {
 /// Returns whether a run of `plan` shows that `check` has nothing to find. A run whose failover
 /// never happened, or whose check was off, has no finding either, but shows nothing.
 pub fn rules_out(check: CheckId, plan: &Plan, run: &RunReport) -> bool {
-    let can_find =
-        plan.is_check_enabled(check) && (run.real_servers.is_some() || !check.needs_real_servers());
+    let can_find = plan.checks.is_enabled(check)
+        && (run.real_servers.is_some() || !check.needs_real_servers());
     can_find
         && is_conclusive(run)
         && JudgedExtent::of_run(check, run) == JudgedExtent::Whole

@@ -30,7 +30,7 @@ impl AnnouncedAddresses<'_> {
 
     /// Returns an IP address, or the DNS name for which `address` stands.
     pub(crate) fn host(self, address: Addr) -> String {
-        let dns = self.config.plan.dns();
+        let dns = &self.config.plan.dns;
         if self.is_direct
             && let Some(record) = dns.record_at(address)
         {

@@ -75,7 +75,7 @@ impl SessionConfig {
                 plan.name
             ));
         }
-        if !plan.extensions().request_names.is_empty() {
+        if !plan.request_names.is_empty() {
             return Err(format!(
                 "{} acts on the node or slot of a request, which serve cannot do: use `rebound run`",
                 plan.name

@@ -81,7 +81,7 @@ const LIMITS: &[ModelLimit] = &[
     ),
     (
         "its servers neither announce nor resolve host names",
-        |plan| plan.dns().is_configured,
+        |plan| plan.dns.is_configured,
     ),
     (
         "it lacks the crash of CLUSTER SETSLOT in a transaction",

@@ -283,7 +283,7 @@ impl BadState<'_> {
         } else {
             // No Sentinel has listed the node since it last emptied its list of replicas, at
             // `relisted`. The node's DNS record may have been missing at that time.
-            let mut records = plan.dns().records.iter();
+            let mut records = plan.dns.records.iter();
             let record = records.find(|record| record.process() == Some(InstanceId::Node(node)));
             let lacked_record = sentinels().all(|(id, sentinel)| {
                 (record.zip(sentinel.relisted)).is_some_and(|(record, (at, _))| {

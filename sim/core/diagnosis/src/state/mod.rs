@@ -148,7 +148,7 @@ impl DeploymentState {
         }
         let node = self.plan.addresses.node(address)?;
         let moved_to = self.node(node).moved_to;
-        let is_name = self.plan.dns().record_at(address).is_some();
+        let is_name = self.plan.dns.record_at(address).is_some();
         (is_name || moved_to.is_none_or(|to| to == address)).then_some(node)
     }
 

@@ -704,7 +704,7 @@ impl ServiceHistory {
 
         let id = plan.addresses.node(address)?;
         let node = self.node(id, time);
-        if node.has_moved && plan.dns().record_at(address).is_none() {
+        if node.has_moved && plan.dns.record_at(address).is_none() {
             // The client knows only the old address, and no DNS record follows the node.
             None
         } else if node.primary_since.is_some() {

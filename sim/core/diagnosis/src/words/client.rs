@@ -203,7 +203,7 @@ impl Wording<'_> {
 
         // The addresses of names follow those of the nodes.
         let name = usize::from(proxy.0) - plan.nodes.len();
-        let mut proxies = plan.extensions().proxies.iter();
+        let mut proxies = plan.proxies.iter();
         match proxies.find(|(index, _)| *index == name) {
             Some((_, check)) if plan.names[name].contains(&primary) => clause!(
                 "{fact}: {node} had to pass {} at intervals of {}",

@@ -226,7 +226,7 @@ struct CauseFindings {
 
 impl Findings {
     fn new(plan: &Plan) -> Findings {
-        let is_disabled = |check: &CheckId| !plan.is_check_enabled(*check);
+        let is_disabled = |check: &CheckId| !plan.checks.is_enabled(*check);
         Findings {
             disabled: CheckId::ALL.into_iter().filter(is_disabled).collect(),
             ..Findings::default()
@@ -598,7 +598,7 @@ macro_rules! checks {
                     wanted = wanted.union(EventKinds::of(&[EventKind::RedirectGate]));
                 }
                 $(
-                    let enabled = plan.is_check_enabled(CheckId::$Id)
+                    let enabled = plan.checks.is_enabled(CheckId::$Id)
                         && judged(CheckId::$Id)
                         && $Check::applies_to(plan);
                     let $field = enabled.then(|| $Check::new(plan));

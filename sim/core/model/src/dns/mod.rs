@@ -84,7 +84,7 @@ impl DnsResolver {
 
     /// Shows or hides a process in the records that can vanish.
     pub fn set_running(&mut self, now: Time, process: InstanceId, is_running: bool) {
-        if self.plan.dns().is_configured {
+        if self.plan.dns.is_configured {
             self.is_running.0.push((now, process, is_running));
         }
     }
@@ -110,7 +110,7 @@ impl DnsResolver {
 
     /// Returns the addresses behind a record at `time`, or before the run.
     fn addresses_at(&self, record: usize, time: Option<Time>) -> Vec<Addr> {
-        let record = &self.plan.dns().records[record];
+        let record = &self.plan.dns.records[record];
         let mut processes: Vec<InstanceId> = match record.target {
             DnsTarget::Processes(ref all) => all.clone(),
             DnsTarget::Name(name) => {
@@ -140,7 +140,7 @@ impl DnsResolver {
 
     /// Returns the answer for a name before the scenario's time zero.
     pub(crate) fn initial_answer(&self, name: &str) -> DnsAnswer {
-        let record = self.plan.dns().find(name);
+        let record = self.plan.dns.find(name);
         DnsAnswer {
             addresses: record.map_or_else(Vec::new, |record| self.addresses_at(record, None)),
             ..DnsAnswer::default()
@@ -163,7 +163,7 @@ impl DnsResolver {
             .get(&index)
             .is_none_or(|(expiry, _)| *expiry <= now)
         {
-            let record = &self.plan.dns().records[index];
+            let record = &self.plan.dns.records[index];
             let addresses = if self.faults.contains(&DnsFault::Removed(index)) {
                 Vec::new()
             } else {
@@ -178,13 +178,13 @@ impl DnsResolver {
     /// Like [`look_up`](Self::look_up), but leaves the addresses in the scenario's order.
     fn answer(&mut self, now: Time, name: &str) -> Option<DnsAnswer> {
         let mut latency = self.latency()?;
-        let record = self.plan.dns().find(name);
+        let record = self.plan.dns.find(name);
         let (expiry, addresses) = match record {
             Some(record) => self.cached(now, record),
             None => (now, Vec::new()),
         };
         if addresses.is_empty() {
-            latency = latency.max(self.plan.dns().failure_latency);
+            latency = latency.max(self.plan.dns.failure_latency);
         }
 
         Some(DnsAnswer {
@@ -199,7 +199,7 @@ impl DnsResolver {
         let answer = self.answer(now, name);
         self.note_outcome(host, name, answer.as_ref());
         let mut answer = answer?;
-        if let (Some(record), length @ 2..) = (self.plan.dns().find(name), answer.addresses.len()) {
+        if let (Some(record), length @ 2..) = (self.plan.dns.find(name), answer.addresses.len()) {
             let count = self.answer_counts.entry(record).or_default();
             answer.addresses.rotate_left(*count % length);
             *count += 1;

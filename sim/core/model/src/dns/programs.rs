@@ -22,7 +22,7 @@ pub fn program_ip(program: usize) -> Ipv4Addr {
 pub fn command_line_host_ip(plan: &Plan, name: &str) -> Option<Ipv4Addr> {
     let mut groups = plan.groups[plan.programs()?.first_group..].iter();
     if let Some(program) = groups.position(|group| group.name.eq_ignore_ascii_case(name))
-        && plan.dns().find(name).is_none()
+        && plan.dns.find(name).is_none()
     {
         return Some(program_ip(program));
     }
@@ -89,8 +89,8 @@ impl DnsResolver {
     }
 
     fn address_named(&self, name: &str) -> Option<Addr> {
-        let index = self.plan.dns().find(name)?;
-        let own = self.plan.dns().records[index].address;
+        let index = self.plan.dns.find(name)?;
+        let own = self.plan.dns.records[index].address;
         own.or_else(|| self.addresses_at(index, None).first().copied())
     }
 }

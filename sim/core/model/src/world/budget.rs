@@ -57,7 +57,7 @@ impl WorldState {
 impl ActiveRun<'_> {
     /// Ends the run if a real server has used up `budget.max_reconnects`.
     pub(super) fn count_server_dial(&mut self, path: (HostId, HostId), sched: &mut Scheduler) {
-        if let Some(limit) = self.state.plan.extensions().max_reconnects {
+        if let Some(limit) = self.state.plan.real.max_reconnects {
             let dials = self.state.server_dials.entry(path).or_default();
             *dials += 1;
             if *dials > limit {

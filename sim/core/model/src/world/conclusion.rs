@@ -94,7 +94,7 @@ impl WorldState {
     /// Returns the budget that has stopped the run, if one has, with a description.
     fn exhausted_budget(&self, now: Time, stop: StopReason) -> Option<(BudgetExhaustion, String)> {
         let limits = &self.plan.limits;
-        let max_reconnects = self.plan.extensions().max_reconnects.unwrap_or(u32::MAX);
+        let max_reconnects = self.plan.real.max_reconnects.unwrap_or(u32::MAX);
         let (setting, limit, what) = match stop {
             StopReason::Settled | StopReason::Deadline => return None,
             // `count_server_dial` stops a run with the same reason as the event limit does.

@@ -173,7 +173,7 @@ impl ActiveRun<'_> {
     pub(super) fn miss_if_vacated(&mut self, conn: ConnId, address: Addr, sched: &mut Scheduler) {
         let addresses = &self.state.addresses;
         if (addresses.node(address)).is_some_and(|node| addresses.current(node) != address)
-            && self.state.plan.dns().record_at(address).is_none()
+            && self.state.plan.dns.record_at(address).is_none()
             || (self.state.refusing_addresses.contains(&address)
                 && self.state.plan.dns_name_at(address).is_some())
         {

@@ -39,7 +39,7 @@ impl ActiveRun<'_> {
         };
         // A proxy or a Service keeps its address when its target changes.
         let name = client.start_address;
-        let Some(record) = state.plan.dns().record_at(name) else {
+        let Some(record) = state.plan.dns.record_at(name) else {
             return;
         };
 
@@ -49,7 +49,7 @@ impl ActiveRun<'_> {
         let host = state.plan.client_host(id);
         let answer = state
             .resolver
-            .look_up(now, host, &state.plan.dns().records[record].name);
+            .look_up(now, host, &state.plan.dns.records[record].name);
         self.sink
             .annotate(now, host, &Annotation::Lookup(name, answer.clone()));
         self.log_dns_notes(now);

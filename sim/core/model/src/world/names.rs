@@ -13,7 +13,7 @@ use rebound_server::valkey::{Addr, NodeId, ProcessEvent, ServerEvent};
 
 /// Returns the address that a client is configured with: a node's host name under `dns.hostnames`.
 pub(super) fn configured_address(plan: &Plan, address: Addr) -> Addr {
-    let dns = plan.dns();
+    let dns = &plan.dns;
     if !dns.uses_hostnames {
         return address;
     }
@@ -66,7 +66,7 @@ impl ActiveRun<'_> {
         mut at: Time,
         sched: &mut Scheduler,
     ) -> Option<(ConnId, HostId)> {
-        let dns = self.state.plan.dns();
+        let dns = &self.state.plan.dns;
         let resolver = &mut self.state.resolver;
         let mut is_answered = true;
         let mut is_resolved = true;

@@ -26,10 +26,10 @@ pub(super) struct ProxyBackend {
 impl ActiveRun<'_> {
     /// Starts the health checks. A proxy has been running, so it knows the initial roles.
     pub(super) fn plan_health_checks(&mut self, sched: &mut Scheduler) {
-        for index in 0..self.state.plan.extensions().proxies.len() {
+        for index in 0..self.state.plan.proxies.len() {
             let plan = &self.state.plan;
             let backends = &mut self.state.proxy_backends;
-            let (name, check) = plan.extensions().proxies[index];
+            let (name, check) = plan.proxies[index];
             for (position, node) in (1..).zip(&plan.names[name]) {
                 // HAProxy spreads the first checks evenly over the interval.
                 let first =

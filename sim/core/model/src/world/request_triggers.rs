@@ -2,6 +2,7 @@
 
 use rebound_engine::StopReason;
 use rebound_net::{ConnId, ConnectionSide};
+use rebound_scenario::scenario::Trigger;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestNames, RequestStage};
 use rebound_server::valkey::{ExternalRequestId, Message, NodeId, Reply};
 
@@ -18,14 +19,8 @@ pub(super) struct RoutedRequest {
 impl ActiveRun<'_> {
     #[cold]
     pub(super) fn awaits_request(&self) -> bool {
-        let mut triggers = self.state.plan.request_triggers();
-        self.has_controller()
-            || triggers.any(|(trigger, _)| {
-                self.state
-                    .pending_steps
-                    .iter()
-                    .any(|step| step.trigger == trigger)
-            })
+        let mut pending = self.state.pending_steps.iter();
+        self.has_controller() || pending.any(|step| matches!(step.trigger, Trigger::Request(_)))
     }
 
     /// Describes the request that a message completes or serves, if a step may be waiting for it.
@@ -81,7 +76,8 @@ impl ActiveRun<'_> {
         self.notify_controller(ControlInput::Request(&request, node, stage), sched);
 
         let plan = self.state.plan.clone();
-        for (index, (trigger, wanted)) in plan.request_triggers().enumerate() {
+        for (index, wanted) in (0..).zip(&plan.awaited_requests) {
+            let trigger = Trigger::Request(index);
             let is_due = self
                 .state
                 .pending_steps
@@ -95,7 +91,7 @@ impl ActiveRun<'_> {
             // If the plan has assumed other values for them, the run is repeated with these.
             let names = RequestNames::of(&plan, node, request.slot);
             if index == 0
-                && names != plan.extensions().request_names
+                && names != plan.request_names
                 && self
                     .external
                     .as_mut()

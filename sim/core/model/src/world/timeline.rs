@@ -86,12 +86,13 @@ impl ActiveRun<'_> {
     /// Runs the step at this index.
     pub(super) fn run_timeline_step(&mut self, item: u16, sched: &mut Scheduler) {
         let plan = self.state.plan.clone();
-        let action = &plan.timeline[usize::from(item)].action;
+        let step = &plan.timeline[usize::from(item)];
+        let action = &step.action;
         self.track_step(usize::from(item), action, sched.now());
 
-        let is_orderly = plan.is_orderly_step(usize::from(item));
+        let is_orderly = step.reset.is_orderly;
         if let Action::Reset(paths) = action
-            && plan.resets_only_request(usize::from(item))
+            && step.reset.is_only_of_request
         {
             self.end_request_connection(paths, is_orderly, sched);
         } else if let Action::Reset(paths) = action

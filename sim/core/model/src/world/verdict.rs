@@ -219,7 +219,7 @@ impl TraceRecorder {
             verdict,
             steps,
             stopped: conclusion.exhausted.map(|(budget, _)| budget),
-            checks_off: plan.checks_turned_off(),
+            checks_off: plan.checks.turned_off(),
             trace_hash: format!("{:032x}", conclusion.trace_hash),
             events: conclusion.events,
             virtual_ns: conclusion.at.nanos(),

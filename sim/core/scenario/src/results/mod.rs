@@ -28,7 +28,7 @@ mod tally;
 mod traffic;
 
 pub use crate::scenario::check_config::{
-    AllChecksConfig, BounceCheckConfig, CheckToggle, ConnectionStormCheckConfig,
+    BounceCheckConfig, CheckToggle, ChecksConfig, ConnectionStormCheckConfig,
     EarlyUnblockCheckConfig, ErrorSurfacedCheckConfig, LinearizabilityCheckConfig,
     LostMessageCheckConfig, NoPrimaryCheckConfig, OrphanedReplicaCheckConfig,
     SlotConsistencyCheckConfig, StaleReadCheckConfig, StaleRedirectCheckConfig,

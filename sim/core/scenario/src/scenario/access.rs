@@ -185,12 +185,12 @@ impl Plan {
     /// Describes the first access setting that may keep a process from working with another, such as
     /// `sentinel/0 has no auth-pass, but a requires a password`.
     pub fn access_restriction(&self) -> Option<&str> {
-        self.extensions().access_restriction.as_deref()
+        self.real.access_restriction.as_deref()
     }
 
     /// Describes a setting that can decide the outcome and that the model does not simulate.
     pub fn unsimulated_setting(&self) -> Option<String> {
-        if self.extensions().has_access_settings
+        if self.real.has_access_settings
             && let Some(restriction) = self.access_restriction()
         {
             return Some(restriction.to_owned());

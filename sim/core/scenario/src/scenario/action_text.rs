@@ -23,7 +23,7 @@ impl Action {
             let (from, to) = names.unzip();
             describe_connections(from, to, paths.both_ways)
         } else if let Action::Dns(DnsFault::Removed(record), _) = *self {
-            plan.dns().records[record].short_name().to_owned()
+            plan.dns.records[record].short_name().to_owned()
         } else {
             self.target().name(plan).unwrap_or_default()
         };

@@ -6,65 +6,74 @@ use serde::{Deserialize, Serialize};
 use super::check_id::CheckId;
 use rebound_engine::Duration;
 
-/// The settings of each check. `"enabled"` turns a check on or off.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
-#[derive(Default)]
-#[serde(rename = "CheckConfig")]
-pub struct AllChecksConfig {
-    /// `bounce`
-    pub bounce: BounceCheckConfig,
-    /// `lost-write`
-    pub lost_write: CheckToggle,
-    /// `duplicate-write`
-    pub duplicate_write: CheckToggle,
-    /// `two-primaries`
-    pub two_primaries: TwoPrimariesCheckConfig,
-    /// `no-primary`
-    pub no_primary: NoPrimaryCheckConfig,
-    /// `stuck-client`
-    pub stuck_client: StuckClientCheckConfig,
-    /// `lost-message`
-    pub lost_message: LostMessageCheckConfig,
-    /// `undone-migration`
-    pub undone_migration: CheckToggle,
-    /// `two-in-one-epoch`
-    pub two_in_one_epoch: CheckToggle,
-    /// `unvoted-election`
-    pub unvoted_election: CheckToggle,
-    /// `error-surfaced`
-    pub error_surfaced: ErrorSurfacedCheckConfig,
-    /// `connection-storm`
-    pub connection_storm: ConnectionStormCheckConfig,
-    /// `stale-redirect`
-    pub stale_redirect: StaleRedirectCheckConfig,
-    /// `thundering-herd`
-    pub thundering_herd: ThunderingHerdCheckConfig,
-    /// `early-unblock`
-    pub early_unblock: EarlyUnblockCheckConfig,
-    /// `stale-read`
-    pub stale_read: StaleReadCheckConfig,
-    /// `linearizability`
-    pub linearizability: LinearizabilityCheckConfig,
-    /// `orphaned-replica`
-    pub orphaned_replica: OrphanedReplicaCheckConfig,
-    /// `false-quorum`
-    pub false_quorum: CheckToggle,
-    /// `diverged-replica`
-    pub diverged_replica: CheckToggle,
-    /// `overstated-wait`
-    pub overstated_wait: CheckToggle,
-    /// `inconsistent-slots`
-    pub inconsistent_slots: SlotConsistencyCheckConfig,
-    /// `missing-redirect`
-    pub missing_redirect: CheckToggle,
+/// Generates [`ChecksConfig`] from each check's `CheckId` variant, field and type. A check without a
+/// row fails to compile.
+macro_rules! checks_config {
+    ($($Check:ident: $field:ident, $Config:ident;)*) => {
+        /// The settings of each check. `"enabled"` turns a check on or off.
+        #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+        #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
+        #[serde(rename = "CheckConfig", expecting = "an object")]
+        pub struct ChecksConfig {
+            $(
+                /// The settings of the check with this name.
+                pub $field: $Config,
+            )*
+        }
+
+        impl ChecksConfig {
+            /// Returns `true` if `check` is on.
+            pub const fn is_enabled(&self, check: CheckId) -> bool {
+                match check {
+                    $(CheckId::$Check => self.$field.enabled,)*
+                }
+            }
+        }
+    };
 }
 
-impl AllChecksConfig {
+checks_config! {
+    Bounce: bounce, BounceCheckConfig;
+    LostWrite: lost_write, CheckToggle;
+    DuplicateWrite: duplicate_write, CheckToggle;
+    TwoPrimaries: two_primaries, TwoPrimariesCheckConfig;
+    NoPrimary: no_primary, NoPrimaryCheckConfig;
+    StuckClient: stuck_client, StuckClientCheckConfig;
+    LostMessage: lost_message, LostMessageCheckConfig;
+    UndoneMigration: undone_migration, CheckToggle;
+    TwoInOneEpoch: two_in_one_epoch, CheckToggle;
+    UnvotedElection: unvoted_election, CheckToggle;
+    ErrorSurfaced: error_surfaced, ErrorSurfacedCheckConfig;
+    ConnectionStorm: connection_storm, ConnectionStormCheckConfig;
+    StaleRedirect: stale_redirect, StaleRedirectCheckConfig;
+    ThunderingHerd: thundering_herd, ThunderingHerdCheckConfig;
+    EarlyUnblock: early_unblock, EarlyUnblockCheckConfig;
+    StaleRead: stale_read, StaleReadCheckConfig;
+    Linearizability: linearizability, LinearizabilityCheckConfig;
+    OrphanedReplica: orphaned_replica, OrphanedReplicaCheckConfig;
+    FalseQuorum: false_quorum, CheckToggle;
+    DivergedReplica: diverged_replica, CheckToggle;
+    OverstatedWait: overstated_wait, CheckToggle;
+    InconsistentSlots: inconsistent_slots, SlotConsistencyCheckConfig;
+    MissingRedirect: missing_redirect, CheckToggle;
+    ServerCrash: server_crash, CheckToggle;
+    UnsafeElection: unsafe_election, CheckToggle;
+    BrokenInvariant: broken_invariant, CheckToggle;
+    ProgramFailed: program_failed, CheckToggle;
+    NotSimulated: not_simulated, CheckToggle;
+    NotJudged: not_judged, CheckToggle;
+    BudgetExceeded: budget_exceeded, CheckToggle;
+    BrokenDurability: broken_durability, DurabilityCheckConfig;
+    StillBlocked: still_blocked, StillBlockedCheckConfig;
+    SentinelDisagreement: sentinel_disagreement, CheckToggle;
+}
+
+impl ChecksConfig {
     /// Returns the checks that are on by default and off here.
     pub fn turned_off(&self) -> Vec<CheckId> {
-        let default = AllChecksConfig::default();
-        let is_turned_off = |check: &CheckId| default.enabled(*check) && !self.enabled(*check);
+        let default = ChecksConfig::default();
+        let is_turned_off =
+            |check: &CheckId| default.is_enabled(*check) && !self.is_enabled(*check);
         CheckId::ALL.into_iter().filter(is_turned_off).collect()
     }
 }

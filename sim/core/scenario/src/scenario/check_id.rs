@@ -61,7 +61,6 @@ pub enum CheckId {
     Linearizability,
     /// A budget stopped the run, which is therefore inconclusive.
     BudgetExceeded,
-    // New checks go last, which keeps the discriminants of the released ones.
     /// A replica does not replicate at the end of the run, although its shard has a primary.
     OrphanedReplica,
     /// A real server crashed or failed an assertion.

@@ -127,7 +127,7 @@ impl DnsPlan {
 impl Plan {
     /// Returns the host name of whatever listens at `address`, if the scenario uses DNS.
     pub fn host_name_of(&self, address: Addr) -> Option<&str> {
-        let dns = Some(self.dns()).filter(|dns| dns.is_configured)?;
+        let dns = Some(&self.dns).filter(|dns| dns.is_configured)?;
         if let Some(index) = dns.record_at(address) {
             return Some(&dns.records[index].name);
         }
@@ -150,7 +150,7 @@ mod tests {
             ("a.db.prod.svc.cluster", false),
             ("a.db.prod.svc.cluster.local.", true),
         ] {
-            assert_eq!(plan.dns().find(query).is_some(), resolves, "{query}");
+            assert_eq!(plan.dns.find(query).is_some(), resolves, "{query}");
         }
     }
 }

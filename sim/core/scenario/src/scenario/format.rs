@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::action::ActionKind;
+use super::check_config::ChecksConfig;
 use super::check_id::CheckId;
-use super::check_settings::ChecksSection;
 use super::dns_format::DnsSection;
 use super::dns_format::ProxyHealthCheck;
 use super::exercise::CommandFamily;
@@ -23,7 +23,7 @@ use super::string_or_object::{
 };
 use super::unknowns::ScenarioUnknown;
 use rebound_client::Workload;
-use rebound_engine::{Duration, Schedule};
+use rebound_engine::{Duration, Schedule, TieBreak};
 use rebound_server::sentinel::{FailoverMode, Release};
 
 /// A run that shows a symptom.
@@ -153,7 +153,7 @@ pub struct ScenarioFile {
     pub choices: Option<Schedule>,
     /// The checks. Most are on unless turned off.
     #[serde(default)]
-    pub checks: ChecksSection,
+    pub checks: ChecksConfig,
     /// The expected results of a sweep.
     #[serde(default)]
     pub expect: Vec<ExpectationSpec>,
@@ -958,6 +958,15 @@ pub enum TieBreakSpec {
     Fifo,
     /// A random order, so that a sweep explores races.
     Seeded,
+}
+
+impl From<TieBreakSpec> for TieBreak {
+    fn from(spec: TieBreakSpec) -> TieBreak {
+        match spec {
+            TieBreakSpec::Fifo => TieBreak::Fifo,
+            TieBreakSpec::Seeded => TieBreak::Seeded,
+        }
+    }
 }
 
 /// The expected result of a sweep.

@@ -27,7 +27,7 @@ impl Plan {
     pub fn sentinel_plan(&self, sentinel: SentinelId) -> Option<SentinelPlan> {
         let mut plan = self.sentinel.clone()?;
         if let Some(instance_config) = self
-            .extensions()
+            .real
             .sentinel_instance(sentinel)
             .and_then(|instance| instance.config.as_ref())
         {
@@ -50,10 +50,10 @@ impl Plan {
     /// Returns whether a process restarts without any of its files, and so with a new ID.
     pub fn loses_volume(&self, process: InstanceId, changes_address: bool) -> bool {
         match process {
-            InstanceId::Node(node) => self.extensions().nodes_without_volume.contains(&node),
+            InstanceId::Node(node) => self.nodes_without_volume.contains(&node),
             InstanceId::Sentinel(id) => {
                 let has_volume = self
-                    .extensions()
+                    .real
                     .sentinel_instance(id)
                     .and_then(|instance| instance.has_volume);
                 !has_volume.unwrap_or(!changes_address)

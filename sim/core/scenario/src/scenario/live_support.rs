@@ -1,7 +1,7 @@
 //! Finds the parts of a scenario that cannot run on real servers in real time.
 
 use super::action::{Action, ActionTarget, SentinelAction};
-use super::plan::{HostSelector, NodePlan, Paths, Plan, StepTiming};
+use super::plan::{HostSelector, NodePlan, Paths, Plan, StepTiming, Trigger};
 use super::request::request;
 use super::resolve::is_default_latency;
 use rebound_engine::{Distribution, Duration, Probability, ReplayFallback};
@@ -34,13 +34,13 @@ const MAX_CLIENTS: u32 = 200;
 const MAX_NODES: usize = 8;
 
 fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
-    if let Some((index, _)) = plan.extensions().proxies.first() {
+    if let Some((index, _)) = plan.proxies.first() {
         refuse(
             format!("names[{index}].health_check"),
             "live runs have no such proxy",
         );
     }
-    for node in plan.extensions().restart_roles.keys() {
+    for node in plan.restart_roles.keys() {
         refuse(
             format!("nodes[{}].restarts_as", node.0),
             "in live runs, a node restarts from its own file",
@@ -89,10 +89,10 @@ pub fn live_obstacles_except_random_faults(plan: &Plan) -> Vec<LiveRunObstacle> 
     }
     check_names(plan, &mut refuse);
 
-    if !plan.extensions().known_problems.is_empty() {
+    if !plan.known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
     }
-    if plan.dns().is_configured {
+    if plan.dns.is_configured {
         refuse("dns".to_owned(), "live runs do not support DNS");
     }
     if !plan.names.is_empty() {
@@ -174,10 +174,10 @@ fn check_timeline(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
         if let StepTiming::Then(_) = step.occasion {
             refuse_step("\"then\" runs only in virtual time");
         }
-        if plan.is_orderly_step(index) {
+        if step.reset.is_orderly {
             refuse_step("\"orderly\" runs only in virtual time");
         }
-        if step.waits_for_real_server() {
+        if matches!(step.trigger(), Some(Trigger::Real(_) | Trigger::Request(_))) {
             refuse_step("this trigger fires only in virtual time");
         }
     }

@@ -245,7 +245,7 @@ pub(super) fn validate_for(
     }
     let mut plan = resolve::plan(&scenario, file, (hash, document.clone()))
         .map_err(ValidationError::Meaning)?;
-    plan.extensions_mut().request_names = names.clone();
+    plan.request_names = names.clone();
     Ok(plan)
 }
 

@@ -11,7 +11,6 @@ mod action_text;
 mod budget;
 pub(crate) mod check_config;
 pub(crate) mod check_id;
-mod check_settings;
 mod config_line;
 mod detection;
 mod dns;
@@ -19,7 +18,6 @@ mod dns_format;
 pub mod draft;
 mod error;
 mod exercise;
-mod extensions;
 pub mod external_clients;
 mod fault_names;
 mod field_names;
@@ -69,7 +67,6 @@ pub use config_line::{quote_config_word, split_config_line};
 pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
-pub use extensions::PlanExtensions;
 pub use fault_names::fault_names;
 pub use format::RestartRole;
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
@@ -84,9 +81,10 @@ pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
 pub use passwords::mask_passwords;
 pub use plan::{
-    ClientGroup, ClusterPlan, Expectation, ExpectedVerdict, HostSelector, NetworkPathPlan,
-    NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, SENTINEL,
-    SentinelPlan, StepTiming, TimelineStep, Trigger, TriggerMessage,
+    ClientGroup, ClusterPlan, ExecutionOptions, Expectation, ExpectedVerdict, HostSelector,
+    NetworkPathPlan, NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan,
+    RandomFaultsPlan, ResetOptions, SENTINEL, SentinelPlan, StepTiming, TimelineStep, Trigger,
+    TriggerMessage,
 };
 pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};

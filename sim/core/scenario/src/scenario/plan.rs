@@ -1,12 +1,19 @@
 //! The plan: a validated scenario with every name resolved, which is the simulator's input.
 
 use super::action::Action;
-use super::check_config::AllChecksConfig;
+use super::check_config::ChecksConfig;
 use super::check_id::CheckId;
+use super::dns::DnsPlan;
+use super::dns_format::ProxyHealthCheck;
 use super::external_clients::RecordedClients;
+use super::format::SavedLimits;
 use super::lifecycle::StepWait;
+use super::managed_service::ManagedService;
 use super::overrides::ScenarioOverride;
+use super::programs::ProgramPlan;
+use super::programs::requests::{RequestNames, RequestTrigger};
 use super::real::RealServerPlan;
+use super::unknowns::ScenarioUnknown;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
@@ -18,6 +25,7 @@ use rebound_server::valkey::{
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// A validated scenario with every name resolved.
@@ -39,16 +47,36 @@ pub struct Plan {
     pub version: &'static Behaviour,
     /// The servers. Node `n` is host `n`.
     pub nodes: Vec<NodePlan>,
+    /// The primary, if any, of each node with `restarts_as`.
+    pub restart_roles: BTreeMap<NodeId, Option<NodeId>>,
+    /// The nodes that restart without any of their files.
+    pub(super) nodes_without_volume: BTreeSet<NodeId>,
+    /// The managed service that the servers imitate.
+    pub platform: Option<ManagedService>,
     /// Every address that can occur: those of the nodes, then those of [`Plan::names`].
     pub addresses: AddressBook,
     /// The nodes that each DNS name resolves to at the start.
     pub names: Vec<Vec<NodeId>>,
+    /// The health checks of proxies, each after its index in [`Plan::names`].
+    pub proxies: Vec<(usize, ProxyHealthCheck)>,
+    /// The index in [`Plan::names`] of the first name that has `on_localhost`.
+    pub localhost_name: Option<usize>,
+    /// The DNS records.
+    pub dns: DnsPlan,
     /// The network.
     pub network: NetworkPlan,
+    /// The availability zones.
+    pub zones: ZoneLayout,
     /// The cluster, or `None` for standalone servers.
     pub cluster: Option<ClusterPlan>,
     /// The client groups. Clients are numbered across all groups.
     pub groups: Vec<ClientGroup>,
+    /// The programs that the command line has added.
+    pub(super) programs: Option<ProgramPlan>,
+    /// The value of `on_request`: the program asks for its failovers at the control address.
+    pub is_on_request: bool,
+    /// The value of `slow_machine`.
+    pub has_slow_machine: bool,
     /// The recording, if the groups are external clients.
     pub visit: Option<Arc<dyn RecordedClients>>,
     /// The password that nodes with `requirepass` require from external clients. With `None` they
@@ -56,8 +84,17 @@ pub struct Plan {
     pub password: Option<String>,
     /// The Sentinels, if there are any.
     pub sentinel: Option<SentinelPlan>,
+    /// The addresses to which restarts move Sentinels.
+    pub(super) sentinel_addresses: Vec<(Addr, SentinelId)>,
     /// The steps of every run, in the file's order.
     pub timeline: Vec<TimelineStep>,
+    /// The indices that [`Plan::with_steps`] has removed from the timeline, in that order.
+    pub(super) removed_steps: Vec<usize>,
+    /// The requests that [`Trigger::Request`] refers to. The first gives the
+    /// [`request_names`](Plan::request_names).
+    pub awaited_requests: Vec<RequestTrigger>,
+    /// The values that the timeline has for names such as `request/node`.
+    pub request_names: RequestNames,
     /// The random faults.
     pub faults: RandomFaultsPlan,
     /// Phases and budgets.
@@ -69,13 +106,33 @@ pub struct Plan {
     /// The fallback for choices that [`Plan::choices`] does not name.
     pub unnamed: ReplayFallback,
     /// The checks.
-    pub checks: AllChecksConfig,
+    pub checks: ChecksConfig,
     /// The expected results of a sweep, by behaviour.
     pub expect: Vec<Expectation>,
+    /// The value of `reproduces.limits`.
+    pub saved_limits: SavedLimits,
+    /// See [`Plan::describe_unknowns`].
+    pub(super) unknowns: Vec<ScenarioUnknown>,
+    /// See [`Plan::describe_known_problems`].
+    pub(super) known_problems: Vec<String>,
     /// The settings and trigger conditions that only real servers use.
     pub real: RealServerPlan,
-    /// The availability zones.
-    pub zones: ZoneLayout,
+    /// The options that a job sets, and no scenario file.
+    pub execution: ExecutionOptions,
+}
+
+/// The options with which a job executes real servers and programs.
+#[derive(Clone, Debug, Default)]
+pub struct ExecutionOptions {
+    /// True if the logs of real servers are not kept, because the run is only an internal attempt.
+    pub discards_server_logs: bool,
+    /// The time until which real servers record when each changed line of a patch runs.
+    pub times_lines_until: Option<Time>,
+    /// Changes the random bytes, the addresses and the clock of real servers, and no choice of the
+    /// scheduler.
+    pub entropy_salt: u64,
+    /// True if the machine of a program that starts its own servers keeps a journal.
+    pub keeps_journal: bool,
 }
 
 /// A server.
@@ -219,6 +276,27 @@ pub struct TimelineStep {
     pub action: Action,
     /// `true` if the run can be clean even if the step does not take effect.
     pub may_fail: bool,
+    /// The options of the action, if it is a `reset`. A random fault cannot have them.
+    pub reset: ResetOptions,
+}
+
+impl TimelineStep {
+    /// Returns the event that the step waits for, if any.
+    pub fn trigger(&self) -> Option<Trigger> {
+        match self.occasion {
+            StepTiming::When { trigger, .. } => Some(trigger),
+            StepTiming::At(_) | StepTiming::Then(_) => None,
+        }
+    }
+}
+
+/// The way in which a timeline step resets connections.
+#[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
+pub struct ResetOptions {
+    /// True if each connection ends with a FIN.
+    pub is_orderly: bool,
+    /// True if only the connection of the awaited request ends.
+    pub is_only_of_request: bool,
 }
 
 /// The time or trigger of a timeline step.
@@ -255,6 +333,8 @@ pub enum Trigger {
     Says(Option<SentinelId>, SentinelEvent),
     /// A real server meets the condition at this index of [`RealServerPlan::conditions`].
     Real(u16),
+    /// A program sends the request at this index of [`Plan::awaited_requests`].
+    Request(u16),
 }
 
 /// A message of the hand-over.
@@ -387,13 +467,7 @@ impl Plan {
                 plan.timeline[index].action = Action::Wait;
             } else {
                 plan.timeline.remove(index);
-
-                let extensions = plan.extensions_mut();
-                extensions.removed_steps.push(index);
-                // A user of the library may have appended steps.
-                if index < extensions.reset_options.len() {
-                    extensions.reset_options.remove(index);
-                }
+                plan.removed_steps.push(index);
             }
         }
         plan
@@ -505,7 +579,7 @@ impl Plan {
         if index < u16::from(count) {
             return Some(SentinelId(index as u8));
         }
-        let mut later = self.extensions().sentinel_addresses.iter();
+        let mut later = self.sentinel_addresses.iter();
         later
             .find(|(own, _)| *own == address)
             .map(|(_, sentinel)| *sentinel)

@@ -1,10 +1,7 @@
 //! Server settings, step triggers and commands that apply only to real server binaries (`--server`).
 
-use super::programs::requests::RequestTrigger;
-use super::{
-    Action, ExercisePlan, Plan, PlanExtensions, ServerExpectation, StepTiming, TimelineStep,
-    Trigger,
-};
+use super::identity::SentinelInstancePlan;
+use super::{Action, ExercisePlan, Plan, ServerExpectation, TimelineStep, Trigger};
 use rebound_engine::Duration;
 use rebound_server::sentinel::{InstanceId, SentinelId};
 use rebound_server::valkey::NodeId;
@@ -27,11 +24,25 @@ pub struct RealServerPlan {
     pub expectations: Vec<ServerExpectation>,
     /// The workloads that [`Action::Exercise`] refers to.
     pub exercises: Vec<ExercisePlan>,
-    /// Stored here only because [`Plan`] cannot gain a field. Use [`Plan::extensions`].
-    pub(super) extensions: PlanExtensions,
+    /// The settings of single Sentinels, by Sentinel.
+    pub(super) sentinel_instances: Vec<SentinelInstancePlan>,
+    /// The value of `cluster.announce_ip`.
+    pub announces_cluster_ip: bool,
+    /// The value of `clock_step`.
+    pub clock_step: Duration,
+    /// The value of `budget.max_reconnects`.
+    pub max_reconnects: Option<u32>,
+    /// True if a `server_config` has passwords, ACL users or renamed commands.
+    pub(super) has_access_settings: bool,
+    /// See [`Plan::access_restriction`].
+    pub(super) access_restriction: Option<String>,
 }
 
 impl RealServerPlan {
+    pub(super) fn sentinel_instance(&self, id: SentinelId) -> Option<&SentinelInstancePlan> {
+        self.sentinel_instances.get(usize::from(id.0))
+    }
+
     /// Returns whether a `send` step has one of these subcommands of `CLUSTER`.
     pub fn sends_cluster_subcommand(&self, names: &[&str]) -> bool {
         (self.commands.iter())
@@ -57,9 +68,7 @@ impl RealServerPlan {
             InstanceId::Node(node) => [self.node_settings.get(usize::from(node.0)), None],
             InstanceId::Sentinel(id) => [
                 Some(&self.sentinel_settings),
-                self.extensions
-                    .sentinel_instance(id)
-                    .map(|own| &own.settings),
+                self.sentinel_instance(id).map(|own| &own.settings),
             ],
         };
         lists.into_iter().flatten().flatten()
@@ -68,7 +77,6 @@ impl RealServerPlan {
     /// Returns the lines of every `server_config`.
     pub fn all_settings(&self) -> impl Iterator<Item = &ServerSetting> {
         let instance_settings = self
-            .extensions
             .sentinel_instances
             .iter()
             .flat_map(|instance| &instance.settings);
@@ -80,7 +88,7 @@ impl RealServerPlan {
     }
 
     pub(super) fn all_settings_mut(&mut self) -> impl Iterator<Item = &mut ServerSetting> {
-        let instances = self.extensions.sentinel_instances.iter_mut();
+        let instances = self.sentinel_instances.iter_mut();
         self.node_settings
             .iter_mut()
             .flatten()
@@ -192,33 +200,17 @@ pub enum RealServerTrigger {
     Writes(String),
     /// It has written such a file.
     Wrote(String),
-    /// A program has sent a request. This works on the model too, and its process means nothing.
-    // It is here only because [`Trigger`] cannot gain a variant.
-    Request(RequestTrigger),
 }
 
 /// Formats the condition in the past tense, such as `logged "Ready"`.
 impl std::fmt::Display for RealServerTrigger {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
-            RealServerTrigger::Request(request) => {
-                write!(f, "served {}", super::quoted(&request.pattern))
-            }
             RealServerTrigger::Logs(text) => write!(f, "logged {}", super::quoted(text)),
             RealServerTrigger::Writes(file) | RealServerTrigger::Wrote(file) => {
                 write!(f, "wrote {}", super::quoted(file))
             }
         }
-    }
-}
-
-impl TimelineStep {
-    /// Returns `true` if the step's trigger is a [`RealServerTrigger`].
-    pub(super) fn waits_for_real_server(&self) -> bool {
-        let StepTiming::When { trigger, .. } = self.occasion else {
-            return false;
-        };
-        matches!(trigger, Trigger::Real(_))
     }
 }
 
@@ -229,18 +221,13 @@ impl Plan {
         self.unsimulated_step().map(|(place, _)| place)
     }
 
-    fn waits_for_request(&self, step: &TimelineStep) -> bool {
-        self.request_triggers().any(|(request, _)| matches!(step.occasion, StepTiming::When { trigger, .. } if trigger == request))
-    }
-
     /// Returns the path of [`needs_real_servers`](Self::needs_real_servers), and the reason.
     pub fn unsimulated_step(&self) -> Option<(String, String)> {
         self.placed_actions()
             .enumerate()
             .find_map(|(index, (place, action))| {
-                let waits = self.timeline.get(index).is_some_and(|step| {
-                    step.waits_for_real_server() && !self.waits_for_request(step)
-                });
+                let trigger = self.timeline.get(index).and_then(TimelineStep::trigger);
+                let waits = matches!(trigger, Some(Trigger::Real(_)));
                 let why = if waits || action.description().needs_real_servers {
                     "the model has no logs, files, wall clock, DNS or raw commands".to_owned()
                 } else {
@@ -257,7 +244,7 @@ impl Plan {
 
     /// Returns that path and reason if the servers use names whose records can change.
     fn changing_hostnames(&self) -> Option<(String, String)> {
-        let dns = self.dns();
+        let dns = &self.dns;
         let place = if dns.uses_hostnames {
             "dns.hostnames"
         } else if !dns.announcing.is_empty() {
@@ -274,7 +261,7 @@ impl Plan {
 
     /// Describes the scenario's `known_problems`, which keep every run from being judged.
     pub fn describe_known_problems(&self) -> Option<String> {
-        let problems = &self.extensions().known_problems;
+        let problems = &self.known_problems;
         (!problems.is_empty()).then(|| {
             format!(
                 "{} No run reproduces this. Once it is fixed or ruled out, run `rebound init` again \
@@ -286,7 +273,7 @@ impl Plan {
 
     /// Describes a Sentinel that cannot resolve the name that a node announces, if there is one.
     pub(super) fn unresolved_announcement(&self) -> Option<String> {
-        let dns = Some(self.dns()).filter(|dns| dns.is_configured)?;
+        let dns = Some(&self.dns).filter(|dns| dns.is_configured)?;
         let mut nodes = self.addresses.nodes();
         let (_, node) = nodes.find(|(id, _)| dns.announces_name(InstanceId::Node(*id)))?;
         let resolves = |id: &SentinelId| {

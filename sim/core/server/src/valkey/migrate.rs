@@ -77,7 +77,8 @@ impl KeyList {
 
 /// The reason why a `MIGRATE` has failed after it began to send keys.
 ///
-/// The released [`ErrorKind`](crate::valkey::ErrorKind) cannot grow, so the reply is its `Other`.
+/// The reply is [`ErrorKind::Other`](crate::valkey::ErrorKind), because an `ErrorKind` has a fixed
+/// text, and this one can quote the target.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
 pub enum MigrateError {
     /// The target did not complete the handshake in time.

@@ -78,7 +78,7 @@ pub struct ChangeSite {
 impl ChangeSite {
     /// Returns the facts that a scenario shows.
     pub fn of(plan: &Plan) -> ChangeSite {
-        let mut roles = plan.extensions().restart_roles.iter();
+        let mut roles = plan.restart_roles.iter();
         let configured = roles.next().map(|(node, primary)| primary.unwrap_or(*node));
         let replacement = "Your platform replaces a process only when you stop it.";
 

@@ -439,5 +439,5 @@ fn can_coordinate(at: &Situation<'_>) -> bool {
 /// A paused primary passes a proxy's health check, so clients are still there when the pause ends.
 /// Whether Sentinel has demoted it by then is a race.
 fn lacks_proxy(at: &Situation<'_>) -> bool {
-    at.plan.extensions().proxies.is_empty()
+    at.plan.proxies.is_empty()
 }

@@ -32,7 +32,7 @@ pub(super) const ROWS: &[Remedy] = &[
             Disruption,
         ],
         // The file needs a volume.
-        applies: |at| !at.plan.extensions().restart_roles.is_empty() && !lacks_volume(at.plan),
+        applies: |at| !at.plan.restart_roles.is_empty() && !lacks_volume(at.plan),
         edit: Edit::Topology {
             label: Fixed("each node's role in a writable file"),
             patch: |plan| ScenarioPatch::of_nodes(remove_fixed_roles(plan)),
@@ -50,7 +50,7 @@ pub(super) const ROWS: &[Remedy] = &[
         name: "close-proxy-sessions",
         causes: &[Loss, Disruption],
         applies: |at| {
-            let proxies = &at.plan.extensions().proxies;
+            let proxies = &at.plan.proxies;
             proxies.iter().any(|(_, check)| !check.closes_connections)
         },
         edit: Edit::Topology {
@@ -72,7 +72,7 @@ pub(super) const ROWS: &[Remedy] = &[
         name: "prompt-proxy-rise",
         causes: &[GovernedBy(GoverningSetting::ProxyRise)],
         applies: |at| {
-            let proxies = &at.plan.extensions().proxies;
+            let proxies = &at.plan.proxies;
             proxies.iter().any(|(_, check)| check.rise > PROMPT_RISE)
         },
         edit: Edit::Topology {
@@ -368,5 +368,5 @@ fn remove_fixed_roles(plan: &Plan) -> Vec<NodeFieldEdit> {
         field: "restarts_as".to_owned(),
         value: None,
     };
-    plan.extensions().restart_roles.keys().map(remove).collect()
+    plan.restart_roles.keys().map(remove).collect()
 }

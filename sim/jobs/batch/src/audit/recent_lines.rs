@@ -46,7 +46,7 @@ pub(super) fn describe(
 
     let mut hits = LastLineHits::default();
     let mut timed = plan.clone();
-    timed.extensions_mut().times_lines_until = Some(until);
+    timed.execution.times_lines_until = Some(until);
     match RunSpec::new(Arc::new(timed), options.server, seed).try_run(&mut hits) {
         // A run without a result reports no lines.
         Ok(_) | Err(RunError::Process(_)) => {}

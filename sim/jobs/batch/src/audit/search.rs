@@ -415,7 +415,7 @@ impl<'a> SetupSearch<'a> {
             };
 
             let mut salted = plan.clone();
-            salted.extensions_mut().entropy_salt = salt;
+            salted.execution.entropy_salt = salt;
             let rerun = execute(&Arc::new(salted), baseline, seed)?.history;
 
             // A difference stays only if the baseline behaves in the rerun as it did before.

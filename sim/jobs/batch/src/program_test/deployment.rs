@@ -321,7 +321,7 @@ impl TestDeployment {
         // A quick-start connects to localhost, and means whatever leads to the primary.
         if let Some(group) = plan.groups.first()
             && let Some(name) = plan.dns_name_at(group.start[0])
-            && plan.extensions().localhost_name.is_none()
+            && plan.localhost_name.is_none()
         {
             scenario.set_name_on_localhost(name);
         }

@@ -83,7 +83,7 @@ impl KeptTest {
         }
 
         let saved = &*self.options.deployment.plan;
-        let trigger = saved.request_triggers().next().map(|(_, trigger)| trigger);
+        let trigger = saved.awaited_requests.first();
 
         // A request that the program now sends only while it starts is no longer the saved one.
         // `not_before` is set for a request that the program also sends after its start-up.

@@ -29,7 +29,7 @@ impl SavedTest {
         let test = SavedTest::parse(symptom, &plan.name)?;
         let fits_scenario = match test {
             SavedTest::Failover(_) => true,
-            SavedTest::OnRequest { .. } => plan.extensions().is_on_request,
+            SavedTest::OnRequest { .. } => plan.is_on_request,
         };
         fits_scenario.then_some(test)
     }

@@ -131,10 +131,8 @@ impl<'t> FaultSubsetRerunCache<'t> {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => {
                 let items = new.key().iter().map(|index| plan.timeline[*index].clone());
-                let less = Plan {
-                    timeline: items.collect(),
-                    ..Plan::clone(plan)
-                };
+                let mut less = Plan::clone(plan);
+                less.timeline = items.collect();
                 let run = RunSpec::new(Arc::new(less), self.version, trial.seed);
                 new.insert(run.run(&mut NoTrace)?)
             }

@@ -118,7 +118,7 @@ impl ShrinkCandidate {
     /// Returns the plan, if the scenario is valid.
     pub fn plan(&self) -> Option<Plan> {
         let mut plan = validate_document(&self.scenario, "shrunk.json").ok()?;
-        plan.extensions_mut().discards_server_logs = true;
+        plan.execution.discards_server_logs = true;
         Some(plan)
     }
 

@@ -153,7 +153,9 @@ fn format_trigger(plan: &Plan, trigger: Trigger) -> Value {
         Trigger::Demoted(node) => (node, "becomes", "replica"),
         Trigger::Sends(node, message) => (node, "sends", name(message)),
         Trigger::Receives(node, message) => (node, "receives", name(message)),
-        Trigger::Real(_) => unreachable!("a search does not add triggers for real servers"),
+        Trigger::Real(_) | Trigger::Request(_) => {
+            unreachable!("a search does not add triggers for real servers or programs")
+        }
         Trigger::Says(sentinel, what) => {
             let sentinel =
                 sentinel.map_or("sentinel".to_owned(), |one| format!("sentinel/{}", one.0));

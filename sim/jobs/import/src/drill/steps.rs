@@ -266,14 +266,13 @@ fn extra_seconds(plan: &Plan, failover: u64) -> u64 {
     /// (`sentinelCheckSubjectivelyDown`, 8.0.1, sentinel.c).
     const WRONG_ROLE_SECONDS: u64 = 20;
 
-    let extensions = plan.extensions();
-    let rise_times = extensions
+    let rise_times = plan
         .proxies
         .iter()
         .map(|(_, check)| seconds(check.every.times(check.rise.into())));
     let mut extra = rise_times.max().unwrap_or(0).saturating_sub(SPARE);
 
-    if matches!(extensions.restart_roles.get(&NodeId(0)), Some(Some(_))) {
+    if matches!(plan.restart_roles.get(&NodeId(0)), Some(Some(_))) {
         extra += failover + WRONG_ROLE_SECONDS;
     }
     extra

@@ -85,7 +85,7 @@ fn dns_records(plan: &Plan, pods: &[DrillPod<'_>]) -> Vec<DnsRecordDraft> {
 
         for alias in aliases.into_iter().unique() {
             // The names of nodes resolve anyway.
-            let needs_record = spec.facts.is_pod || plan.dns().find(&alias.name).is_none();
+            let needs_record = spec.facts.is_pod || plan.dns.find(&alias.name).is_none();
             if is_host_name(&alias.name) && needs_record {
                 targets
                     .entry(alias)

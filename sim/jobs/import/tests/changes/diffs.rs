@@ -116,7 +116,7 @@ fn a_proxy_gets_its_options_for_all_servers() {
         let changes = ["prompt-proxy-rise", "close-proxy-sessions"];
         let plan = OwnerProject::new(&text).patched(&changes);
 
-        let (_, check) = plan.extensions().proxies[0];
+        let (_, check) = plan.proxies[0];
         assert_eq!(check.rise, 2);
         assert!(check.closes_connections);
         assert_eq!(check.every, Duration::secs(1));

@@ -56,7 +56,7 @@ impl FailoverSite<'_> {
         let (successor, _) = self.replica.ok_or("needs a replica")?;
 
         // On request, the site has the right shard. Otherwise only the program's request shows it.
-        let candidates: Vec<NodeId> = if plan.extensions().is_on_request {
+        let candidates: Vec<NodeId> = if plan.is_on_request {
             vec![successor]
         } else {
             let replicas = plan.buses().filter(|node| plan.root_of(*node) != *node);

@@ -47,7 +47,7 @@ impl Platform {
 
     /// Returns the service that a scenario imitates.
     pub fn of(plan: &Plan) -> Option<Platform> {
-        let service = plan.extensions().platform?;
+        let service = plan.platform?;
         Self::all().find(|platform| platform.service() == service)
     }
 
@@ -156,6 +156,6 @@ pub fn endpoint_failover_time(plan: &Plan) -> Option<Duration> {
 /// Returns the TTL of the clients' endpoint, which the user may have changed, if its record moves.
 fn endpoint_ttl(plan: &Plan) -> Option<Duration> {
     plan.written["dns"]["records"].as_array()?;
-    let record = plan.dns().record_at(plan.groups.first()?.start[0])?;
-    Some(plan.dns().records[record].ttl)
+    let record = plan.dns.record_at(plan.groups.first()?.start[0])?;
+    Some(plan.dns.records[record].ttl)
 }

@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Action, LiveRunObstacle, Plan, RandomFaultsPlan, StepTiming, TimelineStep, live_obstacles,
+    Action, LiveRunObstacle, Plan, RandomFaultsPlan, ResetOptions, StepTiming, TimelineStep,
+    live_obstacles,
 };
 use rebound_sim::world::random_faults;
 
@@ -62,6 +63,7 @@ fn fix_faults(
             action: with_duration(&spec.action, drawn.lasts),
             // A random fault that has no effect must not make the run inconclusive.
             may_fail: true,
+            reset: ResetOptions::default(),
         });
     }
 

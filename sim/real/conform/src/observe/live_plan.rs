@@ -249,6 +249,7 @@ fn is_polled(trigger: Trigger) -> bool {
         | Trigger::Promoted(_)
         | Trigger::Demoted(_)
         | Trigger::Real(_)
+        | Trigger::Request(_)
         | Trigger::Says(..) => true,
         Trigger::Sends(..) | Trigger::Receives(..) => false,
     }

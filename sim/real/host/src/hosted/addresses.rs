@@ -62,7 +62,7 @@ pub(super) fn of_host(plan: &Plan, host: HostId) -> Ipv4Addr {
 
 /// Returns the host and port by which a server knows `addr`.
 pub(super) fn host_and_port(plan: &Plan, addr: Addr) -> (String, u16) {
-    let dns = plan.dns();
+    let dns = &plan.dns;
     // Cluster nodes meet and replicate by IP address, whatever they announce to clients.
     let by_name = dns.uses_hostnames && plan.cluster.is_none();
     let host = match plan.host_name_of(addr) {
@@ -89,7 +89,7 @@ pub fn lookup(plan: &Plan, host: &str) -> Option<Addr> {
     if let Ok(ip) = host.parse() {
         return addr_of(plan, ip);
     }
-    let record = &plan.dns().records[plan.dns().find(host)?];
+    let record = &plan.dns.records[plan.dns.find(host)?];
     (record.address).or_else(|| Some(initial_addr(plan, record.process()?)))
 }
 
@@ -98,7 +98,7 @@ pub(super) fn process_named(plan: &Plan, host: &str, port: u16) -> Option<Instan
     let addr = lookup_with_port(plan, host, port)?;
     process_listening(plan, addr).or_else(|| {
         // A load balancer identifies the node that announces it.
-        let dns = plan.dns();
+        let dns = &plan.dns;
         let mut nodes = plan
             .addresses
             .nodes()

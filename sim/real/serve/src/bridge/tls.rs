@@ -39,7 +39,7 @@ fn certified_hosts(config: &SessionConfig, scope: CertificateScope) -> BTreeSet<
         names.push(&plan.addresses.entry(address).host);
         addresses.push(simulated_ip(address));
     }
-    for record in &plan.dns().records {
+    for record in &plan.dns.records {
         // A search list completes a name that lacks the last labels of its domain.
         let label_ends = record.name.match_indices('.').map(|(index, _)| index);
         let prefixes = label_ends.map(|end| &record.name[..end]);

@@ -221,7 +221,7 @@ impl FailoverController {
 
         // Clients can follow a DNS name only once its change is published and their caches have expired.
         let mut recovery = self.wait_for(steps, run.now);
-        let dns = self.plan.dns();
+        let dns = &self.plan.dns;
         if is_repointed && let Some(index) = dns.record_at(self.plan.groups[0].start[0]) {
             let record = &dns.records[index];
             recovery.settles_in += record.delay + record.ttl;

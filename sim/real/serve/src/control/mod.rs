@@ -69,7 +69,7 @@ pub(crate) struct FailoverController {
 impl FailoverController {
     /// Returns a controller if the scenario has `on_request`.
     pub(crate) fn of(config: &SessionConfig) -> Option<FailoverController> {
-        if !config.plan.extensions().is_on_request {
+        if !config.plan.is_on_request {
             return None;
         }
 

@@ -84,9 +84,9 @@ impl<'a> ProgramInstance<'a> {
         // Without a scenario, the program starts its own servers.
         options.is_self_contained = config.plan.name == NO_SCENARIO;
         if options.is_self_contained {
-            let extensions = config.plan.extensions();
-            options.is_slow = extensions.has_slow_machine;
-            options.keeps_journal = extensions.keeps_journal || program.ended.keeps_files();
+            options.is_slow = config.plan.has_slow_machine;
+            options.keeps_journal =
+                config.plan.execution.keeps_journal || program.ended.keeps_files();
             options.delays = delays;
             options.held_request = config.plan.held_request();
         } else {
@@ -97,12 +97,12 @@ impl<'a> ProgramInstance<'a> {
             .variables
             .push(("REBOUND_CALLS".to_owned(), CALLS_FILE.to_owned()));
         program.caller().restart();
-        if config.plan.dns().is_configured {
+        if config.plan.dns.is_configured {
             options
                 .variables
                 .extend(host_name_variables(&program_config));
         }
-        if config.plan.extensions().is_on_request {
+        if config.plan.is_on_request {
             options
                 .variables
                 .push(("REBOUND_CONTROL".to_owned(), CONTROL_ADDRESS.to_string()));
@@ -286,7 +286,7 @@ impl<'a> ProgramInstance<'a> {
         )]
         let (ProgramSocket(socket), bytes) = match *output {
             ProgramOutput::Connect { socket, to, .. }
-                if to == CONTROL_ADDRESS && self.config.plan.extensions().is_on_request =>
+                if to == CONTROL_ADDRESS && self.config.plan.is_on_request =>
             {
                 self.machine.complete_connect(socket);
                 return own.insert(socket);

@@ -49,7 +49,7 @@ impl ProgramRoutes {
         }
         // A name with `on_localhost` takes over the first node's loopback port. The addresses of
         // names follow those of the nodes.
-        if let Some(index) = plan.extensions().localhost_name {
+        if let Some(index) = plan.localhost_name {
             add(
                 HOST,
                 config.port(Addr(0)),

@@ -175,7 +175,7 @@ impl Process for ServerHandle {
         let host = plan.node_host(id);
 
         let mut primary = plan.nodes[usize::from(id.0)].replica_of;
-        if restarted && let Some(&fixed) = plan.extensions().restart_roles.get(&id) {
+        if restarted && let Some(&fixed) = plan.restart_roles.get(&id) {
             primary = fixed;
             run.modelled_server(id).server.forget_saved_role();
         }

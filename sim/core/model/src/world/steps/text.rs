@@ -2,8 +2,8 @@
 
 use crate::world::steps::{TimelineStepProblem, TimelineStepTracker};
 use rebound_scenario::scenario::{
-    Action, ActionTarget, AwaitedState, DisplayNames, Plan, RealServerTrigger, StepTiming,
-    StepWait, Trigger, TriggerMessage, escape, nearest,
+    Action, ActionTarget, AwaitedState, DisplayNames, Plan, StepTiming, StepWait, Trigger,
+    TriggerMessage, escape, nearest, quoted,
 };
 use rebound_server::valkey::{Addr, Command, FailoverEnd, NodeId, Reply};
 
@@ -180,14 +180,14 @@ fn describe_never_triggered(plan: &Plan, occasion: StepTiming) -> String {
         Trigger::Receives(node, sent) => format!("{} never received {}", name(node), message(sent)),
         Trigger::Real(index) => {
             let (process, condition) = &plan.real.conditions[usize::from(index)];
-            if let RealServerTrigger::Request(_) = condition {
-                format!("no node {condition} for a program")
-            } else {
-                format!(
-                    "{} never {condition}",
-                    plan.names().quoted().party(*process)
-                )
-            }
+            format!(
+                "{} never {condition}",
+                plan.names().quoted().party(*process)
+            )
+        }
+        Trigger::Request(index) => {
+            let request = &plan.awaited_requests[usize::from(index)];
+            format!("no node served {} for a program", quoted(&request.pattern))
         }
         Trigger::Says(None, event) => format!("no Sentinel logged {}", event.name()),
         Trigger::Says(Some(sentinel), event) => {

@@ -60,11 +60,11 @@ fn the_changes_of_a_draft_reach_its_plan() {
     assert_eq!(plan.written["phases"], phases);
     assert_eq!(plan.clients(), 3);
     assert_eq!(plan.dns_name_at(plan.groups[0].start[0]), Some(0));
-    assert_eq!(plan.extensions().localhost_name, Some(0));
-    assert_eq!(plan.extensions().max_reconnects, Some(9));
+    assert_eq!(plan.localhost_name, Some(0));
+    assert_eq!(plan.real.max_reconnects, Some(9));
 
-    let record = plan.dns().record_at(plan.groups[0].start[0]);
-    let ttl = plan.dns().records[record.expect("a record")].ttl;
+    let record = plan.dns.record_at(plan.groups[0].start[0]);
+    let ttl = plan.dns.records[record.expect("a record")].ttl;
     assert_eq!(ttl, Duration::secs(7));
 }
 

@@ -44,7 +44,7 @@ impl Plan {
     fn mapping_targets(&self) -> Vec<(String, Addr)> {
         let nodes = self.addresses.nodes().map(|(node, _)| {
             // The address of a DNS record follows a node that moves.
-            let record = self.dns().host_record(InstanceId::Node(node));
+            let record = self.dns.host_record(InstanceId::Node(node));
             let address = match record.address {
                 Some(address) if record.process().is_some() => address,
                 Some(_) | None => AddressBook::of(node),

@@ -77,7 +77,7 @@ pub struct ProgramPlan {
 impl Plan {
     /// Returns the programs, if any take part.
     pub fn programs(&self) -> Option<&ProgramPlan> {
-        self.extensions().programs.as_ref()
+        self.programs.as_ref()
     }
 
     /// Returns this plan with a program in place of each group that `launcher` targets.
@@ -144,7 +144,7 @@ impl Plan {
 
         // The last millisecond lets the run see a program being killed.
         plan.limits.deadline = self.limits.deadline + EXIT_GRACE + Duration::millis(1);
-        plan.extensions_mut().programs = Some(ProgramPlan {
+        plan.programs = Some(ProgramPlan {
             launcher,
             scenario: Arc::new(self.clone()),
             first_group,
@@ -199,7 +199,7 @@ impl Plan {
 
     /// Lets a run go on although a program is in a busy loop, as it did up to model version 19.
     pub fn follow_loops(&mut self) {
-        if let Some(programs) = &mut self.extensions_mut().programs {
+        if let Some(programs) = &mut self.programs {
             programs.follows_loops = true;
         }
     }
@@ -207,7 +207,7 @@ impl Plan {
     /// Returns whether a program's busy loop may end a run.
     pub fn may_end_at_loop(&self) -> bool {
         // A test's own assertions are its verdict, and its failovers have no fixed end.
-        let is_test = self.extensions().is_on_request || self.name == NO_SCENARIO;
+        let is_test = self.is_on_request || self.name == NO_SCENARIO;
         !is_test
             && self
                 .programs()
@@ -237,7 +237,7 @@ impl Plan {
         recording: Arc<dyn RecordedClients>,
     ) -> Plan {
         let mut plan = Plan::clone(self);
-        if let Some(programs) = &mut plan.real.extensions.programs {
+        if let Some(programs) = &mut plan.programs {
             for (group, own) in plan.groups[programs.first_group..].iter_mut().zip(&clients) {
                 group.count = own.len() as u32;
                 group.policy.readonly = own.iter().any(|client| client.readonly);

@@ -104,7 +104,7 @@ impl Plan {
 
     /// Adds the executions of each program to the plan of a recorded run.
     pub fn set_program_executions(&mut self, executions: Vec<Vec<ProgramExecution>>) {
-        if let Some(programs) = &mut self.extensions_mut().programs {
+        if let Some(programs) = &mut self.programs {
             programs.executions = executions;
         }
     }

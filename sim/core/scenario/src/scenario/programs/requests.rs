@@ -14,7 +14,7 @@ use strum::IntoStaticStr;
 
 use super::key_patterns::{MAX_DEPTH, key_pattern};
 use crate::scenario::load::validate_for;
-use crate::scenario::{Action, Plan, RealServerTrigger, ScenarioError, Trigger};
+use crate::scenario::{Action, Plan, ScenarioError};
 
 /// A point in the life of a request.
 #[derive(
@@ -235,18 +235,6 @@ impl RequestNames {
 }
 
 impl Plan {
-    /// Returns the triggers that wait for a request. The first gives the [`RequestNames`].
-    pub fn request_triggers(&self) -> impl Iterator<Item = (Trigger, &RequestTrigger)> {
-        (0..)
-            .zip(&self.real.conditions)
-            .filter_map(|(index, (_, condition))| {
-                let RealServerTrigger::Request(request) = condition else {
-                    return None;
-                };
-                Some((Trigger::Real(index), request))
-            })
-    }
-
     /// Returns the plan whose steps use these values.
     ///
     /// # Errors
@@ -263,7 +251,7 @@ impl Plan {
                 }
             })?
             .with_programs_of(self)?;
-        for index in &self.extensions().removed_steps {
+        for index in &self.removed_steps {
             aimed.timeline.remove(*index);
         }
         let mut plan = self.clone();
@@ -274,8 +262,9 @@ impl Plan {
             }
         }
         (plan.real.commands, plan.real.conditions) = (aimed.real.commands, aimed.real.conditions);
+        plan.awaited_requests = aimed.awaited_requests;
         plan.addresses = aimed.addresses;
-        plan.extensions_mut().request_names = names;
+        plan.request_names = names;
         Ok(plan)
     }
 }

@@ -38,7 +38,7 @@ impl Plan {
 
     /// Sets the value of [`tls`](Self::tls), if there are programs.
     pub fn set_tls(&mut self, tls: Option<CertificateScope>) {
-        if let Some(programs) = &mut self.extensions_mut().programs {
+        if let Some(programs) = &mut self.programs {
             programs.tls = tls;
         }
     }

@@ -101,7 +101,7 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
         .real
         .all_settings()
         .any(|(name, _)| is_access_setting(name));
-    plan.extensions_mut().has_access_settings = has_settings;
+    plan.real.has_access_settings = has_settings;
     // Unless the scenario gives the clients a password, they have that of the first primary.
     if has_settings && plan.password.is_none() {
         plan.password = plan
@@ -136,12 +136,12 @@ pub(super) fn resolve(plan: &mut Plan) -> Result<()> {
 
     // The model simulates the passwords only if nothing else restricts access.
     let processes = || nodes.iter().chain(&sentinels);
-    plan.extensions_mut().access_restriction = processes()
+    plan.real.access_restriction = processes()
         .find_map(acl_restriction)
         .or_else(|| password_mismatch(plan, &nodes, &sentinels))
         .or_else(|| processes().find_map(|process| missing_command(plan, process)));
 
-    if plan.extensions().access_restriction.is_none() {
+    if plan.real.access_restriction.is_none() {
         for (node, (_, access)) in plan.nodes.iter_mut().zip(&nodes) {
             node.config.requirepass = access.required_password.is_some();
             node.config.primaryauth = access.node_password.is_some();

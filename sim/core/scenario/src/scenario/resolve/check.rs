@@ -4,6 +4,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::{FieldError, LONGEST_RUN, Result};
+use crate::scenario::format::ScenarioFile;
 use rebound_engine::Duration;
 use rebound_server::text::{is_unprintable, quoted};
 
@@ -18,6 +19,35 @@ pub(crate) fn scenario_name(name: &str) -> Result<()> {
             "name {}: expected 1 to 100 characters on one line",
             quoted(name)
         );
+    }
+    Ok(())
+}
+
+/// Checks the fields that only reports show: `reproduces`, `unknowns` and `known_problems`.
+pub(crate) fn notes(scenario: &ScenarioFile) -> Result<()> {
+    if let Some(saved) = &scenario.reproduces {
+        one_line("reproduces.symptom".to_owned(), &saved.symptom)?;
+        if saved.seed.parse::<u64>().is_err() {
+            bail!(
+                "reproduces.seed",
+                "found {}, expected a seed, such as \"7\"",
+                quoted(&saved.seed)
+            );
+        }
+    }
+
+    for (index, unknown) in scenario.unknowns.iter().enumerate() {
+        one_line(format!("unknowns[{index}].text"), &unknown.text)?;
+    }
+    for (index, problem) in scenario.known_problems.iter().enumerate() {
+        one_line(format!("known_problems[{index}]"), problem)?;
+    }
+    Ok(())
+}
+
+fn one_line(path: String, text: &str) -> Result<()> {
+    if text.trim().is_empty() || text.contains(char::is_control) {
+        bail!(path, "expected one line of text");
     }
     Ok(())
 }

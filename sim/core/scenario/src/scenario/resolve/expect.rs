@@ -1,7 +1,7 @@
 //! Validation of the expected results that a scenario declares.
 
 use super::{FieldError, Result, check, names};
-use crate::scenario::check_settings::ChecksSection;
+use crate::scenario::check_config::ChecksConfig;
 use crate::scenario::format::ExpectationSpec;
 use crate::scenario::plan::{Expectation, ExpectedVerdict};
 use crate::scenario::quoted;
@@ -13,7 +13,7 @@ use rebound_server::valkey::Behaviour;
 pub(crate) fn resolve_expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
-    checks: &ChecksSection,
+    checks: &ChecksConfig,
 ) -> Result<Vec<Expectation>> {
     let mut expectations: Vec<Expectation> = Vec::new();
     for (index, expected) in written.iter().enumerate() {
@@ -180,7 +180,7 @@ fn duplicate_error(path: String, version: &Behaviour) -> FieldError {
     )
 }
 
-fn check_findings(path: &str, expected: &ExpectationSpec, checks: &ChecksSection) -> Result<()> {
+fn check_findings(path: &str, expected: &ExpectationSpec, checks: &ChecksConfig) -> Result<()> {
     for (index, check) in expected.findings.iter().enumerate() {
         let at = format!("{path}.findings[{index}]");
         let name = check.name();
@@ -190,7 +190,7 @@ fn check_findings(path: &str, expected: &ExpectationSpec, checks: &ChecksSection
         if expected.never.contains(check) {
             bail!(at, "\"{name}\" is in \"never\" as well");
         }
-        if !checks.enabled(*check) {
+        if !checks.is_enabled(*check) {
             bail!(at, "\"{name}\" is turned off in \"checks\"");
         }
     }

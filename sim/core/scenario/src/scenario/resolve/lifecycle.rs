@@ -197,7 +197,7 @@ fn reserve(
     };
     let addr = (addresses.intern(host, port)).map_err(|why| FieldError::new(path, why))?;
 
-    let sentinel_addresses = &mut context.real.extensions.sentinel_addresses;
+    let sentinel_addresses = &mut *context.sentinel_addresses;
     let sentinel = sentinel_addresses
         .iter()
         .find(|(reserved, _)| *reserved == addr)
@@ -205,7 +205,7 @@ fn reserve(
     // A node may take another node's address. Only the run shows whether that one has left by then.
     if matches!(process, InstanceId::Node(_))
         && addresses.node(addr).is_some()
-        && context.real.extensions.dns.record_at(addr).is_none()
+        && context.dns.record_at(addr).is_none()
     {
         return Ok(addr);
     }

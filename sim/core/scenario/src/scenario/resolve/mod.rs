@@ -37,14 +37,17 @@ pub use self::raw_commands::can_send;
 pub use self::real::refusal as server_config_refusal;
 
 use self::names::ScenarioNameTable;
-use super::check_settings::ChecksSection;
+use self::timeline::ActionResolveContext;
+use super::check_config::ChecksConfig;
+use super::dns::DnsPlan;
 use super::error::FieldError;
-use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile, TieBreakSpec};
+use super::format::{RunBudgetSection, RunPhasesSection, ScenarioFile};
 use super::live_support::live_obstacles;
 use super::managed_service;
-use super::plan::Plan;
+use super::plan::{ExecutionOptions, Plan, RandomFaultsPlan};
+use super::programs::requests::RequestNames;
 use super::string_or_object::VersionName;
-use rebound_engine::{Duration, ReplayFallback, RunLimits, TieBreak, Time};
+use rebound_engine::{Duration, ReplayFallback, RunLimits, Time};
 use serde_json::Value;
 use std::sync::Arc;
 
@@ -115,37 +118,17 @@ fn plan_with_phases(
     }
     let service = sentinel::service_name(scenario)?;
 
-    // The settings of real servers, and the fields that `Plan` itself lacks.
     let mut real = real::plan(scenario)?;
-    real.extensions.proxies = nodes::proxies(scenario)?;
-    real.extensions.restart_roles = nodes::restart_roles(scenario)?;
-    real.extensions.max_reconnects = scenario.budget.max_reconnects;
-    real.extensions.is_on_request = scenario.on_request;
-    real.extensions.has_slow_machine = has_slow_machine(scenario)?;
-    real.extensions.platform = managed_service::resolve(scenario)?;
+    check::notes(scenario)?;
+    let proxies = nodes::proxies(scenario)?;
+    let restart_roles = nodes::restart_roles(scenario)?;
+    let has_slow_machine = has_slow_machine(scenario)?;
+    let platform = managed_service::resolve(scenario)?;
     if let Some(section) = &scenario.sentinel
         && let Some(shared) = &sentinel
     {
-        real.extensions.sentinel_instances = sentinel::instances(section, shared, service)?;
+        real.sentinel_instances = sentinel::instances(section, shared, service)?;
     }
-
-    // Actions can add addresses, and commands for real servers.
-    let mut context = timeline::ActionResolveContext {
-        real: &mut real,
-        names: &names,
-        addresses: &mut addresses,
-        sentinel: sentinel.as_ref(),
-        limits: &limits,
-        service,
-    };
-    lifecycle::reserve_addresses(scenario, &mut context)?;
-    context.real.extensions.dns = dns::plan(scenario, &names, context.real, context.addresses)?;
-    let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
-    let faults = timeline::faults(&scenario.faults, &mut context)?;
-
-    validate_checks(&scenario.checks)?;
-    let server_expectations = expect::server_expectations(&scenario.expect)?;
-    let expect = expect::resolve_expectations(&scenario.expect, version, &scenario.checks)?;
 
     let mut plan = Plan {
         name: scenario.name.clone(),
@@ -156,42 +139,78 @@ fn plan_with_phases(
         live: scenario.live,
         version,
         nodes,
+        restart_roles,
+        nodes_without_volume: nodes::without_volume(scenario).collect(),
+        platform,
         addresses,
         names: dns_targets,
+        proxies,
+        localhost_name: scenario.names.iter().position(|name| name.on_localhost),
         network,
+        zones: names.zones.clone(),
         cluster,
         groups,
-        // Only a plan for external clients has a recording of them.
-        visit: None,
+        is_on_request: scenario.on_request,
+        has_slow_machine,
         password: scenario.password.clone(),
         sentinel,
-        timeline,
-        faults,
         limits,
         choices: scenario.choices.clone().map(Arc::new),
         // The random choices that `choices` does not name take their defaults.
         unnamed: ReplayFallback::Calm,
-        tie_break: match scenario.tie_break {
-            TieBreakSpec::Fifo => TieBreak::Fifo,
-            TieBreakSpec::Seeded => TieBreak::Seeded,
-        },
-        checks: scenario.checks.released(),
-        expect,
+        tie_break: scenario.tie_break.into(),
+        checks: scenario.checks.clone(),
+        saved_limits: scenario
+            .reproduces
+            .as_ref()
+            .map(|run| run.limits)
+            .unwrap_or_default(),
+        unknowns: scenario.unknowns.clone(),
+        known_problems: scenario.known_problems.clone(),
         real,
-        zones: names.zones,
+        // `complete` resolves these.
+        dns: DnsPlan::default(),
+        sentinel_addresses: Vec::new(),
+        timeline: Vec::new(),
+        awaited_requests: Vec::new(),
+        faults: RandomFaultsPlan::default(),
+        expect: Vec::new(),
+        // Jobs set these.
+        programs: None,
+        visit: None,
+        removed_steps: Vec::new(),
+        request_names: RequestNames::default(),
+        execution: ExecutionOptions::default(),
     };
-
-    // `Plan::checks` has a field for only some checks. The settings of the others are an extension.
-    plan.extensions_mut().checks = scenario.checks.extended();
-    plan.real.expectations = server_expectations;
-
-    // The remaining rules need the whole plan.
-    access::resolve(&mut plan)?;
-    zones::check_action_count(plan.actions())?;
-    apply_budget(&mut plan, &scenario.budget)?;
-    check_memory(&plan)?;
-    check_live(&plan)?;
+    complete(&mut plan, scenario, &names)?;
     Ok(plan)
+}
+
+/// Adds the actions and expectations to the plan of a deployment, and checks the rules that need the
+/// whole plan.
+fn complete(plan: &mut Plan, scenario: &ScenarioFile, names: &ScenarioNameTable<'_>) -> Result<()> {
+    // Restarts add addresses, which need DNS records.
+    let service = sentinel::service_name(scenario)?;
+    lifecycle::reserve_addresses(
+        scenario,
+        &mut ActionResolveContext::new(plan, names, service),
+    )?;
+    plan.dns = dns::plan(scenario, names, &plan.real, &mut plan.addresses)?;
+
+    let mut context = ActionResolveContext::new(plan, names, service);
+    let timeline = timeline::timeline(&scenario.timeline, &mut context)?;
+    plan.faults = timeline::faults(&scenario.faults, &mut context)?;
+    plan.timeline = timeline;
+
+    validate_checks(&scenario.checks)?;
+    plan.real.expectations = expect::server_expectations(&scenario.expect)?;
+    plan.expect = expect::resolve_expectations(&scenario.expect, plan.version, &scenario.checks)?;
+
+    access::resolve(plan)?;
+    zones::check_action_count(plan.actions())?;
+    apply_budget(plan, &scenario.budget)?;
+    check_memory(plan)?;
+    check_live(plan)
 }
 
 /// Rejects a plan that says `live`, but that real servers cannot run.
@@ -210,20 +229,14 @@ fn check_live(plan: &Plan) -> Result<()> {
 
 /// Appends the timeline of `scenario` to a plan of the same deployment.
 pub fn append_timeline(plan: &mut Plan, scenario: &ScenarioFile) -> Result<()> {
-    let mut context = timeline::ActionResolveContext {
-        real: &mut plan.real,
-        names: &ScenarioNameTable::new(scenario)?,
-        addresses: &mut plan.addresses,
-        sentinel: plan.sentinel.as_ref(),
-        limits: &plan.limits,
-        service: sentinel::service_name(scenario)?,
-    };
-    plan.timeline
-        .extend(timeline::timeline(&scenario.timeline, &mut context)?);
+    let names = ScenarioNameTable::new(scenario)?;
+    let mut context = ActionResolveContext::new(plan, &names, sentinel::service_name(scenario)?);
+    let steps = timeline::timeline(&scenario.timeline, &mut context)?;
+    plan.timeline.extend(steps);
     check::between("timeline", plan.timeline.len() as u64, 0, u16::MAX.into())
 }
 
-fn validate_checks(checks: &ChecksSection) -> Result<()> {
+fn validate_checks(checks: &ChecksConfig) -> Result<()> {
     if !checks.budget_exceeded.enabled {
         bail!(
             "checks.budget-exceeded.enabled",

@@ -3,7 +3,8 @@
 use serde_json::Value;
 
 use super::names::ScenarioNameTable;
-use super::{FieldError, Result, access, check, nodes, sentinel};
+use super::timeline::ActionResolveContext;
+use super::{FieldError, Result, access, check, sentinel};
 use crate::scenario::action::Action;
 use crate::scenario::exercise::{CommandFamily, ExercisePlan};
 use crate::scenario::format::{ScenarioFile, ServerConfig, TriggerSpec};
@@ -12,8 +13,6 @@ use crate::scenario::programs::requests::RequestTrigger;
 use crate::scenario::real::{DiskFault, RealServerPlan, RealServerTrigger, ServerSetting};
 use rebound_engine::Duration;
 use rebound_server::sentinel::InstanceId;
-use rebound_server::text::quoted;
-use rebound_server::valkey::NodeId;
 
 /// The settings that a scenario may not pass to a server, with the reason. A `*` at either end of
 /// a name stands for any text.
@@ -203,7 +202,7 @@ pub(super) fn resolve_settings(
     Ok(settings)
 }
 
-/// Checks every `server_config` of a scenario, and collects the fields that extend its plan.
+/// Checks every `server_config` of a scenario, and collects the other settings of real servers.
 pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
     let service = sentinel::service_name(scenario)?;
 
@@ -224,45 +223,16 @@ pub(super) fn plan(scenario: &ScenarioFile) -> Result<RealServerPlan> {
             resolve_settings("sentinel.server_config", &sentinel.server_config, service)?;
     }
 
-    plan.extensions.localhost_name = scenario.names.iter().position(|name| name.on_localhost);
-    if let Some(saved) = &scenario.reproduces {
-        plan.extensions.saved_limits = saved.limits;
-        check_one_line("reproduces.symptom".to_owned(), &saved.symptom)?;
-        if saved.seed.parse::<u64>().is_err() {
-            bail!(
-                "reproduces.seed",
-                "found {}, expected a seed, such as \"7\"",
-                quoted(&saved.seed)
-            );
-        }
-    }
-
-    for (index, unknown) in scenario.unknowns.iter().enumerate() {
-        check_one_line(format!("unknowns[{index}].text"), &unknown.text)?;
-        plan.extensions.unknowns.push(unknown.clone());
-    }
-    for (index, problem) in scenario.known_problems.iter().enumerate() {
-        check_one_line(format!("known_problems[{index}]"), problem)?;
-        plan.extensions.known_problems.push(problem.clone());
-    }
-
-    plan.extensions.announces_cluster_ip = scenario
+    plan.max_reconnects = scenario.budget.max_reconnects;
+    plan.announces_cluster_ip = scenario
         .cluster
         .as_ref()
         .is_some_and(|cluster| cluster.announce_ip);
-    plan.extensions.clock_step = scenario.clock_step.unwrap_or_default();
-    if plan.extensions.clock_step > Duration::millis(1) {
+    plan.clock_step = scenario.clock_step.unwrap_or_default();
+    if plan.clock_step > Duration::millis(1) {
         bail!("clock_step", "expected 1ms at most, such as \"100us\"");
     }
-    plan.extensions.nodes_without_volume = nodes::without_volume(scenario).collect();
     Ok(plan)
-}
-
-fn check_one_line(path: String, text: &str) -> Result<()> {
-    if text.trim().is_empty() || text.contains(char::is_control) {
-        bail!(path, "expected one line of text");
-    }
-    Ok(())
 }
 
 pub(super) fn resolve_process(
@@ -280,8 +250,7 @@ pub(super) fn resolve_process(
 pub(super) fn resolve_trigger(
     path: &str,
     when: &TriggerSpec,
-    names: &ScenarioNameTable<'_>,
-    plan: &mut RealServerPlan,
+    context: &mut ActionResolveContext<'_>,
 ) -> Result<Option<Trigger>> {
     if when.request.is_none() && when.stage.is_some() {
         bail!(format!("{path}.stage"), "\"stage\" goes with \"request\"");
@@ -290,33 +259,14 @@ pub(super) fn resolve_trigger(
         bail!(path, "missing field \"node\"");
     }
 
-    // A request may go to any node, unless the trigger names one.
-    let node = if when.request.is_some() && !when.node.is_empty() {
-        Some(names.node(format!("{path}.node"), &when.node)?)
-    } else {
-        None
-    };
-    let request = |text: String| {
-        RealServerTrigger::Request(RequestTrigger::new(
-            &text,
-            when.stage.unwrap_or_default(),
-            node,
-        ))
-    };
-
-    let kinds = [
-        (
-            "request",
-            &when.request,
-            &request as &dyn Fn(String) -> RealServerTrigger,
-        ),
-        ("logs", &when.logs, &RealServerTrigger::Logs),
-        ("writes", &when.writes, &RealServerTrigger::Writes),
-        ("wrote", &when.wrote, &RealServerTrigger::Wrote),
+    let texts = [
+        ("request", &when.request),
+        ("logs", &when.logs),
+        ("writes", &when.writes),
+        ("wrote", &when.wrote),
     ];
-    let mut given =
-        (kinds.into_iter()).filter_map(|(field, text, kind)| Some((field, text.clone()?, kind)));
-    let Some((field, text, kind)) = given.next() else {
+    let mut given = (texts.into_iter()).filter_map(|(field, text)| Some((field, text.clone()?)));
+    let Some((field, text)) = given.next() else {
         return Ok(None);
     };
 
@@ -332,13 +282,34 @@ pub(super) fn resolve_trigger(
         bail!(format!("{path}.{field}"), "expected some text to look for");
     }
 
-    let process = match when.request {
-        // A request trigger holds its own node, so this one is a placeholder.
-        Some(_) => InstanceId::Node(NodeId(0)),
-        None => resolve_process(format!("{path}.node"), &when.node, names)?,
+    let node_path = format!("{path}.node");
+    if when.request.is_some() {
+        // A request may go to any node, unless the trigger names one.
+        let node = if when.node.is_empty() {
+            None
+        } else {
+            Some(context.names.node(node_path, &when.node)?)
+        };
+        let requests = &mut *context.awaited_requests;
+        requests.push(RequestTrigger::new(
+            &text,
+            when.stage.unwrap_or_default(),
+            node,
+        ));
+        return Ok(Some(Trigger::Request(requests.len() as u16 - 1)));
+    }
+
+    let condition = if when.logs.is_some() {
+        RealServerTrigger::Logs(text)
+    } else if when.writes.is_some() {
+        RealServerTrigger::Writes(text)
+    } else {
+        RealServerTrigger::Wrote(text)
     };
-    plan.conditions.push((process, kind(text)));
-    Ok(Some(Trigger::Real(plan.conditions.len() as u16 - 1)))
+    let process = resolve_process(node_path, &when.node, context.names)?;
+    let conditions = &mut context.real.conditions;
+    conditions.push((process, condition));
+    Ok(Some(Trigger::Real(conditions.len() as u16 - 1)))
 }
 
 /// Resolves a `jump_clock` action.

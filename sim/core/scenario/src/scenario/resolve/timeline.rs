@@ -12,19 +12,19 @@ use crate::scenario::format::{
     StepSpec, TriggerSpec,
 };
 use crate::scenario::plan::{
-    PathFault, Paths, RandomFaultPlan, RandomFaultsPlan, SentinelPlan, StepTiming, TimelineStep,
-    Trigger,
+    PathFault, Paths, Plan, RandomFaultPlan, RandomFaultsPlan, ResetOptions, SentinelPlan,
+    StepTiming, TimelineStep, Trigger,
 };
-use crate::scenario::{AwaitedState, DiskFault, DnsFault, RealServerPlan};
+use crate::scenario::programs::requests::RequestTrigger;
+use crate::scenario::{AwaitedState, DiskFault, DnsFault, DnsPlan, RealServerPlan};
 use rebound_engine::{Duration, Probability, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_server::valkey::codec;
-use rebound_server::valkey::{AddressBook, Command, CommandKind, FailoverState};
+use rebound_server::valkey::{Addr, AddressBook, Command, CommandKind, FailoverState};
 
 /// The maximum number of steps, and of faults.
 const MAX_ITEMS: usize = 1_000;
-use crate::scenario::extensions::ResetOptions;
 
 /// The maximum number of commands in one step.
 const MAX_COMMANDS: usize = 100;
@@ -38,6 +38,25 @@ pub struct ActionResolveContext<'k> {
     /// The name under which Sentinels monitor the primary.
     pub service: &'k str,
     pub real: &'k mut RealServerPlan,
+    pub dns: &'k DnsPlan,
+    pub sentinel_addresses: &'k mut Vec<(Addr, SentinelId)>,
+    pub awaited_requests: &'k mut Vec<RequestTrigger>,
+}
+
+impl<'k> ActionResolveContext<'k> {
+    pub fn new(plan: &'k mut Plan, names: &'k ScenarioNameTable<'k>, service: &'k str) -> Self {
+        ActionResolveContext {
+            names,
+            addresses: &mut plan.addresses,
+            sentinel: plan.sentinel.as_ref(),
+            limits: &plan.limits,
+            service,
+            real: &mut plan.real,
+            dns: &plan.dns,
+            sentinel_addresses: &mut plan.sentinel_addresses,
+            awaited_requests: &mut plan.awaited_requests,
+        }
+    }
 }
 
 pub fn timeline(
@@ -49,11 +68,6 @@ pub fn timeline(
         .map(|(index, item)| timeline_item(&format!("timeline[{index}]"), item, context))
         .collect::<Result<Vec<_>>>()?;
     check_awaited_replies(&steps)?;
-
-    for (index, step) in written.iter().enumerate() {
-        let options = reset_options(&format!("timeline[{index}]"), step)?;
-        context.real.extensions.reset_options.push(options);
-    }
     Ok(steps)
 }
 
@@ -142,6 +156,7 @@ fn timeline_item(
         after,
         action,
         may_fail: item.may_fail,
+        reset: reset_options(path, item)?,
     })
 }
 
@@ -183,7 +198,7 @@ fn resolve_timing(
         }
         (None, Some(when)) => {
             let path = format!("{path}.when");
-            let trigger = match real::resolve_trigger(&path, when, context.names, context.real)? {
+            let trigger = match real::resolve_trigger(&path, when, context)? {
                 Some(trigger) => trigger,
                 None => resolve_trigger(&path, when, context.names)?,
             };
@@ -460,8 +475,6 @@ fn single_action(
             let odds = Probability::per_million(*loss_ppm);
             Action::Paths(paths, PathFault::Loss(odds), duration(lasts)?)
         }
-        // `orderly` closes with a FIN. The plan keeps that flag by step and not in the action, so a
-        // random fault has no place for it.
         ActionSpec::Reset { orderly: true, .. } if !matches!(length, FaultDurationSource::Own) => {
             bail!(
                 at("orderly"),
@@ -560,7 +573,7 @@ fn single_action(
             Action::Dns(fault, duration(lasts)?)
         }
         ActionSpec::RemoveRecord { name, lasts } => {
-            let fault = dns::removed_record(at("name"), name, &context.real.extensions.dns)?;
+            let fault = dns::removed_record(at("name"), name, context.dns)?;
             Action::Dns(fault, duration(lasts)?)
         }
         ActionSpec::JumpClock {

@@ -11,7 +11,7 @@ fn with(fields: &str) -> Result<Plan, String> {
 #[test]
 fn every_process_and_every_announced_name_has_a_record() {
     let plan = with(r#""sentinel": {"count": 1}, "server_config": {"replica-announce-ip": "DB"}"#);
-    let records = plan.unwrap().dns().records.clone();
+    let records = plan.unwrap().dns.records.clone();
     let names: Vec<&str> = records.iter().map(|record| &*record.name).collect();
     assert_eq!(names, ["a", "host-1", "sentinel-0", "db"]);
     assert_eq!(records[3].process(), None);

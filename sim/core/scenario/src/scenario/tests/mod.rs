@@ -229,7 +229,7 @@ fn each_check_is_turned_off_by_its_name_unless_it_reports_a_stopped_run() {
         }
         let plan = parsed.unwrap();
         for other in CheckId::ALL {
-            assert_eq!(plan.is_check_enabled(other), other != check, "{check:?}");
+            assert_eq!(plan.checks.is_enabled(other), other != check, "{check:?}");
         }
     }
 }

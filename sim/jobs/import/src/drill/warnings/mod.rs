@@ -101,7 +101,7 @@ fn of_sentinel_settings(plan: &Plan) -> Vec<ImportWarning> {
 
 /// Reports a `rise` that takes longer than a usual failover.
 fn of_proxy(plan: &Plan) -> Option<ImportWarning> {
-    let (_, check) = plan.extensions().proxies.first()?;
+    let (_, check) = plan.proxies.first()?;
     let wait = check.every.times(check.rise.into());
     if !check.only_primary || check.rise <= PROMPT_RISE || wait < Duration::secs(10) {
         return None;

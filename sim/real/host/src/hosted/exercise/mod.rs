@@ -338,7 +338,7 @@ impl ExerciseState {
 
         let server = &servers[index];
         let elapsed = now.since(last_turn);
-        let within = self.plan.extensions().checks.still_blocked.within;
+        let within = self.plan.checks.still_blocked.within;
         replies::check_blocked_clients(clients, server, status, elapsed, within, context.effects);
     }
 }

@@ -226,7 +226,7 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     sentinels.new |= incarnation > 0 || plan.access_restriction().is_some();
     // A new file names the same primary as the nodes' own configuration, even after a failover.
     if incarnation > 0
-        && let Some(&Some(configured)) = plan.extensions().restart_roles.get(&sentinels.primary)
+        && let Some(&Some(configured)) = plan.restart_roles.get(&sentinels.primary)
     {
         sentinels.primary = configured;
     }
@@ -239,7 +239,7 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     let replicas = nodes.filter(|(_, node)| node.replica_of == Some(sentinels.primary));
     let replicas = replicas.map(|(node, _)| node);
     // A Sentinel knows a replica that announces a name only if it can resolve that name.
-    let replicas = replicas.filter(|node| !plan.dns().announces_name(InstanceId::Node(*node)));
+    let replicas = replicas.filter(|node| !plan.dns.announces_name(InstanceId::Node(*node)));
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
     let password = has_password.then(|| quote(plan.shared_password()));
     let mut lines = vec![format!(

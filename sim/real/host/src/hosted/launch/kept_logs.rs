@@ -29,7 +29,7 @@ impl KeptLogs {
         let name = format!("{}-seed-{seed}", portable_file_name(&plan.name));
         let directory = self.parent.join(&name);
         let mut claimed = self.claimed.lock().unwrap_or_else(PoisonError::into_inner);
-        (!plan.extensions().discards_server_logs && claimed.insert(name)).then_some(directory)
+        (!plan.execution.discards_server_logs && claimed.insert(name)).then_some(directory)
     }
 }
 

@@ -187,7 +187,7 @@ impl RealServers {
             .between(stream, "clock", Duration::ZERO, Duration::secs(1));
         // The salt varies a run without changing the scheduler's choices. It advances the clock by
         // about as much as a build would that reads the clock more often.
-        let skew = Duration::micros(self.plan.extensions().entropy_salt % 8);
+        let skew = Duration::micros(self.plan.execution.entropy_salt % 8);
         self.clock = RunClock::new(date.map_or(EPOCH, |date| date.max(EPOCH)) + fraction + skew);
 
         self.resources = Some(RunOsResources {

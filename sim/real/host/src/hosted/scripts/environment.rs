@@ -24,7 +24,7 @@ pub(super) fn machine_options(
     let server = &servers[index];
     let clock = servers.clock();
     let mut options = ProgramMachineOptions::new(seed, *server.address().ip());
-    options.host_name = plan.dns().records[index].short_name().to_owned();
+    options.host_name = plan.dns.records[index].short_name().to_owned();
     options.variables = variables(plan, servers, server);
     options
         .variables
@@ -40,7 +40,7 @@ fn variables(
     servers: &RealServers,
     owner: &RealServerInstance,
 ) -> Vec<(String, String)> {
-    let dns = plan.dns();
+    let dns = &plan.dns;
     let host = |server: &RealServerInstance| {
         if dns.announces_name(server.id()) {
             dns.host_record(server.id()).name.clone()

@@ -79,7 +79,7 @@ pub(super) fn match_pods(
         if let Some(name) = spec
             .dns_name
             .as_ref()
-            .filter(|name| plan.dns().find(name).is_none())
+            .filter(|name| plan.dns.find(name).is_none())
         {
             return Err(mismatch(format!(
                 "{} has no DNS record {}",

@@ -86,7 +86,7 @@ pub(super) fn run_kernel(
         None
     };
     let chooser = &mut *context.chooser;
-    let longest_step = plan.extensions().clock_step;
+    let longest_step = plan.real.clock_step;
     if in_scenario && longest_step > Duration::ZERO {
         // The time of the turn already depends on the seed. A random draw in each turn would make
         // the run's schedule of choices very long.
@@ -145,7 +145,7 @@ pub(super) fn run_kernel(
 
     let at = if in_scenario { context.now } else { Time::ZERO };
     if plan
-        .extensions()
+        .execution
         .times_lines_until
         .is_some_and(|until| at <= until)
     {

@@ -343,7 +343,7 @@ impl OutagePeriodFinder<'_> {
     /// Returns whether a test on request sent nothing `until` a time because it waited or slept. A
     /// loop that was busy has stopped instead, and a library's backoff grows only step by step.
     fn is_test_waiting(&self, gap: &ServiceGap<'_>, period: &UnservedPeriod, until: Time) -> bool {
-        self.plan.extensions().is_on_request
+        self.plan.is_on_request
             && !gap.was_active_at(period.since)
             && !period.is_still_waiting
             && !self.is_of_consumer(gap, period)
@@ -412,8 +412,7 @@ impl OutagePeriodFinder<'_> {
 
     /// A test on request sends few requests, so its silence after a failed one shows no recovery.
     fn has_failed_in_test(&self, period: &UnservedPeriod) -> bool {
-        self.plan.extensions().is_on_request
-            && (period.failed_attempts > 0 || period.has_used_lost_connection)
+        self.plan.is_on_request && (period.failed_attempts > 0 || period.has_used_lost_connection)
     }
 
     /// Returns true if a busy client stayed silent after a period, although the load went on.

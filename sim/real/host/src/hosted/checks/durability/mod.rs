@@ -106,7 +106,7 @@ impl DurabilityChecks {
         let state = &mut self.servers[index];
         // Not all releases of Redis 7.0 sync the directory after a rename.
         let syncs_directories = server.binary().is_at_least(7, 2);
-        let within = self.plan.extensions().checks.broken_durability.within;
+        let within = self.plan.checks.broken_durability.within;
         state.monitor = DurabilityMonitor::new(
             server.quoted_name(),
             &started.config_text,

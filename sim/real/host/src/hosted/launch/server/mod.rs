@@ -390,7 +390,7 @@ impl RealServerInstance {
 
     /// Writes the role of `restarts_as` over the one that an earlier process has saved.
     fn restore_role(&self, plan: &Plan, directory: &Path) -> io::Result<()> {
-        let roles = &plan.extensions().restart_roles;
+        let roles = &plan.restart_roles;
         let Some(&primary) = self.node().and_then(|node| roles.get(&node)) else {
             return Ok(());
         };
@@ -446,11 +446,11 @@ impl RealServerInstance {
         }
 
         // The salt changes the server's random bytes without changing the scheduler's choices.
-        let seed = self.draw_seed(chooser) ^ plan.extensions().entropy_salt;
+        let seed = self.draw_seed(chooser) ^ plan.execution.entropy_salt;
         let ip = self.address.ip().to_string();
         // `cluster-announce-ip` replaces the node's own stale address in `nodes.conf`.
         let arguments: &[&str] = match self.id {
-            InstanceId::Node(_) if self.has_moved && plan.extensions().announces_cluster_ip => {
+            InstanceId::Node(_) if self.has_moved && plan.real.announces_cluster_ip => {
                 &[CONFIG_FILE, "--bind", &ip, "--cluster-announce-ip", &ip]
             }
             InstanceId::Node(_) if self.has_moved => &[CONFIG_FILE, "--bind", &ip],
@@ -499,11 +499,10 @@ impl RealServerInstance {
             sanitizer_runtime: self.binary.sanitizer_runtime.as_deref(),
             directory: &directory,
             seed,
-            address_salt: plan.extensions().entropy_salt,
+            address_salt: plan.execution.entropy_salt,
             files: OpenFileTable::new(*self.address.ip(), self.next_file),
             // A slow load needs the file accesses, and so may any condition that is not a request.
-            watch_files: padding_bytes(plan).is_some()
-                || plan.real.conditions.len() > plan.request_triggers().count(),
+            watch_files: padding_bytes(plan).is_some() || !plan.real.conditions.is_empty(),
         })
         .map_err(|error| self.kernel_failure(&error))?;
 

@@ -50,7 +50,7 @@ impl NodeAddressMap {
             return Some(self.identify(SocketAddrV4::new(ip, port)));
         }
         let plan = self.0.as_ref()?;
-        let record = &plan.dns().records[plan.dns().find(host)?];
+        let record = &plan.dns.records[plan.dns.find(host)?];
         if let DnsTarget::LoadBalancer(address) = record.target {
             return Some(SocketAddrV4::new(simulated_ip(address), port));
         }
