@@ -1,13 +1,12 @@
 //! Input files of `report` and `--since`: detects their format, and explains unsupported ones.
 
 use std::collections::BTreeMap;
-use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::compare::CompareReport;
-use rebound_batch::files::BoundedReader;
+use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, inspect_in_full, is_checkpoint};
-use rebound_sim::scenario::{decode_text, nearest, resembles_scenario, reword_serde_error};
+use rebound_sim::scenario::{nearest, resembles_scenario, reword_serde_error};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
@@ -100,7 +99,7 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
             ReportFromCheckpoints::Comparison(_) => return Err(unsupported()),
         })
     } else {
-        read_and_recognise(path, piped, &name, expected)?
+        read_and_recognise(path, &name, expected)?
     };
 
     if let ReportInput::Document(document) = &found {
@@ -116,15 +115,9 @@ pub fn read_document<T: DeserializeOwned>(
     expected: &str,
 ) -> Result<T, Failure> {
     let name = path.display();
-    let unreadable = |error| Failure::usage(format!("cannot read {name}: {error}"));
-    let bytes = read_bytes(path, path == Path::new(stdin::ARGUMENT)).map_err(unreadable)?;
-    let text = decode_text(&bytes);
-    let json = text.as_ref().map_or(&bytes[..], |text| {
-        text.trim_start_matches('\u{feff}').as_bytes()
-    });
-    std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
+    let json = &read_text(path)?;
 
-    let tag = serde_json::from_slice::<JsonSchemaTag>(json).ok();
+    let tag = serde_json::from_str::<JsonSchemaTag>(json).ok();
     if tag
         .and_then(|tag| tag.schema)
         .is_none_or(|found| found != schema)
@@ -136,51 +129,37 @@ pub fn read_document<T: DeserializeOwned>(
         return Err(Failure::usage(format!("{name} {message}")));
     }
 
-    serde_json::from_slice(json)
+    serde_json::from_str(json)
         .map_err(|error| Failure::usage(format!("{name} is damaged ({error}): {expected}")))
 }
 
-/// Reads the file, or standard input if `piped`, and tells a report from a scenario.
-fn read_and_recognise(
-    path: &Path,
-    piped: bool,
-    name: &str,
-    expected: &str,
-) -> Result<ReportInput, Failure> {
-    let unreadable = |error| Failure::usage(format!("cannot read {name}: {error}"));
-    let bytes = read_bytes(path, piped).map_err(unreadable)?;
-    let text = decode_text(&bytes);
-    let json = text.as_ref().map_or(&bytes[..], |text| text.as_bytes());
+/// Reads the file, or standard input, and tells a report from a scenario.
+fn read_and_recognise(path: &Path, name: &str, expected: &str) -> Result<ReportInput, Failure> {
+    let text = read_text(path)?;
 
-    if json != bytes {
-        // `read_bytes` limits the number of JSON values, but can count them only in UTF-8.
-        std::io::copy(&mut BoundedReader::json(json), &mut std::io::sink()).map_err(unreadable)?;
-    }
-
-    detect_format(json, expected).or_else(|message| {
+    detect_format(&text, expected).or_else(|message| {
         // Results are strict JSON, so any other syntax is for the scenario's loader to judge.
         let extension = path.extension().and_then(|extension| extension.to_str());
         let has_scenario_extension = matches!(extension, Some("jsonc" | "yaml" | "yml"));
-        let looks_like_scenario = |text: &str| {
-            text.len() <= MAX_SCENARIO_BYTES
-                && resembles_scenario(text.trim_start_matches('\u{feff}'))
-        };
-        if has_scenario_extension || text.is_ok_and(|text| looks_like_scenario(&text)) {
+        let is_small = text.len() <= MAX_SCENARIO_BYTES;
+        if has_scenario_extension || (is_small && resembles_scenario(&text)) {
             return Ok(ReportInput::Scenario);
         }
         Err(Failure::usage(format!("{name} {message}")))
     })
 }
 
-fn read_bytes(path: &Path, piped: bool) -> std::io::Result<Vec<u8>> {
-    let source: Box<dyn Read> = if piped {
-        Box::new(stdin::bytes().map_err(std::io::Error::other)?)
-    } else {
-        Box::new(std::fs::File::open(path)?)
-    };
-    let mut bytes = Vec::new();
-    BoundedReader::json(source).read_to_end(&mut bytes)?;
-    Ok(bytes)
+fn read_text(path: &Path) -> Result<String, Failure> {
+    if path != Path::new(stdin::ARGUMENT) {
+        return Ok(files::read_json_text(path)?);
+    }
+
+    let bytes = stdin::bytes()
+        .map_err(|why| Failure::usage(format!("cannot read standard input: {why}")))?;
+    Ok(files::read_json_text_from(
+        bytes,
+        Path::new("standard input"),
+    )?)
 }
 
 /// The fields of a JSON object. Their values are skipped, and take no memory.
@@ -193,24 +172,23 @@ struct JsonSchemaTag {
     schema: Option<Value>,
 }
 
-/// Detects the format of `bytes`. An error is the rest of a sentence that starts with the file
+/// Detects the format of `text`. An error is the rest of a sentence that starts with the file
 /// name.
-fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
-    let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
-    if bytes.iter().all(u8::is_ascii_whitespace) {
+fn detect_format(text: &str, expected: &str) -> Result<ReportInput, String> {
+    if text.trim_ascii().is_empty() {
         return Err(format!("is empty: {expected}"));
     }
 
-    let syntax_error = |error| describe_syntax_error(bytes, &error, expected);
-    if !bytes.trim_ascii_start().starts_with(b"{") {
-        let value = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    let syntax_error = |error| describe_syntax_error(text, &error, expected);
+    if !text.trim_ascii_start().starts_with('{') {
+        let value = serde_json::from_str(text).map_err(syntax_error)?;
         return Err(format!("has {}: {expected}", describe_type(&value)));
     }
 
-    let object: JsonFieldNames = serde_json::from_slice(bytes).map_err(syntax_error)?;
-    let header: JsonSchemaTag = serde_json::from_slice(bytes).map_err(syntax_error)?;
+    let object: JsonFieldNames = serde_json::from_str(text).map_err(syntax_error)?;
+    let header: JsonSchemaTag = serde_json::from_str(text).map_err(syntax_error)?;
     match &header.schema {
-        Some(Value::String(schema)) => parse_by_schema(bytes, schema, expected),
+        Some(Value::String(schema)) => parse_by_schema(text, schema, expected),
         Some(other) => Err(format!(
             "has {} as \"schema\": {expected}",
             describe_type(other)
@@ -234,7 +212,7 @@ fn detect_format(bytes: &[u8], expected: &str) -> Result<ReportInput, String> {
 
 /// Parses a report of the kind that `schema` names. Otherwise the error says whether the schema is
 /// of another version, of a document that is no report, or unknown.
-fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportInput, String> {
+fn parse_by_schema(text: &str, schema: &str, expected: &str) -> Result<ReportInput, String> {
     let shown: String = schema.chars().take(80).collect();
     let (stem, version) = match schema.rsplit_once('/') {
         Some((stem, version)) => (stem, version.parse::<u64>().ok()),
@@ -244,7 +222,7 @@ fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportI
     let is_named = |kind: &ReportPageKind| kind.schema().split('/').next() == Some(stem);
     if let Some(kind) = ReportPageKind::iter().find(is_named) {
         if schema == kind.schema() {
-            return parse(bytes, kind).map(ReportInput::Document);
+            return parse(text, kind).map(ReportInput::Document);
         }
         let known = kind.schema();
         return Err(match version {
@@ -281,12 +259,12 @@ fn parse_by_schema(bytes: &[u8], schema: &str, expected: &str) -> Result<ReportI
     Err(format!("has schema {shown:?}{near}: {expected}"))
 }
 
-fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
+fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
     Ok(match kind {
         ReportPageKind::Run => {
             // The first pass knows the position of a wrong value, and the second all fields.
-            let report = deserialize(bytes, kind)?;
-            let whole: rebound_batch::explain::ExplainedRunReport = deserialize(bytes, kind)?;
+            let report = deserialize(text, kind)?;
+            let whole: rebound_batch::explain::ExplainedRunReport = deserialize(text, kind)?;
             ReportDocument::Run(Box::new(RunPageData {
                 report,
                 extensions: whole.extensions,
@@ -297,8 +275,8 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
         }
         ReportPageKind::Sweep => {
             // The flattened form would lose the position of an error.
-            let report = deserialize(bytes, kind)?;
-            let mut whole: PrintedSweepReport = deserialize(bytes, kind)?;
+            let report = deserialize(text, kind)?;
+            let mut whole: PrintedSweepReport = deserialize(text, kind)?;
             let notes = SweepPageNotes {
                 warning: None,
                 fix: whole.fix.take(),
@@ -308,17 +286,17 @@ fn parse(bytes: &[u8], kind: ReportPageKind) -> Result<ReportDocument, String> {
         }
         ReportPageKind::Compare => {
             // The flattened form would lose the position of an error.
-            deserialize::<CompareReport>(bytes, kind)?;
-            ReportDocument::Compare(Box::new(deserialize(bytes, kind)?))
+            deserialize::<CompareReport>(text, kind)?;
+            ReportDocument::Compare(Box::new(deserialize(text, kind)?))
         }
-        ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(bytes, kind)?)),
-        ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(bytes, kind)?)),
-        ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(bytes, kind)?)),
+        ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(text, kind)?)),
+        ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(text, kind)?)),
+        ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(text, kind)?)),
     })
 }
 
-fn deserialize<T: DeserializeOwned>(mut bytes: &[u8], kind: ReportPageKind) -> Result<T, String> {
-    rebound_batch::files::deserialize(&mut bytes).map_err(|error| {
+fn deserialize<T: DeserializeOwned>(text: &str, kind: ReportPageKind) -> Result<T, String> {
+    files::deserialize(text).map_err(|error| {
         format!(
             "is not a valid {:?} document: {} (line {}, column {})",
             kind.schema(),
@@ -329,9 +307,9 @@ fn deserialize<T: DeserializeOwned>(mut bytes: &[u8], kind: ReportPageKind) -> R
     })
 }
 
-fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error, expected: &str) -> String {
+fn describe_syntax_error(text: &str, error: &serde_json::Error, expected: &str) -> String {
     // `replay --format json` prints a sequence of values.
-    let mut values = serde_json::Deserializer::from_slice(bytes).into_iter::<JsonFieldNames>();
+    let mut values = serde_json::Deserializer::from_str(text).into_iter::<JsonFieldNames>();
     let first = values.next().and_then(Result::ok);
     if let Some(first) = &first
         && first.contains_key("words")
@@ -345,7 +323,7 @@ fn describe_syntax_error(bytes: &[u8], error: &serde_json::Error, expected: &str
     if first.is_some() {
         return format!("has trailing data at line {line}, column {column}: {expected}");
     }
-    if bytes.first().is_some_and(|byte| *byte == b'<') {
+    if text.starts_with('<') {
         return format!("is markup instead of JSON, perhaps an HTML report: {expected}");
     }
     if error.is_eof() {
@@ -377,7 +355,7 @@ mod tests {
     use super::*;
 
     fn error_for(text: &str) -> String {
-        match detect_format(text.as_bytes(), EXPECTED) {
+        match detect_format(text, EXPECTED) {
             Ok(_) => panic!("{text} is taken"),
             Err(message) => message,
         }
@@ -438,7 +416,7 @@ mod tests {
     #[test]
     fn a_scenario_is_recognised_but_not_parsed() {
         assert!(matches!(
-            detect_format(b"\xef\xbb\xbf{\"nodes\": 1}", EXPECTED),
+            detect_format("{\"nodes\": 1}", EXPECTED),
             Ok(ReportInput::Scenario)
         ));
     }

@@ -5,6 +5,7 @@ use std::path::Path;
 use rebound_batch::audit::WatchedSourceFile;
 use rebound_batch::files;
 use rebound_host::coverage::{ChangedLines, WatchedLines};
+use rebound_stored::decode;
 
 use super::stdin;
 use crate::exit::Failure;
@@ -12,12 +13,16 @@ use crate::exit::Failure;
 /// Reads a unified diff from a file, or from standard input.
 pub fn read_diff(path: &Path) -> Result<ChangedLines, Failure> {
     let refuse = |why: String| Failure::usage(format!("--diff {}: {why}", path.display()));
-    let text = if path == Path::new(stdin::ARGUMENT) {
-        String::from_utf8_lossy(stdin::bytes().map_err(refuse)?).into_owned()
+    let bytes = if path == Path::new(stdin::ARGUMENT) {
+        stdin::bytes().map_err(refuse)?
     } else {
-        // A patch keeps the encoding of each source file.
-        files::read_text_lossily(path)?
+        &files::read_bytes(path)?
     };
+
+    // A patch keeps the encoding of each source file.
+    let text = decode(bytes)
+        .lossy()
+        .map_err(|why| refuse(format!("the patch {why}")))?;
     ChangedLines::parse(&text).map_err(|error| refuse(error.to_string()))
 }
 

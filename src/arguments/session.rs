@@ -9,6 +9,7 @@ use rebound_batch::verify::RunSpec;
 use rebound_serve::{ClientRecordingFile, RealClientRecording, WireTrafficReport};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
+use rebound_stored::decode;
 
 use crate::exit::Failure;
 use crate::output::print_message;
@@ -17,12 +18,12 @@ use crate::output::print_message;
 /// because that would consume their bytes.
 pub fn is_session(path: &Path) -> bool {
     let mut start = Vec::new();
-    let read = |file: File| file.take(200).read_to_end(&mut start);
+    let read = |file: File| file.take(400).read_to_end(&mut start);
     if !path.is_file() || File::open(path).and_then(read).is_err() {
         return false;
     }
-    start.retain(u8::is_ascii_graphic);
-    start.starts_with(br#"{"schema":"rebound.session/"#)
+    let compact: String = decode(&start).unchecked().split_whitespace().collect();
+    compact.starts_with(r#"{"schema":"rebound.session/"#)
 }
 
 /// Converts a session into a run whose replay commands name `file`. Returns `None` if the servers

@@ -10,7 +10,8 @@ use std::path::Path;
 
 use rebound_batch::check::regression_file;
 use rebound_import::files::is_deployment_file;
-use rebound_sim::scenario::{decode_text, to_yaml};
+use rebound_sim::scenario::to_yaml;
+use rebound_stored::decode;
 
 use crate::library::BuiltInScenario;
 
@@ -119,10 +120,9 @@ pub fn recognise(path: &Path) -> FileContent {
     let Ok(text) = read_telling_text(path) else {
         return FileContent::Unreadable;
     };
-    let text = text.trim_start_matches('\u{feff}').trim();
 
     let target = path.canonicalize().unwrap_or_else(|_| path.to_owned());
-    by_text(text)
+    by_text(text.trim())
         .or_else(|| by_name(&target))
         .or_else(|| by_name(path))
         .unwrap_or(FileContent::Unknown)
@@ -130,7 +130,7 @@ pub fn recognise(path: &Path) -> FileContent {
 
 /// Like [`recognise`], for a text without a file name.
 pub fn recognise_text(text: &str) -> FileContent {
-    by_text(text.trim_start_matches('\u{feff}').trim()).unwrap_or(FileContent::Unknown)
+    by_text(text.trim()).unwrap_or(FileContent::Unknown)
 }
 
 /// Returns the start of a file, and then the later lines that begin with a telling key.
@@ -141,13 +141,13 @@ fn read_telling_text(path: &Path) -> io::Result<String> {
 
     // Rebound writes no zero byte, and a file such as a snapshot can be too large to read through.
     if bytes.contains(&0) {
-        return Ok(decode(&bytes));
+        return Ok(decode(&bytes).unchecked().into_owned());
     }
 
     // The cut must not split a key.
     let mut rest_of_line = (&mut file).take(MAX_LINE_BYTES);
     rest_of_line.read_until(b'\n', &mut bytes)?;
-    let mut text = decode(&bytes);
+    let mut text = decode(&bytes).unchecked().into_owned();
 
     let limit = text.len() + MAX_BYTES as usize;
     while text.len() < limit {
@@ -160,16 +160,12 @@ fn read_telling_text(path: &Path) -> io::Result<String> {
             break;
         }
 
-        let line = String::from_utf8_lossy(&bytes);
+        let line = decode(&bytes).unchecked();
         if begins_with_telling_key(&line) {
             text.extend(["\n", line.trim_end()]);
         }
     }
     Ok(text)
-}
-
-fn decode(bytes: &[u8]) -> String {
-    decode_text(bytes).unwrap_or_else(|_| String::from_utf8_lossy(bytes).into_owned())
 }
 
 fn begins_with_telling_key(line: &str) -> bool {

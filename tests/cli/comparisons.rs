@@ -121,17 +121,6 @@ fn the_default_rows_repeat_no_version() {
     );
 }
 
-#[test]
-fn a_checkpoint_with_the_former_default_rows_resumes_without_versions() {
-    const FORMER: &str = "8.0.0-rc1,state-check,pause-first,combined,merged,8.0.1";
-    let lab = Lab::empty();
-    let scenario = write_swap(&lab, "9.1");
-    let resumed = [&*scenario, "--resume", "state.json"];
-
-    rows(&lab, &[&resumed[..], &["--versions", FORMER]].concat());
-    assert_eq!(rows(&lab, &resumed), FORMER);
-}
-
 /// A comparison and `run` report the same figures for a seed.
 #[test]
 fn figures_are_those_of_the_runs() {

@@ -175,7 +175,7 @@ fn unreadable_and_unwritable_files_are_refused() {
         ),
         (
             &["run", CLEAN, "--schedule", "/dev/zero"],
-            &["/dev/zero is not a schedule"],
+            &["cannot read /dev/zero: it is larger than 256 MiB"],
         ),
         (
             &["sweep", CLEAN, "--seeds", "0..3", "--resume", "no/s.json"],

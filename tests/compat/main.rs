@@ -4,6 +4,7 @@
 //! lists that release's commands, flags and names, and the shapes of its outputs.
 
 mod checkpoints;
+mod encodings;
 mod interface;
 mod machine_paths;
 mod model_version;

@@ -1,9 +1,7 @@
 //! The versions that a comparison has without `--versions`.
 
-use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::checkpointed_versions;
 use rebound_sim::scenario::{Action, Plan, version_named};
 use rebound_sim::valkey::{Base, Behaviour, Command, MembershipSubcommand, Remedy};
 
@@ -16,16 +14,6 @@ const ISSUE_821_ROWS: [&str; 5] = [
     "pause-first",
     "combined",
     "merged",
-];
-
-/// The rows that release `70d0671` and its predecessors gave every scenario.
-const FORMER_ROWS: [&str; 6] = [
-    "8.0.0-rc1",
-    "state-check",
-    "pause-first",
-    "combined",
-    "merged",
-    "8.0.1",
 ];
 
 /// The parts of a scenario that decide which rules can matter to it.
@@ -175,15 +163,6 @@ fn with_remedies(version: &Behaviour, remedies: &[Remedy]) -> Option<&'static Be
         name += &format!("+{}", remedy.name());
     }
     version_named(&name).ok()
-}
-
-/// Returns the rows of the checkpoint at `path`, if an earlier release has begun it with its own
-/// default. The command that wrote it must still resume it.
-pub fn of_former_checkpoint(path: &Path) -> Option<Vec<&'static Behaviour>> {
-    if checkpointed_versions(path)? != FORMER_ROWS {
-        return None;
-    }
-    FORMER_ROWS.into_iter().map(Behaviour::named).collect()
 }
 
 /// Explains default `rows` that a reader could mistake.

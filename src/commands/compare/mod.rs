@@ -9,7 +9,7 @@ mod table;
 mod variant_table;
 mod variants;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::{Args, ValueEnum};
@@ -194,7 +194,7 @@ fn compare_versions(
         &named,
     )?;
     let behaviours = if named.is_empty() {
-        default_versions(&plans, resume.as_deref())?
+        default_versions(&plans)?
     } else {
         named
     };
@@ -363,14 +363,9 @@ pub fn versions(
 }
 
 /// Returns the behaviours of a comparison that names none, and checks that `plans` can run under
-/// them. `resume` is the comparison's checkpoint.
-pub fn default_versions(
-    plans: &[Arc<Plan>],
-    resume: Option<&Path>,
-) -> Result<Vec<&'static Behaviour>, Failure> {
-    let versions = resume
-        .and_then(default_rows::of_former_checkpoint)
-        .unwrap_or_else(|| default_rows::for_scenarios(plans));
+/// them.
+pub fn default_versions(plans: &[Arc<Plan>]) -> Result<Vec<&'static Behaviour>, Failure> {
+    let versions = default_rows::for_scenarios(plans);
     for (plan, version) in plans.iter().cartesian_product(&versions) {
         check_runnable(plan, version)?;
     }

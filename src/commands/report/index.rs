@@ -7,6 +7,7 @@ use rebound_batch::check::{is_unrelated_file, regression_file};
 use rebound_batch::files;
 use rebound_engine::CompactSort;
 use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
+use rebound_stored::decode;
 
 use super::Arguments;
 use crate::exit::Failure;
@@ -131,7 +132,7 @@ fn is_index(path: &Path) -> bool {
 /// Returns whether a JSON file starts with `"schema"`, as all of Rebound's results do.
 fn is_report(path: &Path) -> bool {
     let head = read_head(path);
-    let json = head.trim_start_matches('\u{feff}').trim_start();
+    let json = head.trim_start();
     let fields = json.strip_prefix('{').map(str::trim_start);
     fields.is_some_and(|fields| fields.starts_with("\"schema\""))
 }
@@ -141,5 +142,5 @@ fn read_head(path: &Path) -> String {
     let mut bytes = Vec::new();
     let file = std::fs::File::open(path);
     let read = file.and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut bytes));
-    read.map_or(String::new(), |_| String::from_utf8_lossy(&bytes).into())
+    read.map_or(String::new(), |_| decode(&bytes).unchecked().into())
 }

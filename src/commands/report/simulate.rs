@@ -97,7 +97,7 @@ fn comparison_document(
         &versions,
     )?;
     if versions.is_empty() {
-        versions = compare::default_versions(&plans, None)?;
+        versions = compare::default_versions(&plans)?;
     }
 
     let options = CompareOptions {

@@ -11,7 +11,8 @@ use std::fs::File;
 use std::io::{Cursor, Read, Seek, SeekFrom};
 use std::path::Path;
 
-use rebound_sim::scenario::{decode_text, escape};
+use rebound_sim::scenario::escape;
+use rebound_stored::decode;
 
 use crate::arguments::stdin;
 use crate::writer::{FileContent, recognise, recognise_text};
@@ -43,9 +44,6 @@ pub fn for_log(input: &Path) -> Option<LogAnswer> {
         // Opening a pipe for a second time could block.
         return None;
     };
-    if text.contains('\0') {
-        return None;
-    }
 
     let (name, content) = if is_piped {
         ("standard input".to_owned(), recognise_text(&text))
@@ -90,7 +88,7 @@ fn is_named_like_log(input: &Path) -> bool {
     !is_manifest && name.split('.').any(|part| part == "log" || part == "logs")
 }
 
-/// Returns the end of the input, and the size of the whole.
+/// Returns the end of the input, and the size of the whole, unless it is binary.
 fn read_end(mut input: impl Read + Seek) -> Option<(String, u64)> {
     let size = input.seek(SeekFrom::End(0)).ok()?;
     let start = size.saturating_sub(MAX_BYTES);
@@ -98,8 +96,8 @@ fn read_end(mut input: impl Read + Seek) -> Option<(String, u64)> {
 
     let mut bytes = Vec::new();
     input.take(MAX_BYTES).read_to_end(&mut bytes).ok()?;
-    let text = decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned());
-    Some((text, size))
+    let text = decode(&bytes).lossy().ok()?;
+    Some((text.into_owned(), size))
 }
 
 /// Returns whether a line that is no comment has a time such as `10:05:06`.

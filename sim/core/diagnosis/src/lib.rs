@@ -6,7 +6,7 @@
 //! 4. `words` turns each conclusion into a sentence, which no code reads.
 //!
 //! `report` joins the stages for one outage, and has the stored form of the result. Code that
-//! joins or compares phases uses their `identity`, which `migration` supplies for older files.
+//! joins or compares phases uses their `identity`.
 //! `harm_change` compares the harm of a run with a stored record.
 //!
 //! Programs use the stable items through `rebound-sim`, `rebound-view` and `rebound-batch`.
@@ -16,7 +16,7 @@ pub mod events;
 mod governing;
 pub mod harm_change;
 mod identity;
-mod migration;
 pub mod report;
 pub mod state;
+mod stored_outage;
 pub mod words;

@@ -215,9 +215,8 @@ impl<'a> EdnReader<'a> {
     }
 }
 
-/// A byte order mark counts as white space, so that files can be concatenated.
 fn is_blank(char: char) -> bool {
-    char.is_whitespace() || matches!(char, ',' | '\u{feff}')
+    char.is_whitespace() || char == ','
 }
 
 fn parse_symbol(text: &str) -> Edn<'static> {

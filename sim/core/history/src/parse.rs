@@ -16,7 +16,6 @@ const MAX_BYTES: usize = 1 << 30;
 /// # Errors
 /// If the text is in neither format, a record is malformed, or the history is too large.
 pub(crate) fn parse_records(text: &str) -> Result<Vec<HistoryRecord>, ParseError> {
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // Without a line feed, carriage returns end the lines.
     let text = if text.contains('\r') && !text.contains('\n') {
         Cow::Owned(text.replace('\r', "\n"))
@@ -212,7 +211,7 @@ mod tests {
                     "3: 12 info cas [1 2]",
                     "5: 3 ok release nil",
                 ];
-                assert_eq!(parsed(&format!("\u{feff}{text}")), expected, "{text}");
+                assert_eq!(parsed(&text), expected, "{text}");
             }
         }
     }

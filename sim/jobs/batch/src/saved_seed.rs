@@ -3,6 +3,7 @@
 use std::fmt::Display;
 
 use rebound_sim::scenario::Plan;
+use rebound_stored::migrations::reproducer::seed_and_symptom;
 use serde_json::{Value, json};
 
 /// Notes in `scenario` that it has `symptom` with `seed`. `shown` is the same for a reader.
@@ -15,16 +16,7 @@ pub(crate) fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl 
 pub(crate) fn read(plan: &Plan) -> Option<(u64, &str)> {
     let saved = &plan.written["reproduces"];
     let fields = saved["seed"].as_str().zip(saved["symptom"].as_str());
-    let (seed, symptom) = fields.or_else(|| from_description(plan))?;
+    let (seed, symptom) =
+        fields.or_else(|| seed_and_symptom(plan.written["description"].as_str()?))?;
     Some((seed.parse().ok()?, symptom))
-}
-
-/// Releases up to `03f6ffe` wrote only the description.
-fn from_description(plan: &Plan) -> Option<(&str, &str)> {
-    let (_, rest) = plan.written["description"]
-        .as_str()?
-        .split_once("With --seed ")?;
-    let (seed, rest) = rest.split_once(" it shows ")?;
-    // A fault search adds the order of redirects after a comma.
-    Some((seed, rest.split_once(['.', ','])?.0))
 }

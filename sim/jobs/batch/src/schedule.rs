@@ -1,12 +1,12 @@
 //! Reads the recorded random choices that `--schedule` replays, in three formats: the output of
-//! `run --record`, a regression file, and the legacy format of release d236899.
+//! `run --record`, a regression file, and a positional schedule.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
-use rebound_engine::{LegacyScheduleStream, Schedule};
+use rebound_engine::Schedule;
 use rebound_sim::results::{RecordedRandomChoices, RegressionSeedFile};
 use rebound_sim::scenario::quoted;
+use rebound_stored::migrations::schedule::PositionalSchedule;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
@@ -35,14 +35,6 @@ struct ScheduleFileHeader {
     streams: Option<IgnoredAny>,
 }
 
-/// A schedule of release d236899: decimal values by stream name.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-#[serde(rename = "PositionalSchedule")]
-struct LegacyScheduleFile {
-    streams: BTreeMap<String, Vec<String>>,
-}
-
 /// Reads the schedule at `path` for the run `case`.
 ///
 /// # Errors
@@ -67,7 +59,7 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
     };
     let (choices, unconverted) = match (schema.as_deref(), streams) {
         (Some(RegressionSeedFile::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
-        (None, Some(_)) => convert(path, files::read_json(path, EXPECTED)?, case)?,
+        (None, Some(_)) => convert(path, &files::read_json(path, EXPECTED)?, case)?,
         (_, _) => return Err(error.into()),
     };
 
@@ -106,33 +98,23 @@ fn from_regression_file(path: &Path, case: &RunSpec) -> Result<Schedule, Error> 
 }
 
 /// Converts a positional schedule to named choices, and lists the choices that are left over.
-/// Release d236899 stored each named stream of choices as a list, in the order of their use.
 fn convert(
     path: &Path,
-    positional: LegacyScheduleFile,
+    positional: &PositionalSchedule,
     case: &RunSpec,
 ) -> Result<(Schedule, Vec<String>), Error> {
-    let mut streams = BTreeMap::new();
-    for (name, texts) in &positional.streams {
-        let parse = |text: &String| {
-            text.parse().map_err(|_| {
-                Error::Input(format!(
-                    "{}: stream {} has the value {}: expected a decimal number below 2^64",
-                    path.display(),
-                    quoted(name),
-                    quoted(text)
-                ))
-            })
-        };
-        let values = texts.iter().map(parse).collect::<Result<_, Error>>()?;
-        if let Some(values) = interpret(name, values) {
-            streams.insert(name.clone(), values);
-        }
-    }
+    let streams = positional.streams().map_err(|invalid| {
+        Error::Input(format!(
+            "{}: stream {} has the value {}: expected a decimal number below 2^64",
+            path.display(),
+            quoted(invalid.stream),
+            quoted(invalid.value)
+        ))
+    })?;
 
     let (schedule, used) = case.with_runner(|runner| runner.import(case.seed, streams))?;
-    let has_values = positional.streams.values().any(|texts| !texts.is_empty());
-    if has_values && used.values().all(|used| *used == 0) {
+    let leftovers = positional.leftovers(&used);
+    if !leftovers.is_empty() && used.values().all(|used| *used == 0) {
         return Err(Error::Input(format!(
             "{}: none of the schedule's streams exists in {}: was it recorded for another scenario?",
             path.display(),
@@ -140,24 +122,9 @@ fn convert(
         )));
     }
 
-    let unconverted = positional.streams.iter().filter_map(|(name, texts)| {
-        let first = used.get(name).unwrap_or(&0) + 1;
-        let last = texts.len();
-        (first <= last).then(|| format!("{} (choices {first} to {last})", quoted(name)))
+    let unconverted = leftovers.iter().map(|rest| {
+        let stream = quoted(rest.stream);
+        format!("{stream} (choices {} to {})", rest.first, rest.last)
     });
     Ok((schedule, unconverted.collect()))
-}
-
-/// Returns the meaning that d236899 gave to the values of a stream. Returns `None` for Sentinel
-/// and cluster bus streams, on which the current model asks different questions.
-fn interpret(stream: &str, values: Vec<u64>) -> Option<LegacyScheduleStream> {
-    let (kind, _) = stream.split_once('/')?;
-    let (_, purpose) = stream.rsplit_once('/')?;
-    match (kind, purpose) {
-        ("net", _) | ("client", "workload") => Some(LegacyScheduleStream::Draws(values)),
-        ("client", "arrival" | "policy") | ("node", "phase") | ("fault", _) | ("engine", "tie") => {
-            Some(LegacyScheduleStream::Offsets(values))
-        }
-        (_, _) => None,
-    }
 }

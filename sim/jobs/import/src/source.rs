@@ -8,8 +8,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_sim::scenario::{decode_text, validate_document};
+use rebound_sim::scenario::validate_document;
+use rebound_stored::decode;
 use serde_json::json;
+use wildmatch::WildMatchPattern;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
 pub const MAX_BYTES: usize = 4 << 20;
@@ -73,8 +75,9 @@ fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
         ));
     }
     // The server reads bytes, so a comment or a password may have any encoding.
-    let text =
-        decode_text(bytes).unwrap_or_else(|_| bytes.iter().copied().map(char::from).collect());
+    let text = decode(bytes)
+        .lossy()
+        .map_err(|why| format!("{file} {why}"))?;
     // A terminal adds a second CR to the line ends of `INFO`.
     let lines = text
         .lines()
@@ -86,7 +89,7 @@ fn decode_lines(path: &Path, bytes: &[u8]) -> Result<Vec<InputLine>, String> {
             server: None,
         },
         // Web pages indent with no-break spaces.
-        text: text.trim_start_matches('\u{feff}').replace('\u{a0}', " "),
+        text: text.replace('\u{a0}', " "),
     };
     Ok((1..).zip(lines).map(number).collect())
 }
@@ -172,18 +175,8 @@ pub fn find_by_path<'t>(
 
 /// Returns whether `text` matches `pattern`, in which `*` stands for any text.
 pub fn matches_glob(text: &str, pattern: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let (Some(first), Some(last)) = (parts.next(), parts.next_back()) else {
-        // The pattern has no `*`.
-        return text == pattern;
-    };
-
-    let middle = text
-        .strip_prefix(first)
-        .and_then(|rest| rest.strip_suffix(last));
-    middle
-        .and_then(|middle| parts.try_fold(middle, |rest, part| Some(rest.split_once(part)?.1)))
-        .is_some()
+    // No input has a zero byte, so this turns the wildcard for one character off.
+    WildMatchPattern::<'*', '\0'>::new(pattern).matches(text)
 }
 
 /// Returns whether `text` matches one of the patterns in `list`, which spaces separate.

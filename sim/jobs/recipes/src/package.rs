@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use rebound_stored::decode;
 use serde::Deserialize;
 
 use crate::version::LibraryVersion;
@@ -66,7 +67,8 @@ fn version_after(name: &str, path: &str) -> Option<LibraryVersion> {
 }
 
 fn npm_version(folder: &Path) -> Option<LibraryVersion> {
-    let text = fs::read_to_string(folder.join("package.json")).ok()?;
+    let bytes = fs::read(folder.join("package.json")).ok()?;
+    let text = decode(&bytes).strict().ok()?;
     let manifest: NpmManifest = serde_json::from_str(&text).ok()?;
     LibraryVersion::parse(&manifest.version)
 }

@@ -8,6 +8,8 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use rebound_stored::decode;
+
 use crate::selection::READ_TIMEOUT_NAMES;
 use crate::source::RecipeOption;
 
@@ -37,9 +39,9 @@ impl ProgramSource {
             let extension = path.extension().and_then(OsStr::to_str).unwrap_or_default();
             if extensions.contains(&extension)
                 && fs::metadata(&path).is_ok_and(|file| file.len() <= MAX_FILE_BYTES)
-                && let Ok(text) = fs::read_to_string(&path)
+                && let Ok(bytes) = fs::read(&path)
             {
-                source.add(&text);
+                source.add(&decode(&bytes).unchecked());
             }
         }
         source

@@ -7,6 +7,7 @@ use std::path::Path;
 
 use rebound_engine::CompactSort;
 use rebound_server::valkey::NodeId;
+use rebound_stored::decode;
 use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
@@ -18,7 +19,7 @@ use super::plan::Plan;
 use super::programs::requests::RequestNames;
 use super::recovery::{ValidationError, independent_errors};
 use super::steps::{self, StepSpec};
-use super::syntax::{self, FORMATS, decode_text, line_and_column};
+use super::syntax::{self, FORMATS, line_and_column};
 use super::{json_path, nulls, resolve};
 
 /// The maximum size of a scenario file: 16 MiB, enough for the choices of a run with a thousand
@@ -40,7 +41,12 @@ enum ErrorReportingMode {
 /// # Errors
 /// The first mistake, if the file cannot be read or is invalid.
 pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
-    parse(&read_text(path)?, &path.display().to_string())
+    parse_bytes(
+        &read_file(path)?,
+        &path.display().to_string(),
+        ErrorReportingMode::First,
+    )
+    .map_err(|mut all| all.swap_remove(0))
 }
 
 /// Like [`load`], but does not stop at the first mistake.
@@ -48,8 +54,8 @@ pub fn load(path: &Path) -> Result<Plan, ScenarioError> {
 /// # Errors
 /// The mistakes that do not depend on each other, in the file's order. There is at least one.
 pub fn load_with_all_errors(path: &Path) -> Result<Plan, Vec<ScenarioError>> {
-    let text = read_text(path).map_err(|error| vec![error])?;
-    parse_text(&text, &path.display().to_string(), ErrorReportingMode::All)
+    let bytes = read_file(path).map_err(|error| vec![error])?;
+    parse_bytes(&bytes, &path.display().to_string(), ErrorReportingMode::All)
 }
 
 /// Like [`load_with_all_errors`], but reads from `input`. `path_for_messages` names it in errors
@@ -61,23 +67,29 @@ pub fn read_with_all_errors(
     input: impl Read,
     path_for_messages: &str,
 ) -> Result<Plan, Vec<ScenarioError>> {
-    let text = decode(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
-    parse_text(&text, path_for_messages, ErrorReportingMode::All)
+    let bytes = read_bytes(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
+    parse_bytes(&bytes, path_for_messages, ErrorReportingMode::All)
 }
 
-/// Returns the text of a scenario file in UTF-8 or UTF-16.
+/// Returns the text of a scenario file.
 ///
 /// # Errors
 /// If the file cannot be read, is too large, or is not text.
 pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
-    let text = if path.is_dir() {
+    let bytes = read_file(path)?;
+    let text = decode(&bytes).strict().map(Cow::into_owned);
+    text.map_err(|why| file_error(&path.display().to_string(), why.to_string()))
+}
+
+fn read_file(path: &Path) -> Result<Vec<u8>, ScenarioError> {
+    let bytes = if path.is_dir() {
         Err("is a directory: expected a scenario file".to_owned())
     } else {
         File::open(path)
             .map_err(describe_read_error)
-            .and_then(decode)
+            .and_then(read_bytes)
     };
-    text.map_err(|why| file_error(&path.display().to_string(), why))
+    bytes.map_err(|why| file_error(&path.display().to_string(), why))
 }
 
 /// Parses and validates a scenario. `path_for_messages` names it in errors and replay commands.
@@ -85,8 +97,12 @@ pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
 /// # Errors
 /// The first mistake, if the scenario is invalid.
 pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError> {
-    parse_text(text, path_for_messages, ErrorReportingMode::First)
-        .map_err(|mut all| all.swap_remove(0))
+    parse_bytes(
+        text.as_bytes(),
+        path_for_messages,
+        ErrorReportingMode::First,
+    )
+    .map_err(|mut all| all.swap_remove(0))
 }
 
 /// Validates a scenario that is already in memory. The plan, including its hash, is the one that
@@ -98,7 +114,7 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
     let text = document.to_string();
     let mut normalized = document.clone();
     let spelling = normalize(&mut normalized);
-    let hash = scenario_hash(&text, &normalized, &spelling);
+    let hash = scenario_hash(text.as_bytes(), &normalized, &spelling);
 
     if check_size(text.len()).is_ok()
         && spelling.errors.is_empty()
@@ -111,13 +127,13 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
     parse(&text, path_for_messages)
 }
 
-/// Returns the hash of a scenario's `text`, or that of its `normalized` document if the text has a
+/// Returns the hash of a scenario's `bytes`, or that of its `normalized` document if it has a
 /// password. Reports show the hash, and it must not allow guessing a password.
-fn scenario_hash(text: &str, normalized: &Value, spelling: &NormalizationResult) -> u128 {
+fn scenario_hash(bytes: &[u8], normalized: &Value, spelling: &NormalizationResult) -> u128 {
     if spelling.removed_password {
         xxh3_128(normalized.to_string().as_bytes())
     } else {
-        xxh3_128(text.as_bytes())
+        xxh3_128(bytes)
     }
 }
 
@@ -125,11 +141,11 @@ fn describe_read_error(error: std::io::Error) -> String {
     format!("cannot be read: {error}")
 }
 
-fn decode(input: impl Read) -> Result<String, String> {
+fn read_bytes(input: impl Read) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
     (input.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)).map_err(describe_read_error)?;
     check_size(bytes.len())?;
-    decode_text(&bytes)
+    Ok(bytes)
 }
 
 fn file_error(file: &str, message: String) -> ScenarioError {
@@ -141,14 +157,15 @@ fn file_error(file: &str, message: String) -> ScenarioError {
     }
 }
 
-/// Parses, normalizes and validates the `whole` text of a scenario. The errors are in the text's order.
-fn parse_text(
-    whole: &str,
+/// Decodes, parses, normalizes and validates a scenario. The errors are in the text's order.
+fn parse_bytes(
+    bytes: &[u8],
     file: &str,
     extent: ErrorReportingMode,
 ) -> Result<Plan, Vec<ScenarioError>> {
-    check_size(whole.len()).map_err(|why| vec![file_error(file, why)])?;
-    let text = whole.strip_prefix('\u{feff}').unwrap_or(whole);
+    check_size(bytes.len()).map_err(|why| vec![file_error(file, why)])?;
+    let decoded = decode(bytes).strict();
+    let text: &str = &decoded.map_err(|why| vec![file_error(file, why.to_string())])?;
     if text.trim().is_empty() {
         return Err(vec![file_error(file, format!("is empty: {FORMATS}"))]);
     }
@@ -166,7 +183,7 @@ fn parse_text(
     let mut spelling = normalize(&mut document);
     errors.append(&mut spelling.errors);
     errors.truncate(MAX_SPELLING_ERRORS);
-    let hash = scenario_hash(whole, &document, &spelling);
+    let hash = scenario_hash(bytes, &document, &spelling);
 
     // After an error of spelling, validation adds errors only if all are wanted and there are nodes.
     let invalid = match (validate(&document, file, hash), extent) {

@@ -107,9 +107,7 @@ pub use resolve::{MAX_NODES, can_send, is_access_setting, server_config_refusal}
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
 pub use syntax::ManifestNode;
-pub use syntax::{
-    SCENARIO_EXTENSIONS, decode_text, is_unrelated_yaml, position_of, resembles_scenario,
-};
+pub use syntax::{SCENARIO_EXTENSIONS, is_unrelated_yaml, position_of, resembles_scenario};
 pub use zones::{ZoneId, ZoneLayout};
 
 #[cfg(test)]

@@ -16,7 +16,6 @@ mod hangs;
 mod hazards;
 mod history;
 mod info_fields;
-mod legacy_keys;
 mod logs;
 mod outline;
 mod patch_survey;

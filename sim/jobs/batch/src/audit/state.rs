@@ -147,7 +147,6 @@ pub(super) struct AuditTally {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(super) changed_replies: BTreeMap<String, String>,
     /// The differences, by [`Symptom::checkpoint_key`].
-    #[serde(deserialize_with = "super::legacy_keys::deserialize")]
     pub(super) symptoms: BTreeMap<String, SymptomTally>,
     /// The IDs of the watched lines that were reached.
     pub(super) reached_lines: BTreeSet<u32>,

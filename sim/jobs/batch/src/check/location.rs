@@ -34,7 +34,6 @@ impl FileLocation {
     /// Returns the location of the value at `path`, such as `expect[2]`, in a file whose text is
     /// `json`. Falls back to the whole file if there is no such value.
     pub fn inside(file: &Path, json: Option<&str>, path: &str) -> FileLocation {
-        let json = json.map(|json| json.strip_prefix('\u{feff}').unwrap_or(json));
         FileLocation {
             position: json.and_then(|json| position_of(json, path)),
             ..FileLocation::of(file)
@@ -57,11 +56,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_place_is_found_behind_a_byte_order_mark() {
+    fn a_path_gives_its_line_and_column() {
         let file = Path::new("a.json");
         let found = FileLocation::inside(file, Some("{\n\"expect\": [1,\n2]}"), "expect[1]");
         assert_eq!(found.position, Some((3, 1)));
-        let bom = FileLocation::inside(file, Some("\u{feff}{\"expect\": 5}"), "expect");
-        assert_eq!(bom.position, Some((1, 12)));
     }
 }

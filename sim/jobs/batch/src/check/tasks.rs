@@ -116,8 +116,7 @@ pub fn is_unrelated_file(path: &Path) -> bool {
     let is_yaml = path
         .extension()
         .is_some_and(|extension| extension == "yaml" || extension == "yml");
-    is_yaml
-        && read_text(path).is_ok_and(|text| is_unrelated_yaml(text.trim_start_matches('\u{feff}')))
+    is_yaml && read_text(path).is_ok_and(|text| is_unrelated_yaml(&text))
 }
 
 /// Returns the scenario files of a folder, sorted by name. It passes over
@@ -212,7 +211,7 @@ fn regression_tasks<'e>(
     problems: &mut InputFileErrors,
 ) -> Vec<PinnedTask> {
     let file = regression_file(folder);
-    let json = std::fs::read_to_string(&file).ok();
+    let json = files::read_text(&file).ok();
     let mut items = Vec::new();
     for (number, regression) in regressions {
         let path = folder.join(&regression.scenario);

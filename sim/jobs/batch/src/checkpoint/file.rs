@@ -1,20 +1,19 @@
-//! The checkpoint file format, in every released version.
+//! The checkpoint file format.
 
 use std::path::{Path, PathBuf};
 
 use rebound_sim::scenario::{reword_serde_error, truncate};
+use rebound_stored::checksum;
+use rebound_stored::migrations::checkpoint::{DamagedCheckpoint, migrate};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
+use super::architecture;
 use super::origin::CheckpointBuildInfo;
-use super::{architecture, checksum};
 use crate::error::Error;
 use crate::files::{self, FileError};
 use crate::seeds::Seeds;
-
-/// The format version of sweeps and comparisons. Only they have earlier versions.
-const SWEEP_VERSION: &str = "5";
 
 /// The most characters of a file's text that a message repeats.
 const MAX_QUOTED: usize = 160;
@@ -28,10 +27,7 @@ pub(crate) trait CheckpointedJobState: Serialize + DeserializeOwned {
     /// The name of the job's numbered parts, for messages.
     const PARTS: &str = "seeds";
     /// The format version that is written.
-    const VERSION: &str = SWEEP_VERSION;
-
-    /// Rewrites the fields of the format without an envelope into the current layout.
-    fn migrate(_fields: &mut Map<String, Value>) {}
+    const VERSION: &str;
 
     /// Returns the seeds that the job was asked to run.
     fn seeds(&self) -> &Seeds;
@@ -122,7 +118,7 @@ pub(super) fn write<T: CheckpointedJobState>(
     let envelope = CheckpointEnvelope {
         schema: format!("{}/{}", T::KIND, T::VERSION),
         origin,
-        checksum: checksum::of_value(Some(origin), content),
+        checksum: checksum::of_value(origin, content),
         content,
     };
     files::write_json(path, &envelope)
@@ -198,57 +194,41 @@ impl CheckpointFile {
     fn read<T: CheckpointedJobState>(&self) -> Result<(CheckpointBuildInfo, T), Error> {
         let expected = format!("the checkpoint of a {}", T::JOB);
         files::reject_special(&self.path)?;
-        let header: CheckpointHeader = files::read_json(&self.path, &expected)?;
+        let text = files::read_json_text(&self.path)?;
+        let header: CheckpointHeader = files::parse_json(&text, &self.path, &expected)?;
 
-        let version = header.schema.strip_prefix(T::KIND);
-        let version = version.and_then(|rest| rest.strip_prefix('/'));
-        let is_current = version == Some(T::VERSION);
-        let origin = match (version, &header.origin) {
-            (_, Some(origin)) if is_current => origin.clone(),
-            (_, None) if is_current => return Err(self.refusal("it has no field \"origin\"")),
-            // Only a sweep's checkpoint has earlier versions. Each of them implies its release.
-            (_, _) if T::VERSION != SWEEP_VERSION => {
-                let ours = format!("not {}/{}", T::KIND, T::VERSION);
-                return Err(self.mismatch_error("schema", &header.schema, &ours));
+        if header.kind() == T::KIND {
+            let model = header.origin.as_ref().map(|origin| origin.model.as_str());
+            let migrated = migrate(&header.schema, model, &text);
+            if let Some(migrated) = migrated.map_err(|why| self.refusal(&why.to_string()))? {
+                let origin = self.deserialize(&migrated.origin)?;
+                return Ok((origin, self.deserialize(&migrated.content)?));
             }
-            (Some("4"), _) => CheckpointBuildInfo::of_release("5b112ed"),
-            (Some("1"), _) => {
-                let content = self.read_version_1(&expected)?;
-                return Ok((CheckpointBuildInfo::of_release("d236899"), content));
-            }
-            (_, _) => {
-                let ours = format!("not {}/{SWEEP_VERSION}, /4 or /1", T::KIND);
-                return Err(self.mismatch_error("schema", &header.schema, &ours));
-            }
+        }
+
+        let schema = format!("{}/{}", T::KIND, T::VERSION);
+        if header.schema != schema {
+            return Err(self.mismatch_error("schema", &header.schema, &format!("not {schema}")));
+        }
+        let Some(origin) = header.origin else {
+            return Err(self.refusal("it has no field \"origin\""));
         };
 
-        let CheckpointBody { content } = files::read_json(&self.path, &expected)?;
-        // Only the current version's checksum covers the origin.
-        let covered = is_current.then_some(&origin);
+        let CheckpointBody { content } = files::parse_json(&text, &self.path, &expected)?;
         // The type may have gained a field since the file was written, so the text is tried too.
-        if checksum::of_value(covered, &content) != header.checksum
-            && checksum::of_text(covered, &files::read_text(&self.path)?) != Some(header.checksum)
+        if checksum::of_value(&origin, &content) != header.checksum
+            && checksum::of_text(Some(&origin), &text) != Some(header.checksum)
         {
-            return Err(self.refusal(
-                "it is damaged or was edited: the checksum does not match; delete it to start over",
-            ));
+            return Err(self.refusal(&DamagedCheckpoint::Checksum.to_string()));
         }
         Ok((origin, content))
     }
 
-    /// Version 1 has no envelope and no checksum.
-    fn read_version_1<T: CheckpointedJobState>(&self, expected: &str) -> Result<T, Error> {
-        let mut fields: Map<String, Value> = files::read_json(&self.path, expected)?;
-        for obsolete in ["schema", "model", "wall_ns", "witness"] {
-            fields.remove(obsolete);
-        }
-        T::migrate(&mut fields);
-        let text = Value::Object(fields).to_string();
-        files::deserialize(&mut text.as_bytes()).map_err(|error| {
-            self.refusal(&format!(
-                "it is damaged: {}",
-                reword_serde_error(&error.to_string())
-            ))
+    /// Gives a part of a migrated checkpoint its type.
+    fn deserialize<T: DeserializeOwned>(&self, part: &Value) -> Result<T, Error> {
+        files::deserialize(&part.to_string()).map_err(|error| {
+            let why = reword_serde_error(&error.to_string());
+            self.refusal(&format!("it is damaged: {why}"))
         })
     }
 

@@ -3,7 +3,6 @@
 //! Sweeps, comparisons and audits share this mechanism. Each supplies its state as a [`CheckpointedJobState`].
 
 mod architecture;
-mod checksum;
 mod file;
 mod merge;
 mod origin;

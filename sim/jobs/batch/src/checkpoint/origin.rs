@@ -28,14 +28,6 @@ impl CheckpointBuildInfo {
             release: None,
         }
     }
-
-    /// Returns the origin of checkpoints from a release that did not record one.
-    pub(super) fn of_release(commit: &str) -> CheckpointBuildInfo {
-        CheckpointBuildInfo {
-            model: "1".to_owned(),
-            release: Some(commit.to_owned()),
-        }
-    }
 }
 
 impl fmt::Display for CheckpointBuildInfo {

@@ -36,7 +36,6 @@ pub use run::{
 pub use run::{ComparisonSoFar, compare_or_stop};
 pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
-pub use state::checkpointed_versions;
 pub use suggest::suggest;
 pub use table::{ComparisonAccumulator, ComparisonTallies};
 pub use variants::tabulate_variants;

@@ -1,12 +1,9 @@
 //! The options and partial results that `rebound compare` saves in a checkpoint.
 
-use std::path::Path;
-
 use rebound_engine::CompactSort;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 
 use super::CompareOptions;
 use super::harms::TabulatedComparison;
@@ -91,14 +88,7 @@ impl ComparisonIdentity {
 impl CheckpointedJobState for CompareCheckpointState {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
-
-    fn migrate(fields: &mut Map<String, Value>) {
-        let scenarios = fields.get_mut("scenarios").and_then(Value::as_array_mut);
-        let scenarios = scenarios.into_iter().flatten();
-        for scenario in scenarios.filter_map(Value::as_object_mut) {
-            scenario.insert("scenario_path".to_owned(), Value::from(""));
-        }
-    }
+    const VERSION: &str = "5";
 
     fn seeds(&self) -> &Seeds {
         &self.seeds
@@ -232,12 +222,6 @@ impl CompareCheckpointState {
             .collect();
         TabulatedComparison { report, tables }
     }
-}
-
-/// Returns the names of the behaviours in the checkpoint at `path`, if that is a valid one.
-pub fn checkpointed_versions(path: &Path) -> Option<Vec<String>> {
-    let checkpoint = CheckpointFile::to_report(path).load::<CompareCheckpointState>();
-    Some(checkpoint.ok()?.state.versions)
 }
 
 /// Returns the number of runs of a comparison.

@@ -35,17 +35,14 @@ impl<R: Read> BoundedReader<R> {
 
     /// Limits the size of `inner`, and the number of its JSON values and objects.
     pub fn json(inner: R) -> BoundedReader<R> {
-        BoundedReader {
-            json: Some(JsonTokenCounts::default()),
-            ..BoundedReader::text(inner)
-        }
+        BoundedReader::json_log(inner, None)
     }
 
     /// Like [`json`](Self::json), but the limits apply to each element of the top-level array
-    /// `field` separately.
-    pub(super) fn json_log(inner: R, field: &'static str) -> BoundedReader<R> {
+    /// `log_field` separately.
+    pub(super) fn json_log(inner: R, log_field: Option<&'static str>) -> BoundedReader<R> {
         let counts = JsonTokenCounts {
-            log_field: Some(field),
+            log_field,
             ..JsonTokenCounts::default()
         };
         BoundedReader {
@@ -158,7 +155,7 @@ mod tests {
     #[test]
     fn only_the_elements_of_the_log_are_limited_separately() {
         let counts = |text: &str| {
-            let mut reader = BoundedReader::json_log(text.as_bytes(), "steps");
+            let mut reader = BoundedReader::json_log(text.as_bytes(), Some("steps"));
             io::copy(&mut reader, &mut io::sink()).unwrap();
             let counts = reader.json.unwrap();
             (reader.bytes, counts.values, counts.objects)

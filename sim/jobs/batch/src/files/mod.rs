@@ -3,12 +3,14 @@
 mod limits;
 mod update_lock;
 
+use std::borrow::Cow;
 use std::fmt;
 use std::fs::File;
-use std::io::{BufReader, Read, Write};
+use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
-use rebound_sim::scenario::{decode_text, reword_serde_error};
+use rebound_sim::scenario::reword_serde_error;
+use rebound_stored::decode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -250,34 +252,75 @@ fn open_file(path: &Path) -> Result<File, FileError> {
     File::open(path).map_err(unreadable)
 }
 
-/// Reads a file in UTF-8 or UTF-16.
+/// Reads the bytes of a file.
 ///
 /// # Errors
 /// If the file cannot be read or exceeds 256 MiB.
-pub fn read_text(path: &Path) -> Result<String, FileError> {
-    decode_text(&read_bytes(path)?).map_err(|why| FileError(format!("{} {why}", path.display())))
+pub fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
+    read_to_end(BoundedReader::text(open_file(path)?), path)
 }
 
-/// Like [`read_text`], but replaces the bytes that cannot be decoded.
-pub fn read_text_lossily(path: &Path) -> Result<String, FileError> {
-    let bytes = read_bytes(path)?;
-    Ok(decode_text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned()))
-}
-
-fn read_bytes(path: &Path) -> Result<Vec<u8>, FileError> {
+fn read_to_end(mut input: impl Read, name: &Path) -> Result<Vec<u8>, FileError> {
     let mut bytes = Vec::new();
-    BoundedReader::text(open_file(path)?)
+    input
         .read_to_end(&mut bytes)
-        .map_err(|error| FileError::cannot_read(path, error))?;
+        .map_err(|error| FileError::cannot_read(name, error))?;
     Ok(bytes)
 }
 
-/// Reads JSON from `path`, stopping at the first error.
+fn decode_file<'a>(bytes: &'a [u8], name: &Path) -> Result<Cow<'a, str>, FileError> {
+    let text = decode(bytes).strict();
+    text.map_err(|why| FileError(format!("{} {why}", name.display())))
+}
+
+/// Reads the text of a file.
 ///
 /// # Errors
-/// If the file cannot be read, exceeds the limits of [`BoundedReader::json`], or is not `what`.
+/// If the file cannot be read, exceeds 256 MiB, or is not text.
+pub fn read_text(path: &Path) -> Result<String, FileError> {
+    Ok(decode_file(&read_bytes(path)?, path)?.into_owned())
+}
+
+/// Reads the text of a JSON file.
+///
+/// # Errors
+/// If the file cannot be read, exceeds the limits of [`BoundedReader::json`], or is not text.
+pub fn read_json_text(path: &Path) -> Result<String, FileError> {
+    read_json_text_from(open_file(path)?, path)
+}
+
+/// Like [`read_json_text`], for any `input`. Errors call it `name`.
+///
+/// # Errors
+/// As [`read_json_text`].
+pub fn read_json_text_from(input: impl Read, name: &Path) -> Result<String, FileError> {
+    let bytes = read_to_end(BoundedReader::json(input), name)?;
+    Ok(decode_json(&bytes, name, None)?.into_owned())
+}
+
+/// Decodes JSON that a [`BoundedReader`] has read. `log_field` is that of a log.
+fn decode_json<'a>(
+    bytes: &'a [u8],
+    name: &Path,
+    log_field: Option<&'static str>,
+) -> Result<Cow<'a, str>, FileError> {
+    let text = decode_file(bytes, name)?;
+
+    // The reader can count JSON values only in UTF-8, so a converted text is counted again.
+    if let Cow::Owned(converted) = &text {
+        let mut reader = BoundedReader::json_log(converted.as_bytes(), log_field);
+        std::io::copy(&mut reader, &mut std::io::sink())
+            .map_err(|error| FileError::cannot_read(name, error))?;
+    }
+    Ok(text)
+}
+
+/// Reads JSON from `path`.
+///
+/// # Errors
+/// As [`read_json_text`], and if the file is not `what`.
 pub fn read_json<T: DeserializeOwned>(path: &Path, what: &str) -> Result<T, FileError> {
-    parse_json(BoundedReader::json(open_file(path)?), path, what)
+    parse_json(&read_json_text(path)?, path, what)
 }
 
 /// Like [`read_json`], but the top-level array `field` can have any length. `T` must store its
@@ -290,35 +333,36 @@ pub fn read_json_log<T: DeserializeOwned>(
     what: &str,
     field: &'static str,
 ) -> Result<T, FileError> {
-    parse_json(BoundedReader::json_log(open_file(path)?, field), path, what)
+    let bytes = read_to_end(BoundedReader::json_log(open_file(path)?, Some(field)), path)?;
+    parse_json(&decode_json(&bytes, path, Some(field))?, path, what)
 }
 
 /// Deserializes JSON. Every stored format is read through this one reader type, so that its
 /// deserializer is compiled once.
 ///
 /// # Errors
-/// If reading fails, or the text is not a `T`.
-pub fn deserialize<T: DeserializeOwned>(reader: &mut dyn Read) -> serde_json::Result<T> {
-    serde_json::from_reader(BufReader::new(reader))
+/// If the text is not a `T`.
+pub fn deserialize<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    serde_json::from_reader(text.as_bytes())
 }
 
-fn parse_json<T: DeserializeOwned>(
-    mut reader: BoundedReader<File>,
+/// Deserializes the `text` of the file at `path`.
+///
+/// # Errors
+/// If it is not `what`.
+pub(crate) fn parse_json<T: DeserializeOwned>(
+    text: &str,
     path: &Path,
     what: &str,
 ) -> Result<T, FileError> {
-    deserialize(&mut reader).map_err(|error| {
-        if error.is_io() {
-            FileError::cannot_read(path, std::io::Error::from(error))
-        } else {
-            let line = error.line();
-            let column = error.column();
-            let why = reword_serde_error(&error.to_string());
-            FileError(format!(
-                "{} is not {what}: {why} (line {line}, column {column})",
-                path.display()
-            ))
-        }
+    deserialize(text).map_err(|error| {
+        let line = error.line();
+        let column = error.column();
+        let why = reword_serde_error(&error.to_string());
+        FileError(format!(
+            "{} is not {what}: {why} (line {line}, column {column})",
+            path.display()
+        ))
     })
 }
 

@@ -332,7 +332,7 @@ impl TestOptions {
             .map(|(name, plan)| json!([name, plan.program_options()]));
         let requests = programs.iter().map(|program| program.requests.clone());
 
-        // The same command line had no advisory failovers in an earlier release.
+        // A failover that the command names is not advisory, so naming it makes another test.
         let mut failovers = self.failovers.clone();
         failovers.retain(|failover| !self.is_advisory(*failover));
 

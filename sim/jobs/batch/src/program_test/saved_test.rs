@@ -1,13 +1,14 @@
 //! The test that has saved a scenario, and its stored form in the scenario's `reproduces.symptom`.
 
 use rebound_sim::scenario::Plan;
+use rebound_stored::migrations::reproducer;
 use rebound_trial::catalogue::FailoverKind;
 use serde::Deserialize;
 
 use super::OnRequestSettings;
 use crate::saved_seed;
 
-// Released scenarios have these words. They resemble options, but do not follow the command line.
+// Saved scenarios have these words. They resemble options, but do not follow the command line.
 const TEST: &str = "test";
 const ON_REQUEST: &str = "--on-request --fail-on client";
 const REQUIRE_DATA: &str = " --require-data";
@@ -35,11 +36,8 @@ impl SavedTest {
     }
 
     fn parse(symptom: &str, scenario_name: &str) -> Option<SavedTest> {
-        let rest = match symptom.strip_prefix(TEST)? {
-            // Release `4180439` had the failover only in the scenario's name, after the mode.
-            "" => scenario_name.split_once('-')?.1,
-            rest => rest.strip_prefix(' ')?,
-        };
+        let symptom = reproducer::with_failover(symptom, scenario_name);
+        let rest = symptom.strip_prefix(TEST)?.strip_prefix(' ')?;
 
         if let Some(options) = rest.strip_prefix(ON_REQUEST) {
             let requires_data = options == REQUIRE_DATA;

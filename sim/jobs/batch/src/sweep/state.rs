@@ -5,7 +5,6 @@ use rebound_sim::results::{LogScaleHistogram, SweepIdentity, SweepReport, SweepT
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value, json};
 
 use super::SweepOptions;
 use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
@@ -50,21 +49,7 @@ pub(crate) struct SweepCheckpointState {
 impl CheckpointedJobState for SweepCheckpointState {
     const KIND: &str = "rebound.sweep-state";
     const JOB: &str = "sweep";
-
-    fn migrate(fields: &mut Map<String, Value>) {
-        let tally = fields.get_mut("tally");
-        let detail = tally.and_then(|tally| tally.get_mut("detail")?.as_object_mut());
-        let outages = detail.map(|detail| {
-            detail.insert("apart".to_owned(), json!({}));
-            ["read_outages", "write_outages"].map(|field| detail.remove(field))
-        });
-        fields.extend([
-            ("scenario_path".to_owned(), json!("")),
-            ("verify".to_owned(), json!(false)),
-            ("detail".to_owned(), json!(outages.is_some())),
-            ("outages".to_owned(), json!(outages)),
-        ]);
-    }
+    const VERSION: &str = "5";
 
     fn seeds(&self) -> &Seeds {
         &self.seeds

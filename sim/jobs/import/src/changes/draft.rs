@@ -138,6 +138,7 @@ impl EditedInputs {
             return None;
         }
 
+        // A diff must match the bytes on disk, so they are not decoded.
         let text = std::fs::read_to_string(file).ok()?;
         let is_escaped = |char: char| char.is_control() && !"\n\t".contains(char);
         (!text.contains(is_escaped)).then_some(text)

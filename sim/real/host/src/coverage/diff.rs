@@ -99,7 +99,6 @@ impl ChangedLines {
     /// If the text is not a unified diff, or changes a file more than once. The message does not
     /// name the diff's own file.
     pub fn parse(diff: &str) -> Result<ChangedLines, CoverageError> {
-        let diff = diff.trim_start_matches('\u{feff}').replace("\r\n", "\n");
         if diff.contains("\n***************") && !diff.contains("\n@@ ") {
             return Err(CoverageError(
                 "this is a context diff; expected the output of `git diff` or `diff -u`".to_owned(),
@@ -107,7 +106,7 @@ impl ChangedLines {
         }
 
         let mut files: Vec<ChangedFile> = Vec::new();
-        for patch in PatchSet::parse(&diff, ParseOptions::unidiff()) {
+        for patch in PatchSet::parse(diff, ParseOptions::unidiff()) {
             let patch = patch.map_err(|error| {
                 let place = files.last().map(|file| &file.path.text);
                 let place = place.map_or(String::new(), |path| format!(" after {path}"));

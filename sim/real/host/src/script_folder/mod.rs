@@ -10,6 +10,7 @@ use std::path::{Component, Path, PathBuf};
 use std::{fmt, fs};
 
 use rebound_sim::scenario::quoted;
+use rebound_stored::decode;
 use xxhash_rust::xxh3::Xxh3;
 
 pub use self::format::{
@@ -78,21 +79,24 @@ impl ScriptFolder {
     /// If a file cannot be read, the files are too large, or `pods.json` is invalid.
     pub fn load(path: &Path) -> Result<ScriptFolder, ScriptFolderError> {
         let file = path.join(PODS_FILE);
-        let text = fs::read_to_string(&file).map_err(|error| {
+        let bytes = fs::read(&file).map_err(|error| {
             ScriptFolderError::new(
                 &file,
                 format!("{error}: expected a folder from `rebound init --export-scripts`"),
             )
         })?;
-        let list: ScriptPodList = serde_json::from_str(text.trim_start_matches('\u{feff}'))
-            .map_err(|error| ScriptFolderError::new(&file, error))?;
+        let text = decode(&bytes)
+            .strict()
+            .map_err(|why| ScriptFolderError::new(&file, why))?;
+        let list: ScriptPodList =
+            serde_json::from_str(&text).map_err(|error| ScriptFolderError::new(&file, error))?;
         if let Some(problem) = find_mistake(&list) {
             return Err(ScriptFolderError::new(&file, problem));
         }
 
         let entries = read_entries(path)?;
         let mut hash = Xxh3::new();
-        hash.update(text.as_bytes());
+        hash.update(&bytes);
         for (name, entry) in &entries {
             let contents = match entry {
                 ScriptFolderEntry::Directory => &[][..],

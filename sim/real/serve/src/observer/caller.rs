@@ -6,6 +6,7 @@ use rebound_engine::Time;
 use rebound_sim::results::{CallCounts, ReadOrWrite, RepeatedMessage};
 use rebound_sim::scenario::escape;
 use rebound_sim::text::{mask_secrets, truncate};
+use rebound_stored::decode;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -125,9 +126,8 @@ impl CallerLog {
 
     fn read_line(&mut self, now: Time, process: u32) -> Result<(), InvalidCallLine> {
         let bytes = std::mem::take(&mut self.unread);
-        let text = String::from_utf8_lossy(&bytes);
-        // A `StreamWriter` of .NET begins with a byte order mark.
-        let text = text.trim_start_matches('\u{feff}').trim();
+        let text = decode(&bytes).unchecked();
+        let text = text.trim();
         if text.is_empty() {
             return Ok(());
         }

@@ -1,6 +1,5 @@
 //! Parses a scenario (JSON, JSON with comments, or YAML) into a tree with source positions.
 
-mod encoding;
 mod json;
 mod manifest;
 pub(super) mod to_yaml;
@@ -14,7 +13,6 @@ use super::error::FieldError;
 use super::json_path::{join, split_index, strip_key};
 use rebound_server::text::{nearest, quoted};
 
-pub use encoding::decode_text;
 pub use manifest::ManifestNode;
 pub(super) use yaml::plain_scalar;
 

@@ -43,7 +43,7 @@ fn every_format_gives_the_same_plan() {
     let json = base().to_string();
     let utf16 =
         |text: &str, bytes: fn(u16) -> [u8; 2]| text.encode_utf16().flat_map(bytes).collect();
-    let texts: [Vec<u8>; 7] = [
+    let texts: [Vec<u8>; 6] = [
         format!("// a\n{} /* b */", json.replace("}]", "},]")).into(),
         format!("# a\n{json}").into(),
         "name: test\nnodes:\n- &a {name: old}\n- <<: *a\n  name: new\n  replica_of: old\nlive: no\n\
@@ -52,7 +52,6 @@ fn every_format_gives_the_same_plan() {
         "{name: test, nodes: [name: old, {name: new, replica_of: old}], clients: [name: app]}".into(),
         utf16(&format!("\u{feff}{json}"), u16::to_le_bytes),
         utf16(&format!("\u{feff}{json}"), u16::to_be_bytes),
-        utf16(&json, u16::to_le_bytes),
     ];
     for text in texts {
         let plan = read_with_all_errors(&text[..], "s").unwrap();

@@ -67,12 +67,12 @@ fn files_that_cannot_be_scenarios() {
     );
     std::fs::write(&file, [b'{', 0xff, 0xfe]).expect("written");
     assert!(
-        message().contains("is not UTF-8 text (byte 1)"),
+        message().contains("is not UTF-8 text (line 1)"),
         "{}",
         message()
     );
     std::fs::write(&file, [0_u8; 64]).expect("written");
-    assert!(message().contains("not JSON"), "{}", message());
+    assert!(message().contains("a zero byte"), "{}", message());
     let large = std::fs::File::create(&file).expect("created");
     large.set_len(100_000_000).expect("sparse");
     assert!(message().contains("larger than 16 MiB"), "{}", message());

@@ -334,3 +334,11 @@ fn each_hazard_is_recognized_and_a_similar_run_is_not() {
     }
     assert!(untested.is_empty(), "{untested:?}");
 }
+
+#[test]
+fn each_released_heading_leads_to_exactly_one_hazard() {
+    for (heading, id) in rebound_stored::migrations::audit::RELEASED_HEADINGS {
+        let hazards = KNOWN_HAZARDS.iter().filter(|hazard| hazard.id == *id);
+        assert_eq!(hazards.count(), 1, "{heading}");
+    }
+}

@@ -3,25 +3,23 @@
 use serde::Serialize;
 use xxhash_rust::xxh3::Xxh3Default;
 
-use super::origin::CheckpointBuildInfo;
-
-/// Returns the checksum of `content`. Format version 4 has no origin.
-pub(super) fn of_value(origin: Option<&CheckpointBuildInfo>, content: &impl Serialize) -> String {
-    digest(origin, &compact_json(content))
+/// Returns the checksum of `content` from the build `origin`.
+pub fn of_value(origin: &impl Serialize, content: &impl Serialize) -> String {
+    digest(Some(origin), &compact_json(content))
 }
 
 /// Returns the checksum of the content as it is spelled in the file `text`.
 ///
 /// This differs from [`of_value`] for a file that was written before a field was added to the
-/// content's type.
-pub(super) fn of_text(origin: Option<&CheckpointBuildInfo>, text: &str) -> Option<String> {
+/// content's type. The checksum of format version 4 covers no origin.
+pub fn of_text(origin: Option<&impl Serialize>, text: &str) -> Option<String> {
     let text = strip_whitespace(text);
     // The content is the last field.
     let (_, rest) = text.split_once(r#","content":"#)?;
     Some(digest(origin, rest.strip_suffix('}')?.as_bytes()))
 }
 
-fn digest(origin: Option<&CheckpointBuildInfo>, content: &[u8]) -> String {
+fn digest(origin: Option<&impl Serialize>, content: &[u8]) -> String {
     let mut hasher = Xxh3Default::new();
     if let Some(origin) = origin {
         hasher.update(&compact_json(origin));
@@ -59,10 +57,10 @@ mod tests {
         let content = json!({"path": "a \"b\" c\\", "seeds": [1, 20]});
         let file = json!({"checksum": "", "content": content});
         let text = serde_json::to_string_pretty(&file).expect("JSON");
-        let origin = CheckpointBuildInfo::current();
-        let checksum = Some(of_value(Some(&origin), &content));
+        let origin = json!({"model": "2"});
+        let checksum = Some(of_value(&origin, &content));
         assert_eq!(of_text(Some(&origin), &text), checksum);
-        assert_ne!(of_text(None, &text), checksum);
+        assert_ne!(of_text(None::<&()>, &text), checksum);
         assert_ne!(of_text(Some(&origin), &text.replace("20", "21")), checksum);
         assert_ne!(of_text(Some(&origin), &text.replace("a ", "a")), checksum);
     }

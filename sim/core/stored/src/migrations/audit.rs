@@ -1,11 +1,12 @@
-//! Migration of the checkpoints of `69a27bf`, whose keys name a hazard by its heading.
+//! The audit checkpoints of release `69a27bf`, whose keys name a hazard by its heading.
 
-use std::collections::BTreeMap;
+use serde_json::Value;
 
-use serde::{Deserialize, Deserializer};
+/// The model version of that release.
+pub(super) const MODEL_WITH_HEADINGS: &str = "11";
 
 /// The headings as that release wrote them, each with its hazard's identifier.
-const RELEASED_HEADINGS: &[(&str, &str)] = &[
+pub const RELEASED_HEADINGS: &[(&str, &str)] = &[
     (
         "A reset replica gets its keys back from the AOF",
         "cluster-reset-keeps-aof",
@@ -72,32 +73,15 @@ const RELEASED_HEADINGS: &[(&str, &str)] = &[
     ),
 ];
 
-/// Reads a map by symptom, and gives it the current keys.
-pub(super) fn deserialize<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
-    deserializer: D,
-) -> Result<BTreeMap<String, T>, D::Error> {
-    let stored = BTreeMap::<String, T>::deserialize(deserializer)?;
-    Ok(stored
-        .into_iter()
-        .map(|(key, value)| (migrate(key), value))
-        .collect())
+/// Gives the symptoms in a checkpoint's `content` their current keys.
+pub(super) fn replace_headings(content: &mut Value) {
+    if let Some(Value::Object(symptoms)) = content.pointer_mut("/tally/symptoms") {
+        let stored = std::mem::take(symptoms).into_iter();
+        symptoms.extend(stored.map(|(key, tally)| (current_key(key), tally)));
+    }
 }
 
-fn migrate(key: String) -> String {
+fn current_key(key: String) -> String {
     let replace = |(heading, id): &(&str, &str)| Some(key.strip_suffix(heading)?.to_owned() + id);
     RELEASED_HEADINGS.iter().find_map(replace).unwrap_or(key)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::audit::hazards::KNOWN_HAZARDS;
-
-    #[test]
-    fn each_released_heading_leads_to_exactly_one_hazard() {
-        for (heading, id) in RELEASED_HEADINGS {
-            let hazards = KNOWN_HAZARDS.iter().filter(|hazard| hazard.id == *id);
-            assert_eq!(hazards.count(), 1, "{heading}");
-        }
-    }
 }

@@ -1,0 +1,103 @@
+//! Every kind of file gives the same result however an editor has saved it.
+
+use std::fs;
+
+use crate::release::Release;
+use crate::sampling::each_in_ci;
+
+const RUN: &str = "run scenarios/small.json --no-advice";
+const SWEEP: &str = "sweep scenarios/small.json --seeds 0..2 -j 1 --no-advice";
+
+const CONFIGURATION: &str = "# Cache\nappendonly yes\nmin-replicas-to-write 1\n";
+const MANIFEST: &str = "services:
+  cache:
+    image: valkey/valkey:8.0.1
+    command: valkey-server --appendonly yes
+";
+const PATCH: &str = "--- a/src/db.c\n+++ b/src/db.c\n@@ -1 +1 @@\n-old\n+new\n";
+
+/// Returns each kind of file, with a command that reads it and that command's exit code.
+fn readers() -> Vec<(&'static str, String, i32)> {
+    let reader = |file, line: &str, code| (file, line.replace("FILE", file), code);
+    vec![
+        reader("scenarios/small.json", RUN, 1),
+        reader("typed.yaml", "run FILE", 0),
+        reader(
+            "scenarios/regressions.json",
+            "check --scenarios scenarios -j 1",
+            6,
+        ),
+        reader("schedule.json", &format!("{RUN} --schedule FILE"), 1),
+        reader("shard-1.json", "merge FILE shard-2.json", 1),
+        reader("sweep-state.json", &format!("{SWEEP} --since FILE"), 1),
+        reader("sweep.json", &format!("{SWEEP} --since FILE"), 1),
+        reader("compare.json", "report FILE --out page.html", 0),
+        reader("history.edn", "check-history FILE", 0),
+        reader("session.json", "run FILE --no-advice", 1),
+        reader("deployment.txt", "init FILE --out saved.json --force", 0),
+        reader("valkey.conf", "init FILE --out saved.json --force", 0),
+        reader("compose.yaml", "init FILE --out saved.json --force", 0),
+        reader("fix.diff", "audit --server absent --diff FILE", 2),
+    ]
+}
+
+fn files() -> Release {
+    let release = Release::named("28c4946");
+    for (file, text) in [
+        ("valkey.conf", CONFIGURATION),
+        ("compose.yaml", MANIFEST),
+        ("fix.diff", PATCH),
+    ] {
+        fs::write(release.path(file), text).expect("a writable copy");
+    }
+    release
+}
+
+fn utf16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(to_bytes).collect()
+}
+
+/// Removes the lines that state how long a command took.
+fn without_times(output: &str) -> Vec<&str> {
+    output.lines().filter(|line| !line.contains("/s")).collect()
+}
+
+#[test]
+fn a_byte_order_mark_or_crlf_changes_no_result() {
+    for (file, line, code) in readers() {
+        let release = files();
+        let clean = release.expect(&line, &[code]);
+
+        let text = release.read(file);
+        let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
+        let variants = [
+            utf16(&windows, u16::to_le_bytes),
+            utf16(&windows, u16::to_be_bytes),
+            format!("\u{feff}{text}").into_bytes(),
+            text.replace('\n', "\r\n").into_bytes(),
+        ];
+        for bytes in each_in_ci(2, variants) {
+            fs::write(release.path(file), bytes).expect("a writable copy");
+            let outcome = release.expect(&line, &[code]);
+            assert_eq!(
+                without_times(&outcome.stdout),
+                without_times(&clean.stdout),
+                "{file}"
+            );
+            assert_eq!(outcome.stderr, clean.stderr, "{file}");
+        }
+    }
+}
+
+#[test]
+fn a_file_that_is_not_text_is_refused_with_the_cause() {
+    for (file, line, _) in readers() {
+        let release = files();
+        let unmarked = utf16(&release.read(file), u16::to_le_bytes);
+        fs::write(release.path(file), unmarked).expect("a writable copy");
+
+        let stderr = release.expect(&line, &[2]).stderr;
+        assert!(stderr.contains(file), "{stderr}");
+        assert!(stderr.contains("without a byte order mark"), "{stderr}");
+    }
+}
