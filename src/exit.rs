@@ -129,7 +129,11 @@ impl From<LiveError> for Failure {
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         let exit = match &error {
-            Error::Scenario(_) | Error::Input(_) | Error::File(_) | Error::Resume(_) => Exit::Usage,
+            Error::Scenario(_)
+            | Error::Input(_)
+            | Error::Process(_)
+            | Error::File(_)
+            | Error::Resume(_) => Exit::Usage,
             Error::Nondeterminism(_) => Exit::Nondeterminism,
             Error::Panicked { .. } => Exit::Internal,
             Error::Stopped => Exit::Inconclusive,

@@ -8,7 +8,7 @@ use rebound_batch::baseline::{
 };
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
-use rebound_sim::results::{MODEL, OwnerTally, SweepReport};
+use rebound_sim::results::{MODEL, SweepReport};
 use rebound_trial::judge::Tolerance;
 
 use super::input::{ReportInput, read_document, read_expecting};
@@ -162,14 +162,10 @@ fn warn_if_harm_is_ignored(path: &Path, model: &str) {
 
 /// Labels each finding as new, ongoing, regressed or resolved. The result is empty if there is no
 /// earlier report.
-pub fn classify(
-    earlier: &[FindingsOfReport],
-    report: &SweepReport,
-    owners: &OwnerTally,
-) -> Vec<FindingWithStatus> {
+pub fn classify(earlier: &[FindingsOfReport], report: &SweepReport) -> Vec<FindingWithStatus> {
     match earlier {
         [] => Vec::new(),
-        earlier => follow(earlier, &FindingsOfReport::of_sweep(report, owners)),
+        earlier => follow(earlier, &FindingsOfReport::of_sweep(report)),
     }
 }
 
@@ -188,9 +184,7 @@ fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
 pub fn findings_of(document: &ReportDocument, path: &Path) -> Result<FindingsOfReport, Failure> {
     match document {
         ReportDocument::Run(run) => Ok((&run.report).into()),
-        ReportDocument::Sweep(report, extensions, _) => {
-            Ok(FindingsOfReport::of_sweep(report, &extensions.owners))
-        }
+        ReportDocument::Sweep(report, _) => Ok(FindingsOfReport::of_sweep(report)),
         ReportDocument::SideBySide(_)
         | ReportDocument::Compare(_)
         | ReportDocument::Check(_)

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
-use rebound_batch::stored::{ReportFromCheckpoints, inspect_in_full, is_checkpoint};
+use rebound_batch::stored::{ReportFromCheckpoints, inspect, is_checkpoint};
 use rebound_sim::scenario::{nearest, resembles_scenario, reword_serde_error};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -14,10 +13,10 @@ use strum::IntoEnumIterator;
 
 use crate::arguments::session;
 use crate::arguments::stdin;
-use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
+use crate::arguments::stored::{find_scenario, warn_if_other_model};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
-use crate::render::report::{PrintedSweepReport, ReportDocument, ReportPageKind, SweepPageNotes};
+use crate::render::report::{ReportDocument, ReportPageKind, SweepPageNotes, SweepWithFix};
 
 /// Rebound's other JSON formats, each with a description for error messages.
 const OTHER_SCHEMAS: [(&str, &str); 11] = [
@@ -87,16 +86,13 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
         path.display().to_string()
     };
     let found = if is_checkpoint(path) {
-        ReportInput::Document(match inspect_in_full(path, &find_scenario)? {
-            ReportFromCheckpoints::Sweep(sweep) => ReportDocument::Sweep(
-                Box::new(sweep.report),
-                Box::new(sweep.extensions),
-                Box::default(),
-            ),
-            ReportFromCheckpoints::TabulatedComparison(report) => ReportDocument::Compare(report),
+        ReportInput::Document(match inspect(path, &find_scenario)? {
+            ReportFromCheckpoints::Sweep(sweep) => {
+                ReportDocument::Sweep(Box::new(sweep.report), Box::default())
+            }
+            ReportFromCheckpoints::Comparison(report) => ReportDocument::Compare(report),
             ReportFromCheckpoints::Test(report) => ReportDocument::Test(report),
             ReportFromCheckpoints::Audit(report) => ReportDocument::Audit(report),
-            ReportFromCheckpoints::Comparison(_) => return Err(unsupported()),
         })
     } else {
         read_and_recognise(path, &name, expected)?
@@ -267,7 +263,6 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
             let whole: rebound_batch::explain::ExplainedRunReport = deserialize(text, kind)?;
             ReportDocument::Run(Box::new(RunPageData {
                 report,
-                extensions: whole.extensions,
                 explanation: whole.explanation,
                 details: Err("only the run's report is known.".to_owned()),
                 cause: None,
@@ -276,19 +271,14 @@ fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
         ReportPageKind::Sweep => {
             // The flattened form would lose the position of an error.
             let report = deserialize(text, kind)?;
-            let mut whole: PrintedSweepReport = deserialize(text, kind)?;
+            let whole: SweepWithFix = deserialize(text, kind)?;
             let notes = SweepPageNotes {
                 warning: None,
-                fix: whole.fix.take(),
+                fix: whole.fix,
             };
-            let extensions = whole.into_extensions();
-            ReportDocument::Sweep(Box::new(report), Box::new(extensions), Box::new(notes))
+            ReportDocument::Sweep(Box::new(report), Box::new(notes))
         }
-        ReportPageKind::Compare => {
-            // The flattened form would lose the position of an error.
-            deserialize::<CompareReport>(text, kind)?;
-            ReportDocument::Compare(Box::new(deserialize(text, kind)?))
-        }
+        ReportPageKind::Compare => ReportDocument::Compare(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Test => ReportDocument::Test(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Audit => ReportDocument::Audit(Box::new(deserialize(text, kind)?)),
         ReportPageKind::Check => ReportDocument::Check(Box::new(deserialize(text, kind)?)),

@@ -6,7 +6,6 @@ use rebound_batch::Error;
 use rebound_batch::stored::CheckpointScenarioRef;
 use rebound_sim::scenario::Plan;
 
-use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 use crate::output::print_message;
 use crate::render::text::format::model_notice;
@@ -38,9 +37,4 @@ pub fn find_scenario(scenario: CheckpointScenarioRef<'_>) -> Result<Option<Arc<P
         ));
     }
     Ok(plan.map(Arc::new))
-}
-
-/// Returns the failure for a kind of checkpoint that the library reads and this program does not.
-pub fn unsupported() -> Failure {
-    Failure::usage("this kind of checkpoint has no report")
 }

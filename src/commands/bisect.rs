@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::bisect::{
-    BisectAnalysis, BisectedVersion, BisectedVersionPair, VersionFindingRate,
+    BisectReport, BisectedVersion, BisectedVersionPair, VersionFindingRate,
 };
 use rebound_batch::{BisectOptions, Seeds};
 use rebound_sim::results::CheckId;
@@ -71,9 +71,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         threads: arguments.jobs.threads(),
     };
 
-    let analysis = out.with_spinner(&title, || rebound_batch::bisect::analyse(&options))?;
-    out.report(&analysis, |out| text(out, &analysis, &options, &suggest))?;
-    let report = &analysis.report;
+    let report = out.with_spinner(&title, || rebound_batch::bisect(&options))?;
+    out.report(&report, |out| text(out, &report, &options, &suggest))?;
 
     // `same` is the signature of the finding, and is missing if no run has one.
     Ok(match (&report.same, report.under.inconclusive) {
@@ -84,8 +83,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 }
 
 /// Returns the text of the report. `suggest` is the command that looks for an operator's remedies.
-fn text(out: &Output, analysis: &BisectAnalysis, options: &BisectOptions, suggest: &str) -> String {
-    let report = &analysis.report;
+fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &str) -> String {
     let seeds = &options.seeds;
     let under = format!("{} under {}", report.scenario, report.under.version);
     let Some(same) = &report.same else {
@@ -96,16 +94,16 @@ fn text(out: &Output, analysis: &BisectAnalysis, options: &BisectOptions, sugges
         return text;
     }
 
-    if let Some(own) = &analysis.own_versions {
+    if let Some(own) = &report.own_versions {
         text += &format!("\n{}", own_versions::text(own));
     }
 
     let heading = |title: &str| format!("\n{}\n", out.paint(Style::Bold, title));
     text += &heading("Runs with the finding, by version");
-    text += &version_rows(analysis);
+    text += &version_rows(report);
     // A turn is a pair of adjacent versions of which only one has the finding.
     for turn in &report.turns {
-        let state = if analysis.runs_of(&turn.without).altered > 0 {
+        let state = if report.runs_of(&turn.without).altered > 0 {
             "affected in another form"
         } else {
             "not affected"
@@ -114,29 +112,28 @@ fn text(out: &Output, analysis: &BisectAnalysis, options: &BisectOptions, sugges
             "Rules that differ between {} (affected) and {} ({state})",
             turn.with, turn.without
         ));
-        text += &describe_rules(analysis, turn);
+        text += &describe_rules(report, turn);
     }
 
     let start = &report.under.version;
     text += &heading(&format!("Remedies, each added to {start}"));
-    text += &remedy_rows(analysis, options.version);
-    text + &conclusion(analysis, suggest)
+    text += &remedy_rows(report, options.version);
+    text + &conclusion(report, suggest)
 }
 
 /// Returns the command that repeats a row, and the advice if no row is free of the finding.
-fn conclusion(analysis: &BisectAnalysis, suggest: &str) -> String {
-    let report = &analysis.report;
+fn conclusion(report: &BisectReport, suggest: &str) -> String {
     let newest_first = report.versions.iter().rev();
     let rows = report.remedies.iter().chain(newest_first);
-    let cure = (rows.map(|row| analysis.runs_of(&row.version))).find(|runs| runs.is_cured());
+    let cure = (rows.map(|row| report.runs_of(&row.version))).find(|runs| runs.is_cured());
 
-    let example = cure.unwrap_or(analysis.runs_of(&report.under.version));
+    let example = cure.unwrap_or(report.runs_of(&report.under.version));
     let mut text = format!(
         "\nTo repeat a row, give its version to a sweep:\n  {}\n",
         example.command
     );
     if cure.is_none() {
-        let scope = if analysis.own_versions.is_some() {
+        let scope = if report.own_versions.is_some() {
             "No row fixes it, but the rows do not vary every process."
         } else {
             "No version or remedy fixes it."
@@ -147,16 +144,16 @@ fn conclusion(analysis: &BisectAnalysis, suggest: &str) -> String {
 }
 
 /// Divides the remedies by their effect.
-fn remedy_rows(analysis: &BisectAnalysis, start: &Behaviour) -> String {
-    let runs = |row: &VersionFindingRate| analysis.runs_of(&row.version);
-    let remedies = analysis.report.remedies.iter();
+fn remedy_rows(report: &BisectReport, start: &Behaviour) -> String {
+    let runs = |row: &VersionFindingRate| report.runs_of(&row.version);
+    let remedies = report.remedies.iter();
     let (fixes, others): (Vec<_>, Vec<_>) = remedies.partition(|row| runs(row).is_cured());
     let (changes, others): (Vec<_>, Vec<_>) =
         (others.into_iter()).partition(|row| row.runs == 0 && runs(row).altered > 0);
 
     let mut fixing = remedy_names(&fixes, start);
     let mut others_label = "do not";
-    let own_versions = analysis.own_versions.as_ref();
+    let own_versions = report.own_versions.as_ref();
     if own_versions.is_some_and(|own| own.vary_nodes.is_some()) {
         others_label = "not enough";
         if fixes.is_empty() {
@@ -185,12 +182,11 @@ fn remedy_names(tried: &[&VersionFindingRate], start: &Behaviour) -> String {
         .join(", ")
 }
 
-fn version_rows(analysis: &BisectAnalysis) -> String {
-    let report = &analysis.report;
+fn version_rows(report: &BisectReport) -> String {
     let mut text = String::new();
     let mut has_other_form = false;
     for version in &report.versions {
-        let tried = analysis.runs_of(&version.version);
+        let tried = report.runs_of(&version.version);
         let mut runs = format!("{} of {}", grouped(tried.runs), grouped(report.seeds));
         if tried.altered > 0 {
             runs += &format!(", {} more in another form", grouped(tried.altered));
@@ -211,8 +207,8 @@ fn version_rows(analysis: &BisectAnalysis) -> String {
 }
 
 /// Lists the rules that fix or introduce the finding in isolation, and counts the others.
-fn describe_rules(analysis: &BisectAnalysis, turn: &BisectedVersionPair) -> String {
-    let seeds = analysis.report.seeds;
+fn describe_rules(report: &BisectReport, turn: &BisectedVersionPair) -> String {
+    let seeds = report.seeds;
     let with = &turn.with;
     let without = &turn.without;
     let statement = |words: String, runs: &BisectedVersion| {
@@ -227,7 +223,7 @@ fn describe_rules(analysis: &BisectAnalysis, turn: &BisectedVersionPair) -> Stri
             continue;
         }
 
-        let [changed, reverted] = turn.swapped_names(rule).map(|name| analysis.runs_of(&name));
+        let [changed, reverted] = turn.swapped_names(rule).map(|name| report.runs_of(&name));
         text += &wrap(&describe_change(&rule.rule, with, without), "  ");
         text += &statement(describe_adoption(changed, with, seeds), changed);
         text += &statement(describe_reversal(reverted, without, seeds), reverted);

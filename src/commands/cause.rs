@@ -1,10 +1,9 @@
 //! `rebound cause`: finds the steps, lost packets, delays and random choices that a finding depends on.
 
-use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
-use rebound_batch::cause::{Continuations, RootCauseAnalysis};
+use rebound_batch::cause::{RootCauseOptions, RootCauseReport, cause};
 use rebound_batch::verify::RunSpec;
 use rebound_sim::results::CheckId;
 
@@ -34,50 +33,29 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let case = arguments.run.case()?;
     arguments.run.trace().verify(&case)?;
 
-    if case.plan.is_self_contained() {
-        return find_delays(arguments, &case, out);
-    }
-    if arguments.max_time.is_some() {
+    if arguments.max_time.is_some() && !case.plan.is_self_contained() {
         return Err(Failure::usage(
             "--max-time applies only to a program without a scenario: leave it out",
         ));
     }
 
-    // Only JSON reports the continuations.
-    let continuations = if out.json_wanted() {
-        Continuations::Sample
-    } else {
-        Continuations::Skip
-    };
-    let threads = arguments.jobs.threads();
-    let analysis = analyse(
-        &case,
-        arguments.run.schedule(),
-        arguments.check,
-        continuations,
-        threads,
-        out,
-    )?;
-
-    out.report(&analysis, |_| text(&analysis))?;
-    Ok(Exit::Clean)
-}
-
-fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Result<Exit, Failure> {
-    let schedule = arguments.run.schedule().map(Path::to_string_lossy);
-    let analysis = progress::delays(
+    let schedule = arguments.run.schedule();
+    let options = RootCauseOptions {
         case,
-        schedule.as_deref(),
-        arguments.check,
-        arguments.max_time,
-        out,
-    )?;
-    out.report(&analysis, |_| text(&analysis))?;
+        schedule_file: schedule.map(|path| path.to_string_lossy().into_owned()),
+        check: arguments.check,
+        // Only JSON reports the continuations.
+        samples_continuations: out.json_wanted(),
+        threads: arguments.jobs.threads(),
+        max_time: arguments.max_time,
+    };
+    let report = analyse(&options, out)?;
+    out.report(&report, |_| text(&report))?;
 
-    if analysis.delays.is_some_and(|delays| delays.is_answer()) {
-        Ok(Exit::Clean)
-    } else {
+    if report.delays.is_some_and(|delays| !delays.is_answer()) {
         Ok(Exit::Inconclusive)
+    } else {
+        Ok(Exit::Clean)
     }
 }
 
@@ -85,37 +63,26 @@ fn find_delays(arguments: &Arguments, case: &RunSpec, out: &mut Output) -> Resul
 ///
 /// # Errors
 /// If the run has no finding, or the model panics.
-pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseAnalysis, Failure> {
+pub fn of(case: &RunSpec, out: &Output) -> Result<RootCauseReport, Failure> {
+    analyse(&RootCauseOptions::new(case.clone()), out)
+}
+
+fn analyse(options: &RootCauseOptions, out: &Output) -> Result<RootCauseReport, Failure> {
+    let case = &options.case;
     if case.plan.is_self_contained() {
-        return progress::delays(case, None, None, None, out);
+        return progress::delays(options, out);
     }
 
-    let threads = rebound_batch::available_threads();
-    analyse(case, None, None, Continuations::Skip, threads, out)
-}
-
-fn analyse(
-    case: &RunSpec,
-    schedule: Option<&Path>,
-    check: Option<CheckId>,
-    continuations: Continuations,
-    threads: usize,
-    out: &Output,
-) -> Result<RootCauseAnalysis, Failure> {
     session::reject(case, "root cause analysis")?;
-    let schedule = schedule.map(Path::to_string_lossy);
-    Ok(out.with_spinner(&case.title(), || {
-        rebound_batch::cause::analyse(case, schedule.as_deref(), check, continuations, threads)
-    })?)
+    Ok(out.with_spinner(&case.title(), || cause(options, &mut ()))?)
 }
 
-fn text(analysis: &RootCauseAnalysis) -> String {
-    if analysis.delays.is_some() {
-        let paragraphs: Vec<String> = statements(analysis).iter().map(paragraph).collect();
+fn text(report: &RootCauseReport) -> String {
+    if report.delays.is_some() {
+        let paragraphs: Vec<String> = statements(report).iter().map(paragraph).collect();
         return paragraphs.join("\n");
     }
 
-    let report = &analysis.report;
     let title = format!(
         "{} under {}, seed {}: root cause of {}, found at {}",
         report.scenario,
@@ -126,7 +93,7 @@ fn text(analysis: &RootCauseAnalysis) -> String {
     );
 
     let mut text = wrap(&title, "");
-    for statement in statements(analysis) {
+    for statement in statements(report) {
         text += &format!("\n{}", paragraph(&statement));
     }
     text

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use rebound_batch::audit::AuditReport;
-use rebound_batch::compare::TabulatedComparison;
+use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
-use rebound_batch::stored::{ReportFromCheckpoints, combine_in_full};
+use rebound_batch::stored::{ReportFromCheckpoints, combine};
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
-use crate::arguments::stored::{find_scenario, unsupported, warn_if_other_model};
+use crate::arguments::stored::{find_scenario, warn_if_other_model};
 use crate::arguments::{AdviceArgument, FailOnArgument};
 use crate::commands::audit;
 use crate::commands::compare::TableFormatArgument;
@@ -53,13 +53,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.table.check(out)?;
     let mut ci_report = CiReport::new("rebound merge", &arguments.files[0]);
 
-    let merged = list_shards(arguments).and_then(|shards| {
-        Ok(combine_in_full(
-            &shards,
-            arguments.out.as_deref(),
-            &find_scenario,
-        )?)
-    });
+    let merged = list_shards(arguments)
+        .and_then(|shards| Ok(combine(&shards, arguments.out.as_deref(), &find_scenario)?));
     // The order of the arms matters: each guard rejects an option for all the kinds below it.
     let outcome = match merged {
         Err(failure) => Err(failure),
@@ -84,7 +79,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         Ok(_) if arguments.keep.is_some() => Err(Failure::usage(
             "--keep is for the shards of an audit: the other jobs have no scenarios to save",
         )),
-        Ok(ReportFromCheckpoints::TabulatedComparison(comparison)) => {
+        Ok(ReportFromCheckpoints::Comparison(comparison)) => {
             return print_comparison(arguments, &comparison, out);
         }
         Ok(ReportFromCheckpoints::Sweep(sweep)) => {
@@ -100,7 +95,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                 Ok(finished.exit(&arguments.since))
             })
         }
-        Ok(_) => Err(unsupported()),
     };
 
     formats.finish(ci_report, outcome, out)
@@ -157,7 +151,7 @@ fn print_audit(
 
 fn print_comparison(
     arguments: &Arguments,
-    comparison: &TabulatedComparison,
+    comparison: &CompareReport,
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     if arguments.since.is_given() || arguments.fail_on.owners().is_some() {
@@ -165,7 +159,7 @@ fn print_comparison(
             "--fail-on, --since and --exit-zero-on-findings are about findings, and a comparison has none",
         ));
     }
-    warn_if_other_model("the result", &comparison.report.model);
+    warn_if_other_model("the result", &comparison.model);
     let summary = arguments.formats.summary_only()?;
     arguments.table.print(comparison, &[], None, summary, out)
 }

@@ -11,9 +11,7 @@ use rebound_batch::explain::{ExplainedRunReport, RunExplanation};
 use rebound_batch::fix::EVENT_BUDGET;
 use rebound_batch::verify::RunSpec;
 use rebound_sim::check::OperationHistorySink;
-use rebound_sim::results::{
-    Cause, CheckId, Finding, Owner, RunExtensions, RunReport, StepReport, Verdict,
-};
+use rebound_sim::results::{Cause, CheckId, Finding, Owner, RunReport, StepReport, Verdict};
 use rebound_sim::scenario::programs::NO_SCENARIO;
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::Sink;
@@ -80,13 +78,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let (mut explained, chart) =
         out.with_spinner(&case.title(), || execute(arguments, &case, has_body))?;
     if arguments.advice.is_wanted(out, arguments.html.is_some()) {
-        explained.explanation.fix = find_fix(
-            &case,
-            &explained.report,
-            &explained.extensions,
-            &explained.explanation,
-            out,
-        )?;
+        explained.explanation.fix =
+            find_fix(&case, &explained.report, &explained.explanation, out)?;
     }
     if let Some(path) = &arguments.html {
         let window = TimeWindowArguments::default().window()?;
@@ -116,7 +109,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             warnings: &warnings::of_run(&case, requested, report),
             first_warning: model_limits::warning(&case.plan, &[case.version]),
             brief_warning: model_limits::brief_warning(&case.plan),
-            extensions: explained.extensions.clone(),
             explanation: explained.explanation.clone(),
             names: Abbreviations::of(&case.plan),
             verified: arguments.verify,
@@ -137,11 +129,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 pub fn find_fix(
     case: &RunSpec,
     report: &RunReport,
-    extensions: &RunExtensions,
     explanation: &RunExplanation,
     out: &Output,
 ) -> Result<Option<FindingFix>, Failure> {
-    let Some(harm) = &extensions.harm else {
+    let Some(harm) = &report.harm else {
         return Ok(None);
     };
     let find = || rebound_batch::fix::find(case, report, harm, &explanation.outages, EVENT_BUDGET);
@@ -167,7 +158,7 @@ fn execute(
     } else {
         &mut collector.outages
     };
-    let (report, extensions) = run_and_record(arguments, case, sink)?;
+    let report = run_and_record(arguments, case, sink)?;
 
     // The explanation of an outage repeats the run, and compares the two. It only replays
     // the traffic of programs.
@@ -182,7 +173,10 @@ fn execute(
     {
         writer::write_report(path, history.edn())?;
     }
-    let explained = ExplainedRunReport::extended(report, extensions, explanation);
+    let explained = ExplainedRunReport {
+        report,
+        explanation,
+    };
     Ok((explained, wants_chart.then_some(chart)))
 }
 
@@ -191,14 +185,14 @@ fn run_and_record(
     arguments: &Arguments,
     case: &RunSpec,
     sink: &mut dyn Sink,
-) -> Result<(RunReport, RunExtensions), Failure> {
+) -> Result<RunReport, Failure> {
     let Some(path) = &arguments.record else {
-        return Ok(case.run_extended(sink)?);
+        return Ok(case.run(sink)?);
     };
     session::reject(case, "--record")?;
-    let (report, extensions, schedule) = case.record_extended(sink)?;
+    let (report, schedule) = case.record(sink)?;
     writer::write_json(path, OutputKind::Report, &schedule)?;
-    Ok((report, extensions))
+    Ok(report)
 }
 
 fn replay_line(case: &RunSpec, schedule: Option<&Path>) -> String {
@@ -247,7 +241,6 @@ pub struct RunOutputExtras<'a> {
     pub first_warning: Option<String>,
     /// The form of `first_warning` for a report that has no room for it.
     pub brief_warning: Option<&'static str>,
-    pub extensions: RunExtensions,
     pub explanation: RunExplanation,
     pub names: Abbreviations,
     /// True if the run was repeated with the same result.
@@ -281,7 +274,9 @@ pub fn text(out: &Output, report: &RunReport, context: &RunOutputExtras<'_>) -> 
     if has_body {
         add_body(&mut layout, out, report, context);
     } else if report.verdict == Verdict::Inconclusive
-        && let Some(caveat) = SummaryOpening::of_run(report).caveats.first()
+        && let Some(caveat) = SummaryOpening::of_run(report, &context.explanation)
+            .caveats
+            .first()
     {
         layout.required(paragraph(caveat, ""));
     }
@@ -347,8 +342,7 @@ fn add_body(
     if report.commands.issued > 0 && report.causes.contains_key(CheckId::ProgramFailed.name()) {
         layout.required("A program failed.\n");
     }
-    let opening =
-        SummaryOpening::of_explained_run(report, &context.explanation, &context.extensions);
+    let opening = SummaryOpening::of_run(report, &context.explanation);
     let wrap = |text: &String| paragraph(&context.names.apply(text), "");
     let caveats: String = opening.caveats.iter().map(wrap).collect();
     match excused_steps(report) {
@@ -364,7 +358,7 @@ fn add_body(
     let causes = RunCauses {
         out,
         report,
-        worst_harm: context.extensions.harm.as_ref().and_then(|harm| harm.worst),
+        worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
         explanation: &context.explanation,
         names: &context.names,
         fail_on: context.fail_on,
@@ -372,22 +366,17 @@ fn add_body(
     if out.verbose() {
         causes.add_outages(layout, true);
         layout.required(render_findings(&causes));
-        layout.required(bounces::table(out, report, &context.extensions));
+        layout.required(bounces::table(out, report));
         causes.add_fix(layout);
     } else {
         let others = causes.add_main(layout);
         causes.add_others(layout, &others);
     }
 
-    for message in context
-        .extensions
-        .traffic
-        .iter()
-        .filter_map(traffic::repeated_message)
-    {
+    for message in report.traffic.iter().filter_map(traffic::repeated_message) {
         layout.required(format!("\n{}", paragraph(&message, "")));
     }
-    for (name, execution) in executions::named(&context.extensions.programs) {
+    for (name, execution) in executions::named(&report.programs) {
         // A program without a scenario starts its own servers. A test suite of that kind runs many
         // commands that are meant to fail.
         if out.verbose() || report.scenario != NO_SCENARIO {
@@ -445,19 +434,17 @@ fn add_table(
 ) {
     layout.required("\n");
     layout.optional(PartRank::Chart, &context.chart);
-    let figures = RunOrSweepMetrics::of_run(report)
-        .explained(&context.explanation)
-        .extended(&context.extensions);
+    let figures = RunOrSweepMetrics::of_run(report).explained(&context.explanation);
     layout.optional(PartRank::Figures, figure_rows(out.verbose(), &figures));
     layout.required(unvalidated_row(report.not_compared.as_deref()));
     layout.required(not_judged_row(report.real_servers.as_ref()));
-    layout.required(programs::rows(&context.extensions.programs));
+    layout.required(programs::rows(&report.programs));
     layout.required(unused_choices_row(&report.unmet_choices));
 
-    let groups = latency::groups_of_run(report, context.extensions.harm.as_ref());
+    let groups = latency::groups_of_run(report);
     if out.verbose() {
-        layout.required(programs::approximations_row(&context.extensions.programs));
-        layout.required(programs::processor_row(&context.extensions.programs));
+        layout.required(programs::approximations_row(&report.programs));
+        layout.required(programs::processor_row(&report.programs));
         layout.required(verbose_details(report));
         layout.required(latency::table(&groups));
     } else if outages::notable(&context.explanation).is_empty() {

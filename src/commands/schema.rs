@@ -4,7 +4,7 @@ use clap::{Args, ValueEnum};
 use rebound_batch::audit::AuditReport;
 use rebound_batch::benchmark::BenchmarkReport;
 use rebound_batch::check::RegressionFile;
-use rebound_batch::compare::TabulatedComparison;
+use rebound_batch::compare::CompareReport;
 use rebound_batch::program_test::{OnRequestReport, TestReport};
 use rebound_batch::{MutateReport, ShrinkReport};
 use rebound_explore::ExploreReport;
@@ -19,11 +19,10 @@ use crate::commands::drill::InitReport;
 use crate::commands::libraries::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
 use crate::commands::serve::ServeReport;
-use crate::commands::sweep::PrintedSearchReport;
 use crate::commands::versions::VersionList;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::report::{CheckReport, PrintedSweepReport};
+use crate::render::report::SweepWithFix;
 
 /// Arguments of `rebound schema`.
 #[derive(Args)]
@@ -100,12 +99,12 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     match arguments.of {
         SchemaName::Scenario => out.json(&rebound_sim::scenario::schema()),
         SchemaName::Run => out.json(&schema_for!(rebound_batch::explain::ExplainedRunReport)),
-        SchemaName::Sweep => out.json(&schema_for!(PrintedSweepReport)),
-        SchemaName::Swarm => out.json(&schema_for!(PrintedSearchReport)),
-        SchemaName::Compare => out.json(&schema_for!(TabulatedComparison)),
+        SchemaName::Sweep => out.json(&schema_for!(SweepWithFix)),
+        SchemaName::Swarm => out.json(&schema_for!(rebound_batch::swarm::FaultSearchReport)),
+        SchemaName::Compare => out.json(&schema_for!(CompareReport)),
         SchemaName::Replay => out.json(&schema_for!(StoryLine)),
         SchemaName::State => out.json(&schema_for!(RunStateReport)),
-        SchemaName::Check => out.json(&schema_for!(CheckReport)),
+        SchemaName::Check => out.json(&schema_for!(rebound_batch::check::CheckReport)),
         SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
         SchemaName::Conform => out.json(&schema_for!(ConformReport)),
         SchemaName::ConformList => out.json(&schema_for!(LiveSupportList)),
@@ -113,10 +112,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Libraries => out.json(&schema_for!(ClientPolicyList)),
         SchemaName::Scenarios => out.json(&schema_for!(ScenarioList)),
         SchemaName::Regressions => out.json(&schema_for!(RegressionFile)),
-        SchemaName::Bisect => out.json(&schema_for!(rebound_batch::bisect::BisectAnalysis)),
+        SchemaName::Bisect => out.json(&schema_for!(rebound_batch::bisect::BisectReport)),
         SchemaName::Explore => out.json(&schema_for!(ExploreReport)),
         SchemaName::Mutate => out.json(&schema_for!(MutateReport)),
-        SchemaName::Cause => out.json(&schema_for!(rebound_batch::cause::RootCauseAnalysis)),
+        SchemaName::Cause => out.json(&schema_for!(rebound_batch::cause::RootCauseReport)),
         SchemaName::Shrink => out.json(&schema_for!(ShrinkReport)),
         SchemaName::Schedule => out.json(&schema_for!(RecordedRandomChoices)),
         SchemaName::Serve => out.json(&schema_for!(ServeReport)),

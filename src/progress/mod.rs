@@ -5,23 +5,17 @@ use std::ops::ControlFlow;
 use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
-use rebound_batch::cause::{DelaySearchProgress, RootCauseAnalysis, analyse_delays};
-use rebound_batch::check::{
-    CheckOmissions, CheckSubject, KeptSeedChanges, RegressionCheckError, RegressionCheckProgress,
-    RegressionCheckResults, RetestedSeed,
-};
-use rebound_batch::compare::{CompareProgress, ComparisonSoFar, compare_or_stop};
-use rebound_batch::swarm::{FaultSearchFailure, FaultSearchResult, swarm_with_owners};
+use rebound_batch::cause::{DelaySearchProgress, RootCauseOptions, RootCauseReport, cause};
+use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
+use rebound_batch::compare::{CompareProgress, CompareResult};
+use rebound_batch::swarm::FaultSearchResult;
 use rebound_batch::trials::TrialProgress;
-use rebound_batch::verify::RunSpec;
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
     ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
     SweepOptions, SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
-use rebound_sim::results::CheckId;
-use rebound_sim::results::{OwnerTally, SweepExtensions};
 use rebound_sim::scenario::escape;
 
 use self::minutely::MinutelyLines;
@@ -39,25 +33,19 @@ mod title_bar;
 const SEEDS_TEMPLATE: &str = "{bar:8} {human_pos}/{human_len} seeds ETA {eta}  {wide_msg}";
 
 /// Runs a sweep. The first Ctrl-C stops it after the seeds in progress.
-pub fn sweep(
-    options: &SweepOptions,
-    out: &Output,
-) -> Result<(SweepResult, SweepExtensions), Failure> {
+pub fn sweep(options: &SweepOptions, out: &Output) -> Result<SweepResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(rebound_batch::sweep_with_owners(options, &mut observer)?)
+    Ok(rebound_batch::sweep(options, &mut observer)?)
 }
 
 /// Runs a swarm search. The first Ctrl-C stops it after the seeds in progress.
-pub fn swarm(
-    options: &FaultSearchOptions,
-    out: &Output,
-) -> Result<(FaultSearchResult, OwnerTally, Option<FaultSearchFailure>), Failure> {
+pub fn swarm(options: &FaultSearchOptions, out: &Output) -> Result<FaultSearchResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let bar = out.progress(options.seeds.count(), SEEDS_TEMPLATE);
     let mut observer = ProgressBarUpdater::new(bar, &show_seeds);
-    Ok(swarm_with_owners(options, &mut observer))
+    Ok(rebound_batch::swarm(options, &mut observer))
 }
 
 /// Runs an audit. The first Ctrl-C returns the results so far.
@@ -164,7 +152,7 @@ pub fn benchmark(
 }
 
 /// Runs a comparison. The first Ctrl-C stops it, and gives a report of the finished seeds.
-pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar, Failure> {
+pub fn compare(options: &CompareOptions, out: &Output) -> Result<CompareResult, Failure> {
     interrupts::enable_graceful_stop()?;
     let each = (options.versions.len() * options.plans.len()) as u64;
     let runs = options.seeds.count().saturating_mul(each);
@@ -176,17 +164,11 @@ pub fn compare(options: &CompareOptions, out: &Output) -> Result<ComparisonSoFar
         (progress.resumed, progress.runs)
     };
     let mut observer = ProgressBarUpdater::new(out.progress(runs, template), &show);
-    Ok(compare_or_stop(options, &mut observer)?)
+    Ok(rebound_batch::compare(options, &mut observer)?)
 }
 
 /// Searches the delays of a program without a scenario. The first Ctrl-C ends the search.
-pub fn delays(
-    case: &RunSpec,
-    schedule_file: Option<&str>,
-    check: Option<CheckId>,
-    max_time: Option<std::time::Duration>,
-    out: &Output,
-) -> Result<RootCauseAnalysis, Failure> {
+pub fn delays(options: &RootCauseOptions, out: &Output) -> Result<RootCauseReport, Failure> {
     interrupts::enable_graceful_stop()?;
     let lines = MinutelyLines::new(out);
     let show = |bar: &ProgressBar, progress: &DelaySearchProgress| {
@@ -203,13 +185,7 @@ pub fn delays(
 
     let bar = out.progress(100, "{bar:24} {percent}%  {msg}  {elapsed}");
     let mut observer = ProgressBarUpdater::new(bar, &show);
-    Ok(analyse_delays(
-        case,
-        schedule_file,
-        check,
-        max_time,
-        &mut observer,
-    )?)
+    Ok(cause(options, &mut observer)?)
 }
 
 /// Minimises a run. The first Ctrl-C returns the smallest run so far.
@@ -266,22 +242,20 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
-/// Checks a scenario folder against the model, or against `servers` if given.
+/// Checks a scenario folder against the subject of `options`.
 pub fn check(
     options: &RegressionCheckOptions,
-    subject: &CheckSubject<'_>,
     out: &Output,
-) -> Result<(RegressionCheckResults, CheckOmissions, KeptSeedChanges), RegressionCheckError> {
-    rebound_batch::check::check_subject(options, subject, &mut check_progress(out))
+) -> Result<RegressionCheckResults, RegressionCheckError> {
+    rebound_batch::check::check(options, &mut check_progress(out))
 }
 
 /// Runs the kept seeds on other software.
 pub fn retest(
     options: &RegressionCheckOptions,
-    subject: &CheckSubject<'_>,
     out: &Output,
-) -> Result<(RegressionCheckResults, Vec<RetestedSeed>, KeptSeedChanges), RegressionCheckError> {
-    rebound_batch::check::retest(options, subject, &mut check_progress(out))
+) -> Result<RegressionCheckResults, RegressionCheckError> {
+    rebound_batch::check::retest(options, &mut check_progress(out))
 }
 
 fn check_progress(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProgress> {

@@ -1,6 +1,6 @@
 //! The flagged seeds that a sweep lists, and the one that it recommends.
 
-use rebound_sim::results::{RunReport, SweepIdentity, SweepTally};
+use rebound_sim::results::{RunReport, SweepIdentity, SweepReport, SweepTally};
 use serde_json::{Value, json};
 
 use crate::bounced_clients::lossy_lab;
@@ -152,5 +152,6 @@ fn the_gap_that_an_old_checkpoint_leaves_is_stated() {
     let (seeds, page) = seeds_and_page(&lab, &tally);
     assert!(seeds.into_iter().eq((0..10).chain(15..30)));
     assert!(page.contains("25 of 30 flagged seeds. An earlier release"));
-    assert_eq!(tally.owners().iter().next().unwrap().worst, None);
+    let report: SweepReport = serde_json::from_str(&lab.read("sweep.json")).unwrap();
+    assert_eq!(report.owners.iter().next().unwrap().worst, None);
 }

@@ -49,8 +49,6 @@ fn the_model_ignores_expectations_of_servers_and_every_format_names_what_was_ski
         );
     }
     assert!(lab.read("out.xml").contains("<skipped "));
-    // A program that reads the report into the released type keeps working.
-    serde_json::from_value::<rebound_sim::results::ScenarioTestReport>(report).expect("a report");
 }
 
 #[test]

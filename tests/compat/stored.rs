@@ -222,13 +222,12 @@ fn results_and_shards_of_audits_and_programs_open() {
 }
 
 #[test]
-fn the_programs_of_a_stored_run_are_in_their_released_field_and_are_written_once() {
+fn the_programs_of_a_stored_run_open_and_are_written_once() {
     for release in Release::with("run-program.json") {
         let run: ExplainedRunReport =
             serde_json::from_str(&release.read("run-program.json")).expect("a run");
-        assert_eq!(run.explanation.programs[0].group, "clients");
-        let rebuilt = ExplainedRunReport::new(run.report, run.explanation);
-        let text = serde_json::to_string(&rebuilt).expect("JSON");
+        assert_eq!(run.report.programs[0].group, "clients");
+        let text = serde_json::to_string(&run).expect("JSON");
         assert_eq!(text.matches(r#""programs":[{"#).count(), 1);
     }
 }

@@ -1,8 +1,9 @@
 //! The `report` target: parses reports and regression seeds.
 
 use rebound_batch::baseline::{FindingsOfReport, follow};
+use rebound_batch::check::CheckReport;
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{RegressionSeedFile, RunReport, ScenarioTestReport, SweepReport};
+use rebound_sim::results::{RegressionSeedFile, RunReport, SweepReport};
 use rebound_sim::scenario::reword_serde_error;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -29,7 +30,7 @@ fn body(text: &str) {
         follow(&[seen.clone(), FindingsOfReport::default()], &seen);
     }
     read::<CompareReport>(text);
-    read::<ScenarioTestReport>(text);
+    read::<CheckReport>(text);
     read::<RegressionSeedFile>(text);
 }
 

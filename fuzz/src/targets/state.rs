@@ -3,7 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_batch::{CompareOptions, Seeds, SweepOptions, compare, merge, sweep};
+use rebound_batch::stored::combine;
+use rebound_batch::{CompareOptions, Seeds, SweepOptions, compare, sweep};
 use rebound_sim::scenario::load;
 use tempfile::tempdir;
 
@@ -23,7 +24,7 @@ fn body(text: &str) {
     let folder = tempdir().expect("a folder");
     let state = folder.path().join("state.json");
     std::fs::write(&state, text).expect("a file");
-    if let Err(error) = merge(&[state], None) {
+    if let Err(error) = combine(&[state], None, &|scenario| scenario.load().map(Some)) {
         assert_explained(&error.to_string());
     }
 }

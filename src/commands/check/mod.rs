@@ -9,15 +9,15 @@ mod text;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
-    CheckOmissions, CheckSubject, KeptHarmChange, RegressionCheckError, RegressionCheckResults,
-    RegressionFile, RegressionTaskKind, RetestedSeed, regression_file,
+    CheckReport, CheckSubject, ProgramAttacher, RegressionCheckError, RegressionCheckResults,
+    RegressionFile, RegressionTaskKind, regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
-use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals};
 use rebound_sim::scenario::shell_path;
 
 use self::keep_advice::KeepAdvice;
@@ -31,7 +31,7 @@ use crate::library::BuiltInScenario;
 use crate::output::{Output, print_message};
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::render::report::{CheckReport, ReportDocument, page};
+use crate::render::report::{ReportDocument, check_heading, page};
 use crate::render::text::{programs, retest};
 
 /// Arguments of `rebound check`.
@@ -102,18 +102,6 @@ enum CheckMode {
     Retest,
 }
 
-/// The results of the folders so far.
-#[derive(Default)]
-struct CheckedFolders {
-    items: Vec<ScenarioTestResult>,
-    omissions: CheckOmissions,
-    harm_changes: Vec<KeptHarmChange>,
-    retested: Vec<RetestedSeed>,
-    next: Vec<String>,
-    /// One element for each of `items`.
-    advice: Vec<Option<KeepAdvice>>,
-}
-
 /// Runs the checks. The CI formats are written even if that fails.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let selected = folders::select(arguments);
@@ -127,28 +115,18 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     arguments.formats.finish(ci_report, outcome, out)
 }
 
-/// Checks `scenarios`, or the whole folder if there are none, and adds the results to `checked`.
-fn check_folder(
+/// Returns the options that check `scenarios`, or the whole folder if there are none.
+fn options_for(
     arguments: &Arguments,
-    mode: CheckMode,
-    (folder, scenarios): (&PathBuf, &Vec<PathBuf>),
-    checked: &mut CheckedFolders,
-    ci_report: &mut CiReport,
-    out: &Output,
-) -> Result<(), Failure> {
-    let options = RegressionCheckOptions {
-        folder: folder.clone(),
-        seeds_per_scenario: arguments.seeds_per_scenario,
-        threads: arguments.jobs.threads(),
-        keep: arguments.keep,
-    };
-
+    folder: &Path,
+    scenarios: &[PathBuf],
+) -> Result<RegressionCheckOptions, Failure> {
     let target = &arguments.target;
     let mut servers = target.servers.together()?;
     // `test` takes its server from PATH, so its seeds need no --server either.
     if servers.is_none()
         && target.version.is_none()
-        && let Some(name) = RegressionFile::server_of_tests(&regression_file(&options.folder))
+        && let Some(name) = RegressionFile::server_of_tests(&regression_file(folder))
     {
         servers = RealServerArguments::installed(name)?;
     }
@@ -157,58 +135,67 @@ fn check_folder(
         Some(_) => target.overrides.parse()?,
         None => target.overrides.parse_modelled()?,
     };
-    let attach_programs = |plan| {
-        arguments
-            .programs
+    let programs = arguments.programs.clone();
+    let attach_programs = move |plan| {
+        programs
             .apply(plan)
             .map_err(|failure| Error::Input(failure.message))
     };
-    let subject = CheckSubject {
-        servers,
-        overrides: &overrides,
-        program_groups: arguments.programs.groups()?.collect(),
-        attach_programs: Some(&attach_programs),
-        scenarios,
-        version: target.find()?,
-        built_in: BuiltInScenario::texts(),
-        seeds_to_keep: &arguments.seeds_to_keep,
-        fail_on: arguments.fail_on.owners(),
+
+    Ok(RegressionCheckOptions {
+        folder: folder.to_owned(),
+        seeds_per_scenario: arguments.seeds_per_scenario,
+        threads: arguments.jobs.threads(),
+        keep: arguments.keep,
+        subject: CheckSubject {
+            servers,
+            overrides,
+            program_groups: arguments.programs.groups()?.collect(),
+            attach_programs: Some(ProgramAttacher(Arc::new(attach_programs))),
+            scenarios: scenarios.to_vec(),
+            version: target.find()?,
+            built_in: BuiltInScenario::texts(),
+            seeds_to_keep: arguments.seeds_to_keep.clone(),
+            fail_on: arguments.fail_on.owners().map(<[_]>::to_vec),
+        },
+    })
+}
+
+/// Checks one folder, and adds its cases to `ci_report`.
+fn check_folder(
+    arguments: &Arguments,
+    mode: CheckMode,
+    options: &RegressionCheckOptions,
+    ci_report: &mut CiReport,
+    out: &Output,
+) -> Result<RegressionCheckResults, Failure> {
+    let checks = match mode {
+        CheckMode::Recorded => progress::check(options, out),
+        CheckMode::Retest => progress::retest(options, out),
     };
+    let mut checks = checks.map_err(|error| report_broken(error, ci_report))?;
 
-    let (checks, changes) = match mode {
+    let report = &checks.report;
+    checks.report.next = match mode {
         CheckMode::Recorded => {
-            let (checks, omissions, changes) = progress::check(&options, &subject, out)
-                .map_err(|error| report_broken(error, ci_report))?;
-            print_kept(arguments, &checks, folder, servers.is_some());
-            cases::add(ci_report, &checks.items, &changes, &omissions.warnings);
-            cases::add_skipped(ci_report, &omissions.skipped);
-
-            checked
-                .next
-                .extend(next::for_flagged_seeds(arguments, &checks.items));
-            for change in changes.iter().flatten() {
-                checked.harm_changes.extend_from_slice(&change.harm);
-            }
-            checked.omissions.skipped.extend(omissions.skipped);
-            checked.omissions.warnings.extend(omissions.warnings);
-            (checks, changes)
+            print_kept(
+                arguments,
+                &checks,
+                &options.folder,
+                options.subject.servers.is_some(),
+            );
+            cases::add(ci_report, &checks.items, &checks.changes, &report.warnings);
+            cases::add_skipped(ci_report, &report.skipped);
+            next::for_flagged_seeds(arguments, &checks.items)
         }
         CheckMode::Retest => {
-            let (checks, seeds, changes) = progress::retest(&options, &subject, out)
-                .map_err(|error| report_broken(error, ci_report))?;
             cases::add(ci_report, &checks.items, &[], &[]);
-
-            checked.next.extend(next::for_retest(&seeds));
-            checked.retested.extend(seeds);
-            (checks, changes)
+            next::for_retest(&report.retested)
         }
     };
 
     print_warnings(arguments, &checks);
-    checked.items.extend(checks.report.items);
-    let advice = keep_advice::for_folder(folder, scenarios, changes);
-    checked.advice.extend(advice);
-    Ok(())
+    Ok(checks)
 }
 
 /// Adds the cases of a check that has ended with `error`, and returns the failure to print.
@@ -257,25 +244,18 @@ fn check_folders(
     ci_report: &mut CiReport,
     out: &Output,
 ) -> Result<(CheckReport, Vec<Option<KeepAdvice>>), Failure> {
-    let mut checked = CheckedFolders::default();
-    for folder in folders {
-        check_folder(arguments, mode, folder, &mut checked, ci_report, out)?;
+    let mut report = CheckReport::new(Vec::new());
+    let mut advice = Vec::new();
+    for (folder, scenarios) in folders {
+        let options = options_for(arguments, folder, scenarios)?;
+        let checks = check_folder(arguments, mode, &options, ci_report, out)?;
+        report.append(checks.report);
+        advice.extend(keep_advice::for_folder(folder, scenarios, checks.changes));
     }
 
-    let all = ScenarioTestReport {
-        schema: ScenarioTestReport::SCHEMA.to_owned(),
-        model: MODEL.to_owned(),
-        totals: ScenarioTestTotals::of(&checked.items),
-        items: checked.items,
-    };
-    let next = checked.next.into_iter().unique().take(next::MAX_COMMANDS);
-    let report = CheckReport {
-        harm_changes: checked.harm_changes,
-        retested: checked.retested,
-        next: next.collect(),
-        ..CheckReport::new(all, checked.omissions)
-    };
-    Ok((report, checked.advice))
+    let next = report.next.into_iter().unique().take(next::MAX_COMMANDS);
+    report.next = next.collect();
+    Ok((report, advice))
 }
 
 /// Checks the folders, prints the report, and returns the exit code of the worst outcome.
@@ -304,7 +284,7 @@ fn check_and_print(
         (report, advice) = check_folders(arguments, mode, folders, ci_report, out)?;
     }
 
-    ci_report.heading = report.heading();
+    ci_report.heading = check_heading(&report);
     if mode == CheckMode::Retest {
         // Code scanning must not take a retest's findings for those of the recorded results.
         ci_report.series += " --retest";

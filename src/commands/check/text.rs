@@ -2,13 +2,14 @@
 
 use itertools::Itertools;
 use rebound_batch::RegressionCheckOptions;
+use rebound_batch::check::CheckReport;
 use rebound_batch::check::SkippedFile;
 use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 use rebound_sim::scenario::escape;
 
 use super::keep_advice::KeepAdvice;
 use crate::output::{Output, Style};
-use crate::render::report::CheckReport;
+use crate::render::report::check_heading;
 use crate::render::text::format::{check_totals, count};
 use crate::render::text::retest;
 use crate::render::text::summary::paragraph;
@@ -157,7 +158,7 @@ pub fn retest_text(out: &Output, report: &CheckReport, advice: &[Option<KeepAdvi
         }
     }
 
-    text += &format!("{}\n", report.heading());
+    text += &format!("{}\n", check_heading(report));
     if let Some(limits) = retest::limits(&report.retested)
         && !out.quiet()
     {

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use clap::{Args, ValueEnum};
 use itertools::Itertools;
 use rebound_batch::CompareOptions;
-use rebound_batch::compare::{Metric, ScenarioComparison, TabulatedComparison, check_versions};
+use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison, check_versions};
 use rebound_sim::results::WriteCounts;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
@@ -105,7 +105,7 @@ impl Arguments {
     /// Prints the report, writes the requested files and returns the exit code.
     fn finish(
         &self,
-        comparison: TabulatedComparison,
+        comparison: CompareReport,
         warnings: &[Vec<String>],
         notice: Option<&str>,
         out: &mut Output,
@@ -237,15 +237,12 @@ fn compare_versions(
         simulated: &options.versions,
         requested: &arguments.versions,
     };
-    let scenarios = options
-        .plans
-        .iter()
-        .zip(&result.comparison.report.scenarios);
+    let scenarios = options.plans.iter().zip(&result.report.scenarios);
     let warnings: Vec<Vec<String>> = scenarios
         .map(|(plan, scenario)| warnings_of(plan, versions, scenario))
         .collect();
 
-    let exit = arguments.finish(result.comparison, &warnings, notice.as_deref(), out)?;
+    let exit = arguments.finish(result.report, &warnings, notice.as_deref(), out)?;
     // A failure to save the checkpoint is reported only now, so that the results are not lost.
     result.saved?;
     Ok(if was_stopped {
@@ -298,28 +295,27 @@ impl TableFormatArgument {
     /// Prints a comparison below any `notice`, writes its summary and returns the exit code.
     pub fn print(
         self,
-        comparison: &TabulatedComparison,
+        report: &CompareReport,
         warnings: &[Vec<String>],
         notice: Option<&str>,
         summary: &CiSummaryArgument,
         out: &mut Output,
     ) -> Result<Exit, Failure> {
-        let report = &comparison.report;
         let markdown = || match &report.variants {
-            Some(variants) => variant_table::markdown(comparison, variants),
-            None => table::markdown(comparison),
+            Some(variants) => variant_table::markdown(report, variants),
+            None => table::markdown(report),
         };
         let notice = notice.map_or(String::new(), |notice| format!("{notice}\n\n"));
 
         if !out.json_wanted() && self.table != TableFormat::Csv {
             out.text(&notice)?;
         }
-        out.report(comparison, |out| match (self.table, &report.variants) {
+        out.report(report, |out| match (self.table, &report.variants) {
             (TableFormat::Terminal, Some(variants)) => {
-                variant_table::terminal(out, comparison, variants, warnings)
+                variant_table::terminal(out, report, variants, warnings)
             }
             (TableFormat::Terminal, None) if out.quiet() => table::verdicts(report),
-            (TableFormat::Terminal, None) => table::terminal(out, comparison, warnings),
+            (TableFormat::Terminal, None) => table::terminal(out, report, warnings),
             (TableFormat::Markdown, Some(variants)) if out.quiet() => {
                 variant_table::markdown_figures(variants)
             }
@@ -332,7 +328,7 @@ impl TableFormatArgument {
 
         // These forms have only figures, which are misleading without this note.
         if !out.json_wanted() && (out.quiet() || self.table == TableFormat::Csv) {
-            let tables = comparison.tables.iter();
+            let tables = report.tables.iter();
             for own in tables.filter_map(|table| table.own_versions.as_ref()) {
                 print_message(&own.describe());
             }

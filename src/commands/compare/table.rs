@@ -3,7 +3,7 @@
 use std::iter::{once, repeat_n};
 
 use itertools::Itertools;
-use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison, TabulatedComparison};
+use rebound_batch::compare::{CompareReport, Metric, ScenarioComparison};
 use rebound_sim::results::TruncatedSeedList;
 
 use super::{harm_table, overview};
@@ -36,18 +36,9 @@ fn version_names(scenario: &ScenarioComparison) -> Vec<&str> {
 }
 
 /// Returns the text for a terminal. `warnings` has a list for each scenario, or is empty.
-pub fn terminal(
-    out: &Output,
-    comparison: &TabulatedComparison,
-    warnings: &[Vec<String>],
-) -> String {
-    let report = &comparison.report;
-    let texts = report
-        .scenarios
-        .iter()
-        .zip(&comparison.tables)
-        .enumerate()
-        .map(|(index, (scenario, harms))| {
+pub fn terminal(out: &Output, report: &CompareReport, warnings: &[Vec<String>]) -> String {
+    let texts = report.scenarios.iter().zip(&report.tables).enumerate().map(
+        |(index, (scenario, harms))| {
             let title = format!("{}, seeds {}", scenario.scenario, report.seeds);
             let warnings = warnings.get(index).map_or(&[][..], Vec::as_slice);
             let mut parts = vec![overview::text(out, &title, scenario, harms, warnings)];
@@ -55,7 +46,8 @@ pub fn terminal(
                 parts.extend(verbose_paragraphs(out, report, scenario));
             }
             parts.join("\n")
-        });
+        },
+    );
     texts.format("\n").to_string()
 }
 
@@ -148,10 +140,9 @@ pub(super) fn text_table(
     table.render_split(out, width::table())
 }
 
-pub fn markdown(comparison: &TabulatedComparison) -> String {
-    let report = &comparison.report;
+pub fn markdown(report: &CompareReport) -> String {
     let mut parts = Vec::new();
-    for (scenario, harms) in report.scenarios.iter().zip(&comparison.tables) {
+    for (scenario, harms) in report.scenarios.iter().zip(&report.tables) {
         let title = escape(&scenario.scenario);
         let names = version_names(scenario);
         parts.push(format!("## {title}, seeds {}\n", report.seeds));

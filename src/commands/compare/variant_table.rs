@@ -1,7 +1,7 @@
 //! Renders a comparison of scenario variants for a terminal, in Markdown and as CSV.
 
 use itertools::Itertools;
-use rebound_batch::compare::{TabulatedComparison, VariantComparison};
+use rebound_batch::compare::{CompareReport, VariantComparison};
 
 use super::harm_table;
 use super::table::{csv_field, markdown_table, text_table};
@@ -19,12 +19,11 @@ use crate::render::text::summary::{paragraph, warnings};
 /// Returns the text for a terminal. `warnings` has a list for each scenario.
 pub fn terminal(
     out: &Output,
-    comparison: &TabulatedComparison,
+    report: &CompareReport,
     variants: &VariantComparison,
     warnings: &[Vec<String>],
 ) -> String {
-    let report = &comparison.report;
-    let harms = comparison.tables.first();
+    let harms = report.tables.first();
     let rows = rows(variants);
     let table = text_table(out, "", &HEADS, &rows);
     if out.quiet() {
@@ -87,9 +86,8 @@ pub fn markdown_figures(variants: &VariantComparison) -> String {
     markdown_table("", &HEADS, &rows)
 }
 
-pub fn markdown(comparison: &TabulatedComparison, variants: &VariantComparison) -> String {
-    let report = &comparison.report;
-    let harms = comparison.tables.first();
+pub fn markdown(report: &CompareReport, variants: &VariantComparison) -> String {
+    let harms = report.tables.first();
     let sentence = |text: String| format!("\n{}\n", escape(&text));
     let mut text = format!("## {}\n", escape(&title(report)));
     if let Some(harms) = harms {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rebound_batch::Seeds;
-use rebound_batch::compare::{ScenarioVariant, TabulatedComparison, suggest, tabulate_variants};
+use rebound_batch::compare::{CompareReport, ScenarioVariant, compare_variants, suggest};
 use rebound_sim::scenario::{Plan, ScenarioOverride};
 use rebound_sim::valkey::Behaviour;
 
@@ -21,7 +21,7 @@ pub fn run(
     arguments: &Arguments,
     behaviours: &[&'static Behaviour],
     out: &Output,
-) -> Result<(TabulatedComparison, Vec<Vec<String>>), Failure> {
+) -> Result<(CompareReport, Vec<Vec<String>>), Failure> {
     check_options(arguments, behaviours)?;
     let seeds = arguments.seeds.as_ref().map(SeedArguments::resolve);
     let seeds = seeds.transpose()?.map(|(seeds, _)| seeds);
@@ -29,19 +29,18 @@ pub fn run(
     let threads = arguments.jobs.threads();
     let comparison = out.with_spinner(&variants[0].plan.name, || {
         if arguments.suggest {
-            suggest(&variants[0], seeds, threads).map(TabulatedComparison::from)
+            suggest(&variants[0], seeds, threads)
         } else {
-            tabulate_variants(&variants, &seeds.unwrap_or(DEFAULT_SEEDS), threads)
+            compare_variants(&variants, &seeds.unwrap_or(DEFAULT_SEEDS), threads)
         }
     })?;
-    let warnings =
-        (variants.iter().zip(&comparison.report.scenarios)).map(|(variant, scenario)| {
-            let versions = SimulatedVersions {
-                simulated: &[variant.version],
-                requested: &arguments.versions,
-            };
-            warnings_of(&variant.plan, versions, scenario)
-        });
+    let warnings = (variants.iter().zip(&comparison.scenarios)).map(|(variant, scenario)| {
+        let versions = SimulatedVersions {
+            simulated: &[variant.version],
+            requested: &arguments.versions,
+        };
+        warnings_of(&variant.plan, versions, scenario)
+    });
     let warnings = warnings.collect();
     Ok((comparison, warnings))
 }

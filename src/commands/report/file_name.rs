@@ -24,8 +24,7 @@ pub fn default_stem(document: &ReportDocument) -> String {
             "{}-{}-seeds-{}-{}",
             sweep.scenario, sweep.version, sweep.seeds.from, sweep.seeds.to
         ),
-        ReportDocument::Compare(comparison) => {
-            let compare = &comparison.report;
+        ReportDocument::Compare(compare) => {
             let prefix = match &compare.scenarios[..] {
                 [only] => format!("{}-", only.scenario),
                 _ => String::new(),

@@ -66,7 +66,7 @@ pub fn redraw(
         report.scenario, report.scenario_hash
     );
     let details = match (plan, version, report.seed.parse::<u64>()) {
-        _ if !stored.extensions.programs.is_empty() => Err(
+        _ if !stored.report.programs.is_empty() => Err(
             "The run had programs, which a stored result never starts: give `rebound report` the \
              scenario, the seed and the programs to draw it."
                 .to_owned(),
@@ -81,16 +81,18 @@ pub fn redraw(
             if is_same_run {
                 // JSON does not store how long a finding's state lasted.
                 for (old, new) in stored.report.findings.iter_mut().zip(again.report.findings) {
-                    let is_same_finding = old.check == new.check && old.at_ns == new.at_ns;
-                    old.data = if is_same_finding { new.data } else { None };
+                    if old.check == new.check && old.at_ns == new.at_ns {
+                        old.owner = new.owner;
+                        old.data = new.data;
+                    }
                 }
                 let fix = stored.explanation.fix.take();
                 stored.explanation = again.explanation;
                 stored.explanation.fix = fix;
-                if stored.extensions.bounced_clients.is_none()
+                if stored.report.bounced_clients.is_none()
                     && stored.report.clients == again.report.clients
                 {
-                    stored.extensions.bounced_clients = again.extensions.bounced_clients;
+                    stored.report.bounced_clients = again.report.bounced_clients;
                 }
                 again.details
             } else if !is_original {

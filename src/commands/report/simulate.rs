@@ -16,7 +16,7 @@ use crate::library::BuiltInScenario;
 use crate::output::Output;
 use crate::progress;
 use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
-use crate::render::report::{CheckReport, ReportDocument, SweepPageNotes};
+use crate::render::report::{ReportDocument, SweepPageNotes};
 use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
@@ -62,19 +62,18 @@ fn sweep_document(
         detail: true,
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
-    let (swept, extensions) = progress::sweep(&options, out)?;
+    let swept = progress::sweep(&options, out)?;
     let versions = SimulatedVersions {
         simulated: &[version],
         requested: arguments.version.version.as_slice(),
     };
-    let finished = FinishedSweep::new(&options, &swept.report, &extensions, None, &[]);
+    let finished = FinishedSweep::new(&options, &swept.report, None, &[]);
     let notes = SweepPageNotes {
         warning: default_version(&options.plan, versions),
         fix: finished.fix(FeaturedRun::of(&finished).as_ref(), out)?,
     };
     Ok(ReportDocument::Sweep(
         Box::new(swept.report),
-        Box::new(extensions),
         Box::new(notes),
     ))
 }
@@ -111,7 +110,7 @@ fn comparison_document(
             "the comparison was stopped: no page was written",
         ));
     }
-    Ok(ReportDocument::Compare(Box::new(result.comparison)))
+    Ok(ReportDocument::Compare(Box::new(result.report)))
 }
 
 /// Checks a folder of scenarios. `--seeds 0..N` sets the number of seeds per expectation.
@@ -151,23 +150,23 @@ pub fn check(
         }
     };
 
+    let target = &arguments.version;
+    let (servers, overrides) = target.servers.single_with(&target.overrides)?;
     let options = RegressionCheckOptions {
         seeds_per_scenario,
         threads: arguments.jobs.threads(),
+        subject: CheckSubject {
+            servers,
+            overrides,
+            built_in: BuiltInScenario::texts(),
+            ..CheckSubject::default()
+        },
         ..RegressionCheckOptions::new(folder)
     };
-    let target = &arguments.version;
-    let (servers, overrides) = target.servers.single_with(&target.overrides)?;
-    let subject = CheckSubject {
-        servers,
-        overrides: &overrides,
-        built_in: BuiltInScenario::texts(),
-        ..CheckSubject::default()
-    };
-    let (checks, omissions, _) =
-        progress::check(&options, &subject, out).map_err(|error| error.error)?;
 
-    let report = CheckReport::new(checks.report, omissions);
+    let report = progress::check(&options, out)
+        .map_err(|error| error.error)?
+        .report;
     if report.items.is_empty() {
         let message = format!(
             "nothing to check or to index: {shown} has no pages, and no scenario with an expectation"
@@ -225,6 +224,6 @@ fn run_document(
     let case = out.with_spinner(&case.title(), || case.recorded())?;
     run.trace.verify(&case)?;
     let mut run = out.with_spinner(&case.title(), || capture_verified(&case, window))?;
-    run.explanation.fix = find_fix(&case, &run.report, &run.extensions, &run.explanation, out)?;
+    run.explanation.fix = find_fix(&case, &run.report, &run.explanation, out)?;
     Ok(ReportDocument::Run(Box::new(RunPageData { cause, ..run })))
 }

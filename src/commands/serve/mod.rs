@@ -17,7 +17,7 @@ use rebound_serve::{
     ServeEndReason, ServeOptions, ServeOutcome, SessionConfig, SimServersOnLoopback,
     WireTrafficReport,
 };
-use rebound_sim::results::{CheckId, RunExtensions, RunReport};
+use rebound_sim::results::{BouncedClient, CheckId, ClientTraffic, RunHarm, RunReport};
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -90,8 +90,15 @@ pub struct ServeReport {
     run: RunReport,
     #[serde(flatten)]
     wire: WireTrafficReport,
-    #[serde(flatten)]
-    extensions: RunExtensions,
+    /// The failures on the connections of the clients.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    traffic: Vec<ClientTraffic>,
+    /// Every client that the `bounce` check flagged. If it is missing, they are unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    bounced_clients: Option<Vec<BouncedClient>>,
+    /// The harm to the clients. Missing if the session was not judged.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    harm: Option<RunHarm>,
     /// The number of connections refused because of `--max-connections`.
     turned_away: u64,
     /// The servers' largest lag behind the wall clock, in nanoseconds of virtual time.
@@ -228,7 +235,7 @@ fn report_session(
         let message = "the servers gave different replies when the session was run again. This is a bug in Rebound.";
 Failure::new(Exit::Nondeterminism, message)
     })?;
-    let (run, extensions) = case.run_extended(&mut NoTrace)?;
+    let run = case.run(&mut NoTrace)?;
 
     if run
         .findings_total
@@ -255,9 +262,11 @@ Failure::new(Exit::Nondeterminism, message)
 
     let report = ServeReport {
         schema: "rebound.serve/1",
+        traffic: run.traffic.clone(),
+        bounced_clients: run.bounced_clients.clone(),
+        harm: run.harm.clone(),
         run,
         wire,
-        extensions,
         turned_away: served.turned_away,
         late_ns: served.late.as_nanos(),
     };
@@ -272,7 +281,6 @@ Failure::new(Exit::Nondeterminism, message)
         let context = crate::commands::run::RunOutputExtras {
             replay: &replay,
             more: &text::wire(&report),
-            extensions: report.extensions.clone(),
             verified: true,
             ..Default::default()
         };

@@ -42,7 +42,6 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
 
     let report = ReportDocument::Sweep(
         Box::new(finished.report.clone()),
-        Box::new(finished.extensions.clone()),
         Box::new(SweepPageNotes {
             warning: finished
                 .plan
@@ -80,7 +79,7 @@ fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> 
         ("seeds", seeds_done(report, finished.seeds)),
         ("verdicts", verdicts(report)),
     ]);
-    let at_risk = finished.extensions.notable.harm.writes_at_risk;
+    let at_risk = finished.report.notable_runs.harm.writes_at_risk;
     figures.extend(
         RunOrSweepMetrics::of_sweep(report)
             .with_risk(at_risk)
@@ -107,7 +106,7 @@ impl FinishedSweep<'_> {
         };
 
         // The reproducer is the worst seed, or else the first that counts under `--fail-on`.
-        let deciding = self.extensions.owners.iter().find(|found| {
+        let deciding = self.report.owners.iter().find(|found| {
             found.check == check
                 && self
                     .fail_on
@@ -117,7 +116,7 @@ impl FinishedSweep<'_> {
             .map(|found| &found.first_seed)
             .or(self.report.finding_first.get(check.name()));
         let first_seed = first_seed.and_then(|seed| seed.parse().ok());
-        let worst_seed = worst_seed::of_check(check, self.extensions, self.fail_on);
+        let worst_seed = worst_seed::of_check(check, self.report, self.fail_on);
 
         let flagged = count_in(&self.report.finding_seeds);
         let runs = self.report.seeds.done;

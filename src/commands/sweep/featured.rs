@@ -31,7 +31,7 @@ impl FeaturedRun {
         let case = RunSpec::new(plan, finished.version, seed).recorded().ok()?;
 
         let mut worst = WorstOutages::new(&case.plan, None);
-        let (report, extensions) = case.run_extended(&mut worst).ok()?;
+        let report = case.run(&mut worst).ok()?;
 
         // Another model version may have given the seed other findings.
         let main = report.main_finding()?;
@@ -44,8 +44,8 @@ impl FeaturedRun {
         let explanation = RunExplanation::without_steps(&case, &report, &worst).ok()?;
         Some(FeaturedRun {
             case,
+            harm: report.harm.clone().unwrap_or_default(),
             report,
-            harm: extensions.harm.unwrap_or_default(),
             explanation,
         })
     }

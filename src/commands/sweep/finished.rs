@@ -7,7 +7,7 @@ use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
-use rebound_sim::results::{Owner, SweepExtensions, SweepReport, Verdict};
+use rebound_sim::results::{Owner, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
@@ -18,7 +18,7 @@ use crate::arguments::baseline::{self, BaselineArguments};
 use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::report::PrintedSweepReport;
+use crate::render::report::SweepWithFix;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
 use crate::render::text::summary::warnings::SimulatedVersions;
 
@@ -32,7 +32,6 @@ pub struct FinishedSweep<'a> {
     /// The requested seeds. A sweep that was stopped has run fewer.
     pub seeds: &'a Seeds,
     pub report: &'a SweepReport,
-    pub extensions: &'a SweepExtensions,
     /// The value of `--fail-on`.
     pub fail_on: Option<&'a [Owner]>,
     /// This process's statistics. `None` for a merged sweep.
@@ -48,7 +47,6 @@ impl<'a> FinishedSweep<'a> {
     pub fn new(
         options: &'a SweepOptions,
         report: &'a SweepReport,
-        extensions: &'a SweepExtensions,
         progress: Option<&'a SweepProgress>,
         earlier: &[FindingsOfReport],
     ) -> FinishedSweep<'a> {
@@ -57,11 +55,10 @@ impl<'a> FinishedSweep<'a> {
             version: options.version,
             requested: None,
             seeds: &options.seeds,
-            extensions,
             fail_on: None,
             report,
             progress,
-            followed: baseline::classify(earlier, report, &extensions.owners),
+            followed: baseline::classify(earlier, report),
             timing: false,
         }
     }
@@ -76,11 +73,10 @@ impl<'a> FinishedSweep<'a> {
             version: sweep.version,
             requested: None,
             seeds: &sweep.seeds,
-            extensions: &sweep.extensions,
             fail_on: None,
             report: &sweep.report,
             progress: None,
-            followed: baseline::classify(earlier, &sweep.report, &sweep.extensions.owners),
+            followed: baseline::classify(earlier, &sweep.report),
             timing: false,
         }
     }
@@ -166,17 +162,19 @@ impl<'a> FinishedSweep<'a> {
         );
         cases::add(ci_report, self, fix.as_ref());
 
-        let mut printed = PrintedSweepReport::new(
-            self.report,
-            self.extensions,
-            if self.timing { self.progress } else { None },
-        );
-        printed.fix.clone_from(&fix);
-        for program in self.programs() {
-            printed.unsupported_calls.extend(program.unsupported_calls);
+        let mut printed = SweepWithFix {
+            report: self.report.clone(),
+            fix,
+        };
+        if self.timing
+            && let Some(progress) = self.progress
+        {
+            printed
+                .report
+                .add_timing(progress.elapsed, progress.seeds, progress.events);
         }
         out.report(&printed, |out| {
-            text::text(out, self, featured.as_ref(), fix.as_ref())
+            text::text(out, self, featured.as_ref(), printed.fix.as_ref())
         })?;
         out.flush()
     }
@@ -203,7 +201,7 @@ impl<'a> FinishedSweep<'a> {
     /// Returns whether the findings of a check, or of one of its causes, count under `--fail-on`.
     pub fn counts(&self, check: &str, cause: Option<&str>) -> bool {
         self.fail_on.is_none_or(|deciding| {
-            self.extensions
+            self.report
                 .owners
                 .of(check, cause)
                 .iter()

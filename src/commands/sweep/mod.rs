@@ -8,7 +8,6 @@ mod text;
 
 pub use featured::FeaturedRun;
 pub use finished::FinishedSweep;
-pub use swarm::PrintedSearchReport;
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -107,18 +106,12 @@ fn sweep_and_print(
         max_time: arguments.max_time,
     };
 
-    let (result, extensions) = progress::sweep(&options, out)?;
+    let result = progress::sweep(&options, out)?;
     let finished = FinishedSweep {
         timing: arguments.timing,
         fail_on: arguments.fail_on.owners(),
         requested: arguments.version.version.clone(),
-        ..FinishedSweep::new(
-            &options,
-            &result.report,
-            &extensions,
-            Some(&result.progress),
-            &earlier,
-        )
+        ..FinishedSweep::new(&options, &result.report, Some(&result.progress), &earlier)
     };
     let wants_fix = arguments
         .advice

@@ -10,10 +10,8 @@ use rebound_batch::swarm::{
     MinimalFaultSet,
 };
 use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
-use rebound_sim::results::{Owner, OwnerTally, SweepExtensions};
+use rebound_sim::results::{Owner, SweepReport};
 use rebound_sim::scenario::scenario_arguments;
-use schemars::JsonSchema;
-use serde::Serialize;
 
 use super::Arguments;
 use super::finished::FinishedSweep;
@@ -46,19 +44,6 @@ pub struct SwarmArguments {
     keep: Option<PathBuf>,
 }
 
-/// The result of a fault search: `rebound sweep --swarm --format json`.
-#[derive(Serialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "SwarmReport")]
-pub struct PrintedSearchReport<'a> {
-    #[serde(flatten)]
-    report: &'a FaultSearchReport,
-    /// The owners of the findings. Missing if no run was flagged.
-    #[serde(skip_serializing_if = "OwnerTally::is_empty")]
-    #[schemars(with = "Option<OwnerTally>")]
-    owners: &'a OwnerTally,
-}
-
 /// Runs the search, saves its findings, and prints them with the figures of a sweep.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     reject_sweep_options(arguments)?;
@@ -82,7 +67,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         max_time: arguments.max_time,
     };
 
-    let (result, owners, failure) = progress::swarm(&options, out)?;
+    let result = progress::swarm(&options, out)?;
     let report = &result.report;
     if let Some(folder) = &swarm.keep {
         save_finds(&report.finds, folder, result.complete)?;
@@ -95,35 +80,25 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         let first = options.seeds.0.start;
         sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
     }
-    let extensions = SweepExtensions {
-        owners,
-        ..SweepExtensions::default()
+    let runs = SweepReport {
+        owners: report.owners.clone(),
+        ..report.sweep.clone()
     };
     let finished = FinishedSweep {
         fail_on: arguments.fail_on.owners(),
-        ..FinishedSweep::new(
-            &sweep,
-            &report.sweep,
-            &extensions,
-            Some(&result.progress),
-            &earlier,
-        )
+        ..FinishedSweep::new(&sweep, &runs, Some(&result.progress), &earlier)
     };
 
     // A failure of the search takes precedence, but the seeds before it are still reported.
-    let printed = if failure.is_some() && report.sweep.seeds.done == 0 {
+    let printed = if result.failure.is_some() && report.sweep.seeds.done == 0 {
         Ok(())
     } else {
-        out.report(
-            &PrintedSearchReport {
-                report,
-                owners: &extensions.owners,
-            },
-            |out| text(out, arguments, &finished, report, result.complete),
-        )
+        out.report(report, |out| {
+            text(out, arguments, &finished, report, result.complete)
+        })
         .and_then(|()| out.flush())
     };
-    match failure {
+    match result.failure {
         Some(failure) => Err(save_failure(failure, swarm.keep.as_deref(), &finished)),
         None => printed.map(|()| finished.exit(&arguments.baseline)),
     }
@@ -234,7 +209,7 @@ fn text(
 
     let owner_of = |find: &FaultSearchFinding| {
         finished
-            .extensions
+            .report
             .owners
             .of(find.same.check.name(), Some(&find.same.cause))
             .pop_first()

@@ -6,9 +6,7 @@ use std::sync::Arc;
 use itertools::Itertools;
 use rebound_advice::report::FindingFix;
 use rebound_batch::{Seeds, SweepProgress};
-use rebound_sim::results::{
-    ChainLengthBucket, MODEL, SweepExtensions, SweepReport, TruncatedSeedList, Verdict,
-};
+use rebound_sim::results::{ChainLengthBucket, MODEL, SweepReport, TruncatedSeedList, Verdict};
 use rebound_sim::scenario::Plan;
 
 use super::featured::FeaturedRun;
@@ -85,8 +83,7 @@ fn add_causes(
     }
 
     let outage = featured.and_then(FeaturedRun::outage);
-    let mut opening =
-        SummaryOpening::of_sweep(report, &finished.extensions.notable, outage.as_ref());
+    let mut opening = SummaryOpening::of_sweep(report, outage.as_ref());
     if let Some(run) = featured {
         opening.impact += &format!(" Seed {} is explained below.", run.seed());
     }
@@ -105,16 +102,13 @@ fn add_causes(
 /// Adds the findings by check, the seeds that are worth a look, and the figures.
 fn add_figures(layout: &mut OneScreenReport, out: &Output, finished: &FinishedSweep<'_>) {
     let report = finished.report;
-    let table = findings_table(report, finished.extensions);
+    let table = findings_table(report);
     layout.shortenable(PartRank::MainDetail, table, name_checks(report));
     layout.required(baseline::text(&finished.followed));
 
     layout.required("\n");
     layout.required(seed_lists(out, report));
-    layout.optional(
-        PartRank::Evidence,
-        worst_rows(out, report, finished.extensions),
-    );
+    layout.optional(PartRank::Evidence, worst_rows(out, report));
     for (rank, rows) in metric_rows(out, finished) {
         match rank {
             Some(rank) => layout.optional(rank, rows),
@@ -122,7 +116,7 @@ fn add_figures(layout: &mut OneScreenReport, out: &Output, finished: &FinishedSw
         }
     }
 
-    let groups = latency::groups_of_sweep(report, &finished.extensions.notable);
+    let groups = latency::groups_of_sweep(report);
     if out.verbose() {
         layout.required(programs::processor_row(&finished.programs()));
         layout.required(latency::table(&groups));
@@ -210,7 +204,7 @@ fn metric_rows(out: &Output, finished: &FinishedSweep<'_>) -> [(Option<PartRank>
         done = out.paint(Style::Warning, &done);
     }
     let speed = finished.progress.filter(|progress| progress.seeds > 0);
-    let at_risk = finished.extensions.notable.harm.writes_at_risk;
+    let at_risk = finished.report.notable_runs.harm.writes_at_risk;
     let figures = RunOrSweepMetrics::of_sweep(report).with_risk(at_risk);
     let steps = report.steps.iter().map(|step| {
         let applied = grouped(step.applied);
@@ -312,7 +306,7 @@ fn name_checks(report: &SweepReport) -> String {
 }
 
 /// Returns a row for each check and each of its causes.
-fn findings_table(report: &SweepReport, extensions: &SweepExtensions) -> String {
+fn findings_table(report: &SweepReport) -> String {
     let mut table =
         AlignedTable::new(2, [Left, Right, Right, Right, Left, Left]).min_widths(&[18, 6, 6, 10]);
     table.push(["check", "seeds", "", "findings", "first seed", "owner"]);
@@ -338,7 +332,7 @@ fn findings_table(report: &SweepReport, extensions: &SweepExtensions) -> String 
                 tally.runs,
                 tally.findings,
                 &tally.first_seed,
-                &owner_names(&extensions.owners.of(check, Some(cause))),
+                &owner_names(&report.owners.of(check, Some(cause))),
             );
         }
     }
@@ -363,9 +357,9 @@ fn seed_lists(out: &Output, report: &SweepReport) -> String {
 }
 
 /// Returns the rows that name the worst seeds.
-fn worst_rows(out: &Output, report: &SweepReport, extensions: &SweepExtensions) -> String {
+fn worst_rows(out: &Output, report: &SweepReport) -> String {
     let mut lists = String::new();
-    for (label, seed, harm) in findings::worst_runs(&extensions.notable) {
+    for (label, seed, harm) in findings::worst_runs(&report.notable_runs) {
         lists += &wrapped_row(label, &format!("{harm}, in seed {seed}"));
     }
     if out.verbose()
@@ -435,7 +429,7 @@ fn seed_row(out: &Output, label: &str, seeds: &TruncatedSeedList) -> String {
 
 /// Returns the seed to explain and recommend, which is the worst flagged one.
 pub fn featured_seed(finished: &FinishedSweep<'_>) -> Option<u64> {
-    worst_seed::of_sweep(finished.report, finished.extensions, finished.fail_on)
+    worst_seed::of_sweep(finished.report, finished.fail_on)
 }
 
 /// Returns the featured seed or, if no run is flagged, the first inconclusive one.

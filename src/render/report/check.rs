@@ -1,15 +1,8 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
-use rebound_batch::check::{
-    CheckOmissions, KeptHarmChange, KeptVersionWarning, RetestedSeed, SkippedFile,
-};
-use rebound_sim::results::{
-    CheckOutcome, ScenarioTestKind, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
-    Verdict,
-};
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use rebound_batch::check::{CheckReport, KeptVersionWarning, SkippedFile};
+use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 
 use super::assets;
 use crate::render::html::chart::{BarSegment, share_bar};
@@ -17,57 +10,12 @@ use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{check_totals, count, grouped};
 use crate::render::text::retest;
 
-/// The result of `rebound check --format json`.
-#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct CheckReport {
-    /// Always `rebound.check/1`.
-    pub schema: String,
-    /// The model's version.
-    pub model: String,
-    /// Regression seeds first, then the scenarios' expectations, each in the files' order.
-    pub items: Vec<ScenarioTestResult>,
-    /// The files of which nothing was checked. Missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub skipped: Vec<SkippedFile>,
-    /// The kept seeds that run another version than their scenario names. Missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<KeptVersionWarning>,
-    /// The clear differences between the harm of kept seeds and their entries. Missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub harm_changes: Vec<KeptHarmChange>,
-    /// The number of items with each outcome.
-    pub totals: ScenarioTestTotals,
-    /// In a retest, the findings of each item that are gone, remain or are new. Otherwise missing.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub retested: Vec<RetestedSeed>,
-    /// The commands to run next. Missing if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub next: Vec<String>,
-}
-
-impl CheckReport {
-    pub fn new(report: ScenarioTestReport, omissions: CheckOmissions) -> CheckReport {
-        CheckReport {
-            schema: report.schema,
-            model: report.model,
-            items: report.items,
-            skipped: omissions.skipped,
-            warnings: omissions.warnings,
-            harm_changes: Vec::new(),
-            totals: report.totals,
-            retested: Vec::new(),
-            next: Vec::new(),
-        }
-    }
-
-    /// Returns the result on one line.
-    pub fn heading(&self) -> String {
-        if self.retested.is_empty() {
-            check_totals(&self.totals)
-        } else {
-            retest::totals(&self.retested)
-        }
+/// Returns the result on one line.
+pub fn check_heading(report: &CheckReport) -> String {
+    if report.retested.is_empty() {
+        check_totals(&report.totals)
+    } else {
+        retest::totals(&report.retested)
     }
 }
 
@@ -169,7 +117,7 @@ fn render_retest(report: &CheckReport) -> Markup {
 
     markup!(
         "{}{}{}",
-        html::answer(&[], &format!("{}.", report.heading())),
+        html::answer(&[], &format!("{}.", check_heading(report))),
         table.render(),
         html::caveats(retest::limits(&report.retested).as_slice())
     )

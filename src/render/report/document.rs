@@ -1,21 +1,22 @@
 //! The results that can be rendered as an HTML page.
 
 use rebound_batch::audit::AuditReport;
-use rebound_batch::compare::{CompareReport, TabulatedComparison};
+use rebound_batch::check::CheckReport;
+use rebound_batch::compare::CompareReport;
 use rebound_batch::program_test::TestReport;
-use rebound_sim::results::{MODEL, RunReport, ScenarioTestReport, SweepExtensions, SweepReport};
+use rebound_sim::results::{MODEL, RunReport, SweepReport};
 use strum::{EnumIter, IntoStaticStr};
 
+use super::SweepPageNotes;
 use super::run::{RunPageData, SideBySideRuns};
-use super::{CheckReport, SweepPageNotes};
 
 /// A result that can be rendered as a page.
 pub enum ReportDocument {
     Run(Box<RunPageData>),
     /// Runs of one scenario and seed under several behaviours.
     SideBySide(Box<SideBySideRuns>),
-    Sweep(Box<SweepReport>, Box<SweepExtensions>, Box<SweepPageNotes>),
-    Compare(Box<TabulatedComparison>),
+    Sweep(Box<SweepReport>, Box<SweepPageNotes>),
+    Compare(Box<CompareReport>),
     Check(Box<CheckReport>),
     Audit(Box<AuditReport>),
     Test(Box<TestReport>),
@@ -36,7 +37,7 @@ impl ReportDocument {
             ReportDocument::Run(run) => &run.report.model,
             ReportDocument::SideBySide(_) => MODEL,
             ReportDocument::Sweep(report, ..) => &report.model,
-            ReportDocument::Compare(comparison) => &comparison.report.model,
+            ReportDocument::Compare(comparison) => &comparison.model,
             ReportDocument::Check(report) => &report.model,
             ReportDocument::Test(report) => &report.model,
             ReportDocument::Audit(report) => &report.model,
@@ -79,7 +80,7 @@ impl ReportPageKind {
             ReportPageKind::Run => RunReport::SCHEMA,
             ReportPageKind::Sweep => SweepReport::SCHEMA,
             ReportPageKind::Compare => CompareReport::SCHEMA,
-            ReportPageKind::Check => ScenarioTestReport::SCHEMA,
+            ReportPageKind::Check => CheckReport::SCHEMA,
             ReportPageKind::Test => TestReport::SCHEMA,
             ReportPageKind::Audit => AuditReport::SCHEMA,
         }

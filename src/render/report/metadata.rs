@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use itertools::Itertools;
+use rebound_batch::check::CheckReport;
 use rebound_batch::compare::CompareReport;
 use rebound_sim::results::{SweepReport, Verdict};
 use serde::{Deserialize, Serialize};
@@ -68,7 +69,7 @@ impl ReportIndexColumns {
                 seeds: report.seeds.to_string(),
                 versions: vec![report.version.clone()],
             },
-            ReportDocument::Compare(comparison) => of_comparison(kind, &comparison.report),
+            ReportDocument::Compare(comparison) => of_comparison(kind, comparison),
             ReportDocument::Check(report) => of_check(kind, report),
             ReportDocument::Test(report) => ReportIndexColumns {
                 kind,
@@ -173,12 +174,12 @@ fn of_comparison(kind: String, report: &CompareReport) -> ReportIndexColumns {
     }
 }
 
-fn of_check(kind: String, report: &check::CheckReport) -> ReportIndexColumns {
+fn of_check(kind: String, report: &CheckReport) -> ReportIndexColumns {
     let versions: BTreeSet<&String> = report.items.iter().map(|item| &item.version).collect();
     ReportIndexColumns {
         kind,
         verdict: Some(check::verdict(report).0),
-        result: report.heading(),
+        result: check::check_heading(report),
         seeds: String::new(),
         versions: versions.into_iter().cloned().collect(),
     }

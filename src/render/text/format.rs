@@ -10,7 +10,7 @@ use rebound_batch::explain::RunExplanation;
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BounceCounts, CallCounts, Cause, Causes, CheckId, ClientCounts, CommandCounts, Finding,
-    JudgedExtent, MODEL, RedirectChainHop, RedirectCounts, ResyncCounts, RunExtensions, RunReport,
+    JudgedExtent, MODEL, RedirectChainHop, RedirectCounts, ResyncCounts, RunReport,
     ScenarioTestTotals, SweepReport, UnjudgedRepeatKind, Verdict, WriteCounts,
 };
 use rebound_sim::scenario::{escape, shell_word, truncate};
@@ -188,26 +188,6 @@ impl<'a> RunOrSweepMetrics<'a> {
         }
     }
 
-    /// Adds the writes at risk, and what is known about the callers of real clients.
-    pub fn extended(mut self, extensions: &RunExtensions) -> Self {
-        self.writes_at_risk = extensions
-            .harm
-            .as_ref()
-            .map_or(0, |harm| harm.writes_at_risk);
-        (self.has_real_clients, self.calls) = (!extensions.traffic.is_empty(), extensions.calls);
-
-        if let Some(possible) = &mut self.possible_duplicates {
-            let repeats = extensions
-                .traffic
-                .iter()
-                .flat_map(|traffic| &traffic.unjudged_repeats);
-            *possible += repeats
-                .filter(|repeat| repeat.kind == UnjudgedRepeatKind::UnconfirmedTransaction)
-                .count() as u64;
-        }
-        self
-    }
-
     /// Returns the number of lost writes, unless a zero is not known to be final.
     pub fn lost_writes(&self) -> Option<u64> {
         let lost = self.judged_losses.known(self.writes.lost)?;
@@ -240,6 +220,15 @@ impl<'a> RunOrSweepMetrics<'a> {
 
     pub fn of_run(report: &'a RunReport) -> RunOrSweepMetrics<'a> {
         let extent = |check| JudgedExtent::of_run(check, report);
+        let identical = count_of_cause(&report.causes, Cause::IdenticalRequests);
+        let unconfirmed = report
+            .traffic
+            .iter()
+            .flat_map(|traffic| &traffic.unjudged_repeats)
+            .filter(|repeat| repeat.kind == UnjudgedRepeatKind::UnconfirmedTransaction);
+        let possible_duplicates =
+            identical.map_or(0, |count| count.findings) + unconfirmed.count() as u64;
+
         RunOrSweepMetrics {
             clients: &report.clients,
             commands: &report.commands,
@@ -249,16 +238,12 @@ impl<'a> RunOrSweepMetrics<'a> {
             errors: report.errors.clone(),
             resyncs: &report.resyncs,
             judged_losses: extent(CheckId::LostWrite),
-            writes_at_risk: 0,
-            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing).then(
-                || {
-                    count_of_cause(&report.causes, Cause::IdenticalRequests)
-                        .map_or(0, |count| count.findings)
-                },
-            ),
+            writes_at_risk: report.harm.as_ref().map_or(0, |harm| harm.writes_at_risk),
+            possible_duplicates: (extent(CheckId::DuplicateWrite) != JudgedExtent::Nothing)
+                .then_some(possible_duplicates),
             has_unjudged_parts: has_unjudged_parts(&report.findings_total),
-            has_real_clients: false,
-            calls: None,
+            has_real_clients: !report.traffic.is_empty(),
+            calls: report.calls,
         }
     }
 

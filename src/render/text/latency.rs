@@ -1,9 +1,7 @@
 //! Text formatting of the latencies and outages of each client group.
 
 use itertools::Itertools;
-use rebound_sim::results::{
-    ClientGroupReport, LatencyAndOutageReport, NotableRuns, RunHarm, RunReport, SweepReport,
-};
+use rebound_sim::results::{ClientGroupReport, LatencyAndOutageReport, RunReport, SweepReport};
 
 use crate::render::text::format::{count, counts, grouped, short_span, wrapped_row};
 use crate::render::text::table::AlignedTable;
@@ -11,8 +9,8 @@ use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::width;
 
 /// Returns the groups of a run, with the outages that its record of harm has measured.
-pub fn groups_of_run(report: &RunReport, harm: Option<&RunHarm>) -> Vec<ClientGroupReport> {
-    let outages_ns = match harm {
+pub fn groups_of_run(report: &RunReport) -> Vec<ClientGroupReport> {
+    let outages_ns = match &report.harm {
         // A stored record has only the longest outage of all groups.
         Some(harm) if harm.groups.is_empty() => {
             let bounded = |group: &ClientGroupReport| {
@@ -27,7 +25,8 @@ pub fn groups_of_run(report: &RunReport, harm: Option<&RunHarm>) -> Vec<ClientGr
 }
 
 /// Returns the groups of a sweep, with the outages that the records of its runs have measured.
-pub fn groups_of_sweep(report: &SweepReport, notable: &NotableRuns) -> Vec<ClientGroupReport> {
+pub fn groups_of_sweep(report: &SweepReport) -> Vec<ClientGroupReport> {
+    let notable = &report.notable_runs;
     let is_measured = notable.runs == report.verdicts.total();
     let outages_ns = if is_measured {
         &notable.group_outages_ns[..]

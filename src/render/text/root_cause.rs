@@ -1,6 +1,6 @@
 //! The statements of a root cause analysis, independent of the output format.
 
-use rebound_batch::cause::{DelayAblation, NeededEvent, PacketLossAblation, RootCauseAnalysis};
+use rebound_batch::cause::{DelayAblation, NeededEvent, PacketLossAblation, RootCauseReport};
 use rebound_sim::results::Recurrence;
 
 use super::format::{count, instant};
@@ -40,24 +40,24 @@ impl CauseStatement {
 }
 
 /// Returns the statements about the steps, the lost packets and the other choices, in that order.
-pub fn statements(analysis: &RootCauseAnalysis) -> Vec<CauseStatement> {
-    if let Some(delays) = &analysis.delays {
+pub fn statements(report: &RootCauseReport) -> Vec<CauseStatement> {
+    if let Some(delays) = &report.delays {
         return race_and_delays(delays);
     }
 
-    let mut statements = needed("step", &analysis.needed_steps, step_event);
-    if analysis.needed_steps.is_empty()
-        && let Some(example) = &analysis.needless_step
+    let mut statements = needed("step", &report.needed_steps, step_event);
+    if report.needed_steps.is_empty()
+        && let Some(example) = &report.needless_step
     {
         let opening = "No single step was found to be decisive. The finding remains without this \
                        one, for example:";
         statements.push(CauseStatement::new(opening, vec![step_event(example)]));
     }
 
-    statements.extend(analysis.losses.as_ref().map(describe_losses));
+    statements.extend(report.losses.as_ref().map(describe_losses));
     statements.extend(needed(
         "random choice",
-        &analysis.needed_choices,
+        &report.needed_choices,
         choice_event,
     ));
 

@@ -352,7 +352,7 @@ impl ClientRemedy {
     /// Returns the remedies for a finding that a client owns, as far as its run shows any.
     pub fn of_finding(finding: &Finding, plan: &Plan, outages: &[ExplainedOutage]) -> Vec<Self> {
         use ClientRemedy::*;
-        let Some(data) = (finding.data.as_ref()).filter(|data| data.owner == Owner::Client) else {
+        let (Some(data), Owner::Client) = (&finding.data, finding.owner()) else {
             return Vec::new();
         };
 

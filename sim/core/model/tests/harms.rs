@@ -26,7 +26,8 @@ fn run(parts: &[&str]) -> (RunReport, RunHarm) {
     let version = plan.version;
     let mut runner = ScenarioRunner::new(Arc::new(plan), version);
     let report = runner.run(1, &mut NoTrace);
-    (report, runner.harm().clone())
+    let harm = report.harm.clone().expect("a judged run");
+    (report, harm)
 }
 
 #[test]

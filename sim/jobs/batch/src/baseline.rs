@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::{
-    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, OwnedCause, OwnerTally,
+    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, OwnedCause,
     RealServersReport, RunReport, SweepReport,
 };
 use rebound_sim::scenario::quoted;
@@ -96,10 +96,10 @@ impl FindingsOfReport {
 
     /// Returns the findings of a sweep, each with its owners. Another model version may have given
     /// the same finding to another owner, so those of an older sweep stay unknown.
-    pub fn of_sweep(report: &SweepReport, owners: &OwnerTally) -> FindingsOfReport {
+    pub fn of_sweep(report: &SweepReport) -> FindingsOfReport {
         let mut findings = FindingsOfReport::from(report);
         if report.model == MODEL {
-            findings.owners = owners.iter().cloned().collect();
+            findings.owners = report.owners.iter().cloned().collect();
         }
         findings
     }

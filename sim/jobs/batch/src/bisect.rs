@@ -9,7 +9,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
 use rebound_sim::world::ScenarioRunner;
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::error::Error;
 use crate::own_versions::OwnVersions;
@@ -36,14 +36,26 @@ pub struct BisectOptions {
 
 /// The versions, rules and remedies that fix or introduce a finding: `rebound bisect --format
 /// json`.
-//
-// It has the fields that the released `BisectReport` cannot gain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "BisectReport", deny_unknown_fields)]
-pub struct BisectAnalysis {
-    /// The runs with the finding.
-    #[serde(flatten)]
-    pub report: BisectReport,
+#[serde(deny_unknown_fields)]
+pub struct BisectReport {
+    /// Always `rebound.bisect/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The starting behaviour, and how many of its runs have the finding.
+    pub under: VersionFindingRate,
+    /// The number of seeds run under each behaviour.
+    pub seeds: u64,
+    /// The finding's signature. Missing if no run has a finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub same: Option<FindingSignature>,
+    /// The result for each server version, oldest first.
+    pub versions: Vec<VersionFindingRate>,
+    /// The pairs of adjacent versions of which only one has the finding.
+    pub turns: Vec<BisectedVersionPair>,
+    /// The result for the starting behaviour with each applicable remedy added on its own.
+    pub remedies: Vec<VersionFindingRate>,
     /// Each behaviour that was tried, in that order.
     pub tried: Vec<BisectedVersion>,
     /// The processes whose version is not that of each row. Missing if there are none.
@@ -51,7 +63,10 @@ pub struct BisectAnalysis {
     pub own_versions: Option<OwnVersions>,
 }
 
-impl BisectAnalysis {
+impl BisectReport {
+    /// The value of [`BisectReport::schema`].
+    pub const SCHEMA: &str = "rebound.bisect/1";
+
     /// Returns the runs of a behaviour.
     ///
     /// # Panics
@@ -119,32 +134,8 @@ impl BisectedVersion {
     }
 }
 
-/// The versions, rules and remedies that fix or introduce a finding.
-///
-/// It accepts unknown fields, because `rebound bisect` adds some.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct BisectReport {
-    /// Always `rebound.bisect/1`.
-    pub schema: String,
-    /// The scenario's name.
-    pub scenario: String,
-    /// The starting behaviour, and how many of its runs have the finding.
-    pub under: VersionFindingRate,
-    /// The number of seeds run under each behaviour.
-    pub seeds: u64,
-    /// The finding's signature. Missing if no run has a finding.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub same: Option<FindingSignature>,
-    /// The result for each server version, oldest first.
-    pub versions: Vec<VersionFindingRate>,
-    /// The pairs of adjacent versions of which only one has the finding.
-    pub turns: Vec<BisectedVersionPair>,
-    /// The result for the starting behaviour with each applicable remedy added on its own.
-    pub remedies: Vec<VersionFindingRate>,
-}
-
 /// The frequency of a finding under one behaviour.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "Tried", deny_unknown_fields)]
 pub struct VersionFindingRate {
     /// The behaviour's name.
@@ -157,7 +148,7 @@ pub struct VersionFindingRate {
 }
 
 /// Two adjacent versions of which only one has the finding.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "Turned", deny_unknown_fields)]
 pub struct BisectedVersionPair {
     /// The version that has the finding.
@@ -177,7 +168,7 @@ impl BisectedVersionPair {
 }
 
 /// The effect of swapping one rule between two adjacent versions.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "RuleTried", deny_unknown_fields)]
 pub struct BisectedRuleEffect {
     /// The rule's name, such as `while_in_progress`.
@@ -194,25 +185,12 @@ pub struct BisectedRuleEffect {
     pub runs_broken: u64,
 }
 
-impl BisectReport {
-    /// The value of [`BisectReport::schema`].
-    pub const SCHEMA: &str = "rebound.bisect/1";
-}
-
 /// Looks for the finding under each version, each rule between neighbours, and each remedy.
 /// A rule is one point in which modelled versions differ. A remedy is a proposed change to one.
 ///
 /// # Errors
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
-    Ok(analyse(options)?.report)
-}
-
-/// Like [`bisect`], with the results that a [`BisectReport`] has no field for.
-///
-/// # Errors
-/// If the model panics.
-pub fn analyse(options: &BisectOptions) -> Result<BisectAnalysis, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let (finding, under) = find_first(options, &pool)?;
 
@@ -225,21 +203,18 @@ pub fn analyse(options: &BisectOptions) -> Result<BisectAnalysis, Error> {
         versions: Vec::new(),
         turns: Vec::new(),
         remedies: Vec::new(),
+        tried: vec![under],
+        own_versions: None,
     };
-    let tried = vec![under];
     let Some(finding) = finding else {
-        return Ok(BisectAnalysis {
-            report,
-            tried,
-            own_versions: None,
-        });
+        return Ok(report);
     };
 
     let mut bisection = Bisection {
         options,
         pool,
         finding,
-        tried,
+        tried: report.tried,
     };
     let versions: Vec<&Behaviour> = (options.version.base.lineage())
         .filter_map(|base| Behaviour::named(base.name()))
@@ -250,11 +225,9 @@ pub fn analyse(options: &BisectOptions) -> Result<BisectAnalysis, Error> {
 
     let rows = [&[options.version], &versions[..]].concat();
     let vary_nodes = |uniform| bisection.command_for(uniform);
-    Ok(BisectAnalysis {
-        report,
-        own_versions: OwnVersions::of(&options.plan, &rows, &options.seeds, vary_nodes),
-        tried: bisection.tried,
-    })
+    report.own_versions = OwnVersions::of(&options.plan, &rows, &options.seeds, vary_nodes);
+    report.tried = bisection.tried;
+    Ok(report)
 }
 
 /// Runs the starting behaviour, and returns the finding of its first run that has one.

@@ -9,7 +9,7 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Plan, Removal, ScenarioOverride};
 use rebound_sim::trace::NoTrace;
 
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::run_spec::RunSpec;
 
 /// A changed run.
@@ -56,10 +56,10 @@ impl Counterfactual {
     /// # Errors
     /// If Rebound panics.
     pub fn run(&self) -> Result<Option<RunReport>, Error> {
-        match self.0.try_run(&mut NoTrace) {
-            Ok((report, _)) => Ok(Some(report)),
-            Err(RunError::Process(_) | RunError::Job(Error::Input(_))) => Ok(None),
-            Err(error) => Err(error.into()),
+        match self.0.run(&mut NoTrace) {
+            Ok(report) => Ok(Some(report)),
+            Err(Error::Process(_) | Error::Input(_)) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 

@@ -14,6 +14,9 @@ pub enum Error {
     /// The options, or a file other than a scenario, are invalid.
     #[error("{0}")]
     Input(String),
+    /// A real server, a script or a program could not continue.
+    #[error("{0}")]
+    Process(String),
     /// A file cannot be read or written.
     #[error(transparent)]
     File(#[from] FileError),
@@ -36,28 +39,6 @@ pub enum Error {
     Stopped,
 }
 
-/// The reason that one run has no result.
-///
-/// [`Error`] is released without a variant for a server's failure, so it reports one as
-/// [`Error::Input`]. Code that decides by the reason uses this type.
-#[derive(Debug, thiserror::Error)]
-pub(crate) enum RunError {
-    /// A real server, a script or a program could not continue. The message names the run.
-    #[error("{0}")]
-    Process(ServerError),
-    #[error(transparent)]
-    Job(#[from] Error),
-}
-
-impl From<RunError> for Error {
-    fn from(error: RunError) -> Error {
-        match error {
-            RunError::Process(failure) => Error::Input(failure.to_string()),
-            RunError::Job(error) => error,
-        }
-    }
-}
-
 /// A panic that was caught.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{message}")]
@@ -69,6 +50,12 @@ pub struct Panic {
 impl From<ScenarioError> for Error {
     fn from(error: ScenarioError) -> Error {
         Error::Scenario(Box::new(error))
+    }
+}
+
+impl From<ServerError> for Error {
+    fn from(error: ServerError) -> Error {
+        Error::Process(error.to_string())
     }
 }
 

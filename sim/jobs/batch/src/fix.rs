@@ -8,8 +8,8 @@ use rebound_advice::report::FindingFix;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_sim::results::{RecordedRandomChoices, RunHarm, RunReport};
 
-use crate::error::{Error, RunError};
-use crate::explain::try_run_with_phases;
+use crate::error::Error;
+use crate::explain::run_with_phases;
 use crate::harm_sink::{HarmSink, TracedHarm};
 use crate::run_spec::RunSpec;
 
@@ -56,20 +56,20 @@ impl RunExecutor for RerunExecutor<'_> {
     type Error = Error;
 
     fn execute(&self, run: &PlannedRun) -> Result<Option<Rerun>, Error> {
-        let Some(recorded) = optional(self.spec(run).try_recorded())? else {
+        let Some(recorded) = optional(self.spec(run).recorded())? else {
             return Ok(None);
         };
         let mut sink = HarmSink::new(&recorded.plan);
-        let Some((report, extensions)) = optional(recorded.try_run(&mut sink))? else {
+        let Some(report) = optional(recorded.run(&mut sink))? else {
             return Ok(None);
         };
 
-        let harm = sink.finish(extensions.harm.unwrap_or_default());
+        let harm = sink.finish(report.harm.clone().unwrap_or_default());
         Ok(Some(rerun(report, &harm)))
     }
 
     fn explain(&self, run: &PlannedRun) -> Result<Vec<ExplainedOutage>, Error> {
-        let explained = optional(try_run_with_phases(&self.spec(run)))?;
+        let explained = optional(run_with_phases(&self.spec(run)))?;
         Ok(explained.map(|(_, outages)| outages).unwrap_or_default())
     }
 }
@@ -84,10 +84,10 @@ pub(crate) fn rerun(report: RunReport, harm: &TracedHarm) -> Rerun {
 }
 
 /// A run has no result if a real server refuses a setting, or if no choice of its schedule fits.
-fn optional<T>(result: Result<T, RunError>) -> Result<Option<T>, Error> {
+fn optional<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Ok(value) => Ok(Some(value)),
-        Err(RunError::Process(_) | RunError::Job(Error::Input(_))) => Ok(None),
-        Err(error) => Err(error.into()),
+        Err(Error::Process(_) | Error::Input(_)) => Ok(None),
+        Err(error) => Err(error),
     }
 }

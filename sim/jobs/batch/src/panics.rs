@@ -12,8 +12,8 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
+use crate::error::Error;
 pub use crate::error::Panic;
-use crate::error::{Error, RunError};
 
 thread_local! {
     /// The message and source location of this thread's latest panic.
@@ -74,24 +74,21 @@ pub(crate) fn catch_run_panic<T>(
     version: &Behaviour,
     seed: u64,
     run: impl FnOnce() -> T,
-) -> Result<T, RunError> {
+) -> Result<T, Error> {
     let what = || {
         format!(
             "while running seed {seed} of {} under {}",
             plan.path, version.name
         )
     };
-    catch(what, run).map_err(|error| match error {
-        RunError::Process(failure) => process_error(plan, seed, &failure),
-        RunError::Job(_) => error,
-    })
+    match catch_with_context(what, run) {
+        Err(Error::Process(why)) => Err(process_error(plan, seed, &why)),
+        result => result,
+    }
 }
 
-pub(crate) fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> RunError {
-    RunError::Process(ServerError::new(format!(
-        "{}, seed {seed}: {message}",
-        plan.name
-    )))
+pub(crate) fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
+    Error::Process(format!("{}, seed {seed}: {message}", plan.name))
 }
 
 /// Runs `seed` without a trace. `runner` was built from `plan` and `version`.
@@ -105,28 +102,24 @@ pub(crate) fn try_run(
     seed: u64,
 ) -> Result<RunReport, Error> {
     catch_run_panic(plan, version, seed, || runner.try_run(seed, &mut NoTrace))?
-        .map_err(|error| process_error(plan, seed, &error).into())
+        .map_err(|error| process_error(plan, seed, &error))
 }
 
 /// Runs `work`. If it panics, `what` supplies the context for the message.
 ///
 /// # Errors
-/// [`Error::Input`] if a real server cannot continue, and [`Error::Panicked`] for a panic.
+/// [`Error::Process`] if a real server cannot continue, and [`Error::Panicked`] for a panic.
 pub fn catch_with_context<T>(
     what: impl FnOnce() -> String,
     work: impl FnOnce() -> T,
 ) -> Result<T, Error> {
-    Ok(catch(what, work)?)
-}
-
-fn catch<T>(what: impl FnOnce() -> String, work: impl FnOnce() -> T) -> Result<T, RunError> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|payload| {
         match payload.downcast_ref::<ServerError>() {
-            Some(error) => RunError::Process(error.clone()),
-            None => RunError::Job(Error::Panicked {
+            Some(error) => error.clone().into(),
+            None => Error::Panicked {
                 what: what(),
                 panic: Panic::from_payload(&*payload),
-            }),
+            },
         }
     })
 }

@@ -4,14 +4,14 @@ use std::cell::RefCell;
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, ReplayFallback, Schedule};
-use rebound_sim::results::{RecordedRandomChoices, RunExtensions, RunReport};
+use rebound_sim::results::{RecordedRandomChoices, RunReport};
 use rebound_sim::scenario::programs::RunChoices;
 use rebound_sim::scenario::{DisplayNames, Plan, replay_command};
 use rebound_sim::trace::Sink;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::{RunProgress, ScenarioRunner};
 
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::panics::{catch_run_panic, process_error};
 
 thread_local! {
@@ -57,10 +57,6 @@ impl RunSpec {
     /// # Errors
     /// If a program or a real server cannot continue.
     pub fn recorded(&self) -> Result<RunSpec, Error> {
-        Ok(self.try_recorded()?)
-    }
-
-    pub(crate) fn try_recorded(&self) -> Result<RunSpec, RunError> {
         let mut case = self.clone();
         if let Some(programs) = self.plan.programs()
             && programs.unrecorded.is_none()
@@ -110,30 +106,12 @@ impl RunSpec {
     /// Executes the run in a fresh world.
     ///
     /// # Errors
-    /// If the model panics, or no choice of the schedule applies to the run.
+    /// If the model panics, a real process cannot continue, or no choice of the schedule applies to
+    /// the run.
     pub fn run(&self, sink: &mut dyn Sink) -> Result<RunReport, Error> {
-        Ok(self.run_extended(sink)?.0)
-    }
-
-    /// Like [`run`](Self::run), with the results that the report has no field for.
-    ///
-    /// # Errors
-    /// As for `run`.
-    pub fn run_extended(&self, sink: &mut dyn Sink) -> Result<(RunReport, RunExtensions), Error> {
-        Ok(self.try_run(sink)?)
-    }
-
-    pub(crate) fn try_run(
-        &self,
-        sink: &mut dyn Sink,
-    ) -> Result<(RunReport, RunExtensions), RunError> {
-        let (report, extensions) = self.with_runner(|runner| {
-            let report = match &self.schedule {
-                Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
-                None => runner.run(self.seed, sink),
-            };
-            let extensions = runner.extensions(&report);
-            (report, extensions)
+        let report = self.with_runner(|runner| match &self.schedule {
+            Some(schedule) => runner.follow(self.seed, &schedule.choices, sink),
+            None => runner.run(self.seed, sink),
         })?;
         match &self.schedule {
             Some(schedule) if schedule.all_unused(&report) => Err(Error::Input(format!(
@@ -142,8 +120,8 @@ impl RunSpec {
                 report.scenario,
                 schedule.scenario,
                 schedule.version
-            )).into()),
-            Some(_) | None => Ok((report, extensions)),
+            ))),
+            Some(_) | None => Ok(report),
         }
     }
 
@@ -158,28 +136,15 @@ impl RunSpec {
     /// # Errors
     /// If the model panics.
     pub fn record(&self, sink: &mut dyn Sink) -> Result<(RunReport, RecordedRandomChoices), Error> {
-        let (report, _, choices) = self.record_extended(sink)?;
-        Ok((report, choices))
-    }
-
-    /// Like [`record`](Self::record), with the results that the report has no field for.
-    ///
-    /// # Errors
-    /// As for `record`.
-    pub fn record_extended(
-        &self,
-        sink: &mut dyn Sink,
-    ) -> Result<(RunReport, RunExtensions, RecordedRandomChoices), Error> {
-        let ((report, extensions), choices) = match self.given_choices() {
-            Some(given) => (self.run_extended(sink)?, given.clone()),
-            None => self.with_runner(|runner| {
-                let (report, decided) = runner.record(self.seed, sink);
-                let extensions = runner.extensions(&report);
-                ((report, extensions), decided.into_iter().collect())
-            })?,
+        let (report, choices) = match self.given_choices() {
+            Some(given) => (self.run(sink)?, given.clone()),
+            None => {
+                let (report, decided) = self.run_recording_choices(sink)?;
+                (report, decided.into_iter().collect())
+            }
         };
         let choices = RecordedRandomChoices::of(&report, choices);
-        Ok((report, extensions, choices))
+        Ok((report, choices))
     }
 
     /// Executes the seed, ignoring any schedule, and returns its choices in order of time.
@@ -190,14 +155,14 @@ impl RunSpec {
         &self,
         sink: &mut dyn Sink,
     ) -> Result<(RunReport, Vec<RecordedChoice>), Error> {
-        Ok(self.with_runner(|runner| runner.record(self.seed, sink))?)
+        self.with_runner(|runner| runner.record(self.seed, sink))
     }
 
     /// Calls `work` on a fresh world, and names this run in any error.
     pub(crate) fn with_runner<T>(
         &self,
         work: impl FnOnce(&mut ScenarioRunner) -> T,
-    ) -> Result<T, RunError> {
+    ) -> Result<T, Error> {
         catch_run_panic(&self.plan, self.version, self.seed, || {
             work(&mut self.runner())
         })

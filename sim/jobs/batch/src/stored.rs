@@ -5,14 +5,14 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::{SweepExtensions, SweepReport};
+use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, quoted};
 use rebound_sim::valkey::Behaviour;
 
 use crate::audit::{AuditCheckpointState, AuditReport};
 pub use crate::checkpoint::CheckpointScenarioRef;
 use crate::checkpoint::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
-use crate::compare::{CompareCheckpointState, CompareReport, TabulatedComparison};
+use crate::compare::{CompareCheckpointState, CompareReport};
 use crate::error::Error;
 use crate::files;
 use crate::program_test::{TestCheckpointState, TestReport};
@@ -32,18 +32,6 @@ pub enum ReportFromCheckpoints {
     Audit(Box<AuditReport>),
     /// A test of programs.
     Test(Box<TestReport>),
-    /// A comparison with its tables. Only [`inspect_in_full`] and [`combine_in_full`] return it.
-    TabulatedComparison(Box<TabulatedComparison>),
-}
-
-impl ReportFromCheckpoints {
-    /// Returns a comparison as the variant that released callers expect.
-    fn without_tables(self) -> ReportFromCheckpoints {
-        let ReportFromCheckpoints::TabulatedComparison(comparison) = self else {
-            return self;
-        };
-        ReportFromCheckpoints::Comparison(Box::new(comparison.report))
-    }
 }
 
 /// The kind of job that a checkpoint belongs to.
@@ -66,10 +54,6 @@ pub struct SweepFromCheckpoints {
     pub version: &'static Behaviour,
     /// The seeds that the sweep was asked to run.
     pub seeds: Seeds,
-    /// The owners of the findings and the worst runs.
-    pub extensions: SweepExtensions,
-    pub(crate) verify: bool,
-    pub(crate) detail: bool,
 }
 
 /// Looks up a checkpoint's scenario. `Ok(None)` gives a report without `not_compared`, the one
@@ -87,17 +71,6 @@ pub fn is_checkpoint(path: &Path) -> bool {
 /// # Errors
 /// If the file is not a checkpoint or is damaged, or `find` fails.
 pub fn inspect(path: &Path, find: ScenarioLookup<'_>) -> Result<ReportFromCheckpoints, Error> {
-    Ok(inspect_in_full(path, find)?.without_tables())
-}
-
-/// Like [`inspect`], but a comparison keeps its tables.
-///
-/// # Errors
-/// As [`inspect`].
-pub fn inspect_in_full(
-    path: &Path,
-    find: ScenarioLookup<'_>,
-) -> Result<ReportFromCheckpoints, Error> {
     let file = CheckpointFile::to_report(path);
     match job_of(path)? {
         CheckpointedJob::Sweep => return report_sweep(&file.load()?, find),
@@ -119,18 +92,6 @@ pub fn inspect_in_full(
 /// If a file is not a checkpoint or differs from the first in anything but its seeds, if a seed is
 /// in no file or in two, or if `find` fails.
 pub fn combine(
-    files: &[PathBuf],
-    out: Option<&Path>,
-    find: ScenarioLookup<'_>,
-) -> Result<ReportFromCheckpoints, Error> {
-    Ok(combine_in_full(files, out, find)?.without_tables())
-}
-
-/// Like [`combine`], but a comparison keeps its tables.
-///
-/// # Errors
-/// As [`combine`].
-pub fn combine_in_full(
     files: &[PathBuf],
     out: Option<&Path>,
     find: ScenarioLookup<'_>,
@@ -177,9 +138,6 @@ fn report_sweep(
             plan,
             version,
             seeds: state.seeds.clone(),
-            extensions: state.tally.extensions(),
-            verify: state.verify,
-            detail: state.detail,
         },
     )))
 }
@@ -206,7 +164,7 @@ fn report_comparison(
 
     let plans = plans.iter().map(Option::as_deref);
     let report = state.report(&saved.origin.model, &versions, plans);
-    Ok(ReportFromCheckpoints::TabulatedComparison(Box::new(report)))
+    Ok(ReportFromCheckpoints::Comparison(Box::new(report)))
 }
 
 fn report_test(saved: &Checkpoint<TestCheckpointState>) -> ReportFromCheckpoints {

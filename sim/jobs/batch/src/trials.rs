@@ -10,22 +10,21 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::checkpoint::{CheckpointFile, CheckpointedJobState, Checkpointer};
-use crate::error::RunError;
 use crate::pool::{JobResultCollector, Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
 
 /// Executes one run of a trial. A program runs once, because its explanation replays the trace.
-pub(crate) fn observe(case: &RunSpec) -> Result<TrialRun, RunError> {
-    let case = case.try_recorded()?;
+pub(crate) fn observe(case: &RunSpec) -> Result<TrialRun, Error> {
+    let case = case.recorded()?;
     let mut observer = TrialObserver::new(&case.plan);
-    let results = case.try_run(&mut observer)?;
-    Ok(observer.finish(results, |first, sink| case.compare(first, &case.run(sink)?))?)
+    let report = case.run(&mut observer)?;
+    observer.finish(report, |first, sink| case.compare(first, &case.run(sink)?))
 }
 
 /// Measures a trial with modelled clients.
 pub fn measure(trial: &Trial, seed: u64) -> Result<MeasuredTrial, Error> {
-    Ok(trial.measure(|plan| observe(&RunSpec::new(plan, trial.version, seed)))?)
+    trial.measure(|plan| observe(&RunSpec::new(plan, trial.version, seed)))
 }
 
 /// The part of a command's report that precedes its trials.

@@ -69,14 +69,16 @@ impl RunSpec {
                     .contains_key(CheckId::BudgetExceeded.name())
             };
             match again {
-                Some(again) if is_whole(&again) || again == *first => self.compare(first, &again),
+                Some(again) if is_whole(&again) || again.agrees_with(first) => {
+                    self.compare(first, &again)
+                }
                 Some(_) | None => self.reproduce(first),
             }
         }
     }
 
     pub(crate) fn compare(&self, first: &RunReport, again: &RunReport) -> Result<(), Error> {
-        if again == first {
+        if again.agrees_with(first) {
             return Ok(());
         }
         let mut traces: [Vec<Record>; 2] = Default::default();

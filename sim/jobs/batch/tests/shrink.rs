@@ -7,8 +7,8 @@ use std::sync::Arc;
 use rebound_batch::shrink::ShrinkSizeMetrics;
 use rebound_batch::verify::RunSpec;
 use rebound_batch::{
-    Error, ProgressListener, RootCauseReport, ShrinkOptions, ShrinkProgress, ShrinkReport, cause,
-    shrink,
+    Error, ProgressListener, RootCauseOptions, RootCauseReport, ShrinkOptions, ShrinkProgress,
+    ShrinkReport, cause, shrink,
 };
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{parse, version_named};
@@ -188,7 +188,12 @@ fn choices_outlive_unrelated_changes() {
 
 fn explained(name: &str, seed: u64, threads: usize) -> RootCauseReport {
     let case = case(&written(name), "8.0.0-rc1", seed);
-    cause(&case, None, threads).expect("no panic")
+    let options = RootCauseOptions {
+        samples_continuations: true,
+        threads,
+        ..RootCauseOptions::new(case)
+    };
+    cause(&options, &mut ()).expect("no panic")
 }
 
 #[test]

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_batch::compare::{CompareCompletion, CompareReport};
+use rebound_batch::compare::CompareReport;
 use rebound_batch::{CompareOptions, Error, Seeds, SweepOptions, compare, sweep};
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, parse};
@@ -27,10 +27,9 @@ fn swept(options: &SweepOptions) -> Result<SweepReport, Error> {
 }
 
 fn compared(options: &CompareOptions) -> Result<CompareReport, Error> {
-    match compare(options, &mut ())?.outcome {
-        CompareCompletion::Done(report) => Ok(*report),
-        CompareCompletion::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
-    }
+    let result = compare(options, &mut ())?;
+    assert_eq!(result.runs, result.of);
+    Ok(result.report)
 }
 
 /// Asserts that the error blames the checkpoint, and not a seed or the model.

@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{CompareCompletion, CompareProgress};
+use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::{
     CompareOptions, Error, ProgressListener, RegressionCheckOptions, SweepOptions, SweepProgress,
     check, compare, sweep,
@@ -83,17 +83,14 @@ fn a_stopped_comparison_resumes() {
     };
     let mut observer = Impatient::default();
     let stopped = compare(&options, &mut observer).expect("a comparison");
-    let CompareCompletion::Stopped { runs, of } = stopped.outcome else {
-        panic!("it was to be stopped");
-    };
-    assert!(runs > 0 && of == 2_000_000, "{runs} of {of}");
+    let CompareResult { runs, of, .. } = stopped;
+    assert!(0 < runs && runs < of && of == 2_000_000, "{runs} of {of}");
     options.seeds.0.end = runs / 2 + 5;
     let mut reports = [options.resume.take(), None].map(|resume| {
         options.resume = resume;
-        match compare(&options, &mut ()).expect("a comparison").outcome {
-            CompareCompletion::Done(report) => report,
-            CompareCompletion::Stopped { runs, .. } => panic!("stopped after {runs} runs"),
-        }
+        let result = compare(&options, &mut ()).expect("a comparison");
+        assert_eq!(result.runs, result.of);
+        result.report
     });
     let [resumed, whole] = &mut reports;
     assert_eq!(resumed, whole);

@@ -61,7 +61,7 @@ fn measure(
             Ok(outcome)
         }
         // The user has not chosen this server, which may lack one of the settings.
-        (Err(Error::Input(why)), Some(_)) => {
+        (Err(Error::Process(why)), Some(_)) => {
             let why = format!("It needs --server, and the one in PATH failed: {why}");
             Ok(DrillOutcome::not_run(
                 drill,

@@ -61,7 +61,7 @@ pub fn find_standing_harm(
     match trials::measure(&control, FIRST_SEED) {
         Ok(measured) => Ok(StandingHarm::of(&measured)),
         // The rows report a server that refuses a setting.
-        Err(Error::Input(_)) => Ok(None),
+        Err(Error::Input(_) | Error::Process(_)) => Ok(None),
         Err(error) => Err(error),
     }
 }

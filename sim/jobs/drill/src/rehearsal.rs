@@ -154,8 +154,8 @@ impl Rehearsal<'_> {
         let measured = trial.measure(|plan| -> Result<_, Error> {
             let mut observer = TrialObserver::new(&plan);
             let run = RunSpec::new(plan, trial.version, FIRST_SEED + offset);
-            let results = run.run_extended(&mut observer)?;
-            Ok(observer.finish_unexplained(results))
+            let report = run.run(&mut observer)?;
+            Ok(observer.finish_unexplained(report))
         })?;
         Ok(measured.runs[0]
             .is_complete()

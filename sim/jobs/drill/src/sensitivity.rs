@@ -249,7 +249,7 @@ impl VariationRunner<'_> {
             };
             match self.rehearsal.answer(&Trial { version, ..light }, 0) {
                 // The server in `PATH` may lack one of the settings.
-                Err(Error::Input(_)) => Ok(None),
+                Err(Error::Input(_) | Error::Process(_)) => Ok(None),
                 result => result,
             }
         };

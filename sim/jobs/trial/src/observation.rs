@@ -13,9 +13,7 @@ use rebound_diagnosis::state::recording::OutageRecorder;
 use rebound_diagnosis::words::Wording;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
-use rebound_scenario::results::{
-    Cause, Finding, RunExtensions, RunReport, StepReport, UnjudgedRepeat,
-};
+use rebound_scenario::results::{Cause, Finding, RunReport, StepReport, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::ProgramExecution;
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::{ActionKind, ActionTarget, Plan, TimelineStep};
@@ -81,7 +79,6 @@ pub struct TrialRun {
     /// The scenario, with the recording of any programs.
     pub plan: Arc<Plan>,
     pub report: RunReport,
-    pub extensions: RunExtensions,
     /// The notable outages of each real client, and the worst of each group of modelled ones.
     pub outages: Vec<ExplainedOutage>,
     pub extent: FailoverExtent,
@@ -138,7 +135,7 @@ impl TrialRun {
 
     /// Returns each execution of each program.
     pub fn executions(&self) -> impl DoubleEndedIterator<Item = &ProgramExecution> {
-        self.extensions
+        self.report
             .programs
             .iter()
             .flat_map(|program| &program.executions)
@@ -147,7 +144,7 @@ impl TrialRun {
     /// Returns the number of messages that subscribers missed, in order of their publication time.
     /// A message counts once for each subscriber. Popped elements are not included.
     pub fn lost_messages(&self) -> &[(Time, u64)] {
-        &self.extensions.lost_messages
+        &self.report.lost_messages
     }
 
     /// Returns, for each request of a program that never got a reply, the time at which its client
@@ -164,7 +161,7 @@ impl TrialRun {
 
     /// Returns the possible duplicates whose harm only the program can know.
     pub fn unjudged_repeats(&self) -> impl Iterator<Item = &UnjudgedRepeat> {
-        let programs = self.extensions.traffic.iter();
+        let programs = self.report.traffic.iter();
         programs.flat_map(|traffic| &traffic.unjudged_repeats)
     }
 
@@ -189,7 +186,7 @@ impl TrialRun {
             return 0;
         }
 
-        let harms = self.extensions.harm.iter().flat_map(|harm| &harm.groups);
+        let harms = self.report.harm.iter().flat_map(|harm| &harm.groups);
         let groups = self.plan.groups.iter().zip(harms);
         let of_probes = groups.filter(|(group, _)| is_probe(&group.name));
         of_probes.map(|(_, harm)| harm.lost_writes).sum()
@@ -283,13 +280,13 @@ impl TrialObserver {
     /// Completes the observation. If there were outages, it calls `repeat` to explain them.
     pub fn finish<E>(
         self,
-        results: (RunReport, RunExtensions),
+        report: RunReport,
         repeat: impl FnOnce(&RunReport, &mut dyn Sink) -> Result<(), E>,
     ) -> Result<TrialRun, E> {
         let plan = Arc::clone(&self.state.plan);
         let mut recorder = OutageRecorder::new(&plan, self.outages.iter());
         if !self.outages.is_empty() {
-            repeat(&results.0, &mut recorder)?;
+            repeat(&report, &mut recorder)?;
         }
 
         let mut outages = Vec::new();
@@ -302,12 +299,12 @@ impl TrialObserver {
 
         Ok(TrialRun {
             has_leftover_pause,
-            ..self.into_run(results, outages)
+            ..self.into_run(report, outages)
         })
     }
 
     /// Completes the observation without a second run. The outages have no phases, and so no owners.
-    pub fn finish_unexplained(self, results: (RunReport, RunExtensions)) -> TrialRun {
+    pub fn finish_unexplained(self, report: RunReport) -> TrialRun {
         let plan = &self.state.plan;
         let empty = OutageRecorder::new(plan, self.outages.iter());
 
@@ -317,19 +314,14 @@ impl TrialObserver {
             bare.phases.clear();
             outages.push(bare);
         }
-        self.into_run(results, outages)
+        self.into_run(report, outages)
     }
 
-    fn into_run(
-        self,
-        (report, extensions): (RunReport, RunExtensions),
-        outages: Vec<ExplainedOutage>,
-    ) -> TrialRun {
+    fn into_run(self, report: RunReport, outages: Vec<ExplainedOutage>) -> TrialRun {
         TrialRun {
             database_changes: DatabaseChange::all(&self.state.plan),
             plan: self.state.plan,
             report,
-            extensions,
             outages,
             extent: self.extent,
             step_times: self.step_times,

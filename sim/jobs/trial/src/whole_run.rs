@@ -196,7 +196,7 @@ impl TrialRun {
             .outages
             .iter()
             .map(|outage| MeasuredOutage::new(outage, self.length_of(outage)));
-        let harm = self.extensions.harm.as_ref();
+        let harm = self.report.harm.as_ref();
 
         HarmTally {
             began_at: self.began_at(),
@@ -206,7 +206,7 @@ impl TrialRun {
             lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
             unanswered_requests: self.unanswered_requests().len() as u64,
             has_unjudged_repeats: self.unjudged_repeats().next().is_some(),
-            failed_calls: self.extensions.calls.as_ref().map(|calls| calls.failed),
+            failed_calls: self.report.calls.as_ref().map(|calls| calls.failed),
             ..HarmTally::of_report(&self.report, outages.collect())
         }
     }

@@ -8,7 +8,7 @@ mod summary;
 mod variants;
 
 use itertools::Itertools;
-use rebound_batch::compare::{ScenarioComparison, TabulatedComparison};
+use rebound_batch::compare::{CompareReport, ScenarioComparison};
 
 use super::assets;
 use crate::render::html::{self, Markup, markup};
@@ -16,10 +16,9 @@ use crate::render::text::format::{grouped, unvalidated};
 use crate::render::text::programs;
 
 /// Renders the page.
-pub fn page(comparison: &TabulatedComparison) -> String {
-    let report = &comparison.report;
+pub fn page(report: &CompareReport) -> String {
     if let Some(variants) = &report.variants {
-        return variants::page(report, variants, comparison.tables.first());
+        return variants::page(report, variants, report.tables.first());
     }
 
     let seeds = format!("seeds {}", report.seeds);
@@ -46,7 +45,7 @@ pub fn page(comparison: &TabulatedComparison) -> String {
     }
     body.push(summary::scenarios(report));
     for (number, scenario) in report.scenarios.iter().enumerate() {
-        body.push(render_section(comparison, number, scenario));
+        body.push(render_section(report, number, scenario));
     }
     assets::page(&title, [body], None)
 }
@@ -60,12 +59,8 @@ fn unvalidated_notes(scenario: &ScenarioComparison) -> Markup {
         .collect()
 }
 
-fn render_section(
-    comparison: &TabulatedComparison,
-    number: usize,
-    scenario: &ScenarioComparison,
-) -> Markup {
-    let harms = comparison.tables.get(number);
+fn render_section(report: &CompareReport, number: usize, scenario: &ScenarioComparison) -> Markup {
+    let harms = report.tables.get(number);
     markup!(
         "<section>\n<h2>{}</h2>\n{}{}{}{}{}{}\
          <p class=\"faint\">Scenario <code>{}</code>{}</p>\n</section>\n",
@@ -74,7 +69,7 @@ fn render_section(
         summary::section(number, scenario, harms),
         metrics::table(scenario),
         unvalidated_notes(scenario),
-        differences::panels(&comparison.report.intervals, scenario, harms),
+        differences::panels(&report.intervals, scenario, harms),
         over_time::panels(scenario),
         scenario.scenario_hash,
         programs::options(&scenario.overrides).map_or_else(Markup::default, |options| markup!(

@@ -16,7 +16,7 @@ pub fn section(run: &RunPageData) -> Markup {
 
 /// Renders the table, or the reason that the bounced clients are unknown.
 pub fn table(run: &RunPageData) -> Option<Markup> {
-    let Some(clients) = &run.extensions.bounced_clients else {
+    let Some(clients) = &run.report.bounced_clients else {
         let note = bounces::missing_list_note(&run.report)?;
         return Some(markup!("<p>{}</p>\n", note));
     };

@@ -1,12 +1,12 @@
 //! Executes a run and collects the data for its HTML report.
 
 use rebound_batch::audit::recognize_hazard;
-use rebound_batch::cause::RootCauseAnalysis;
+use rebound_batch::cause::RootCauseReport;
 use rebound_batch::explain::RunExplanation;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_sim::client::ClientId;
-use rebound_sim::results::{RunExtensions, RunReport, Verdict};
+use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
     Annotation, ClientOutage, LostWritesByTime, OutgoingMessage, Record, Sink, TraceLevel,
@@ -26,12 +26,11 @@ use rebound_batch::verify::RunSpec;
 /// Everything that a run's page shows.
 pub struct RunPageData {
     pub report: RunReport,
-    pub extensions: RunExtensions,
     pub explanation: RunExplanation,
     /// The parts that need the scenario, or the reason that they are missing.
     pub details: Result<RunPageDetails, String>,
     /// The root cause analysis, if it was requested.
-    pub cause: Option<RootCauseAnalysis>,
+    pub cause: Option<RootCauseReport>,
 }
 
 impl RunPageData {
@@ -105,7 +104,7 @@ pub fn capture_with_focus(
         logs: RunLogs::of(&case.plan),
         chart: ChartCollector::new(case, None),
     };
-    let (report, extensions) = case.run_extended(&mut sink)?;
+    let report = case.run(&mut sink)?;
     let (explanation, chart) = sink.chart.finish(case, &report)?;
 
     let client = diagram::explained_client(case, &report).or_else(|| sink.affected.client(case));
@@ -125,7 +124,6 @@ pub fn capture_with_focus(
     };
     Ok(RunPageData {
         report,
-        extensions,
         explanation,
         details: Ok(details),
         cause: None,

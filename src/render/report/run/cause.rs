@@ -1,18 +1,18 @@
 //! The root cause section of a run's page.
 
-use rebound_batch::cause::RootCauseAnalysis;
+use rebound_batch::cause::RootCauseReport;
 
 use super::timeline_fragment;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::root_cause::{CauseEvent, statements};
 
 /// Renders the decisive steps, losses and random choices, linked to the timeline.
-pub fn section(analysis: &RootCauseAnalysis) -> Markup {
+pub fn section(report: &RootCauseReport) -> Markup {
     let mut html = markup!(
         "<section>\n<h2 id=\"cause\">Cause of {}</h2>\n",
-        analysis.report.same.to_string()
+        report.same.to_string()
     );
-    for statement in statements(analysis) {
+    for statement in statements(report) {
         html.push(markup!("<p>{}</p>\n", statement.opening));
         if !statement.events.is_empty() {
             let items: Markup = statement.events.iter().map(list_item).collect();

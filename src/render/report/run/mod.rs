@@ -65,7 +65,7 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
         timeline::section(details.map(|details| &details.timeline)),
         details.map(summarized_nodes).unwrap_or_default(),
         render_findings(run),
-        render_programs(&run.extensions.programs),
+        render_programs(&run.report.programs),
         with_details(&|details| details.logs.section()),
         markup!(
             "<details id=\"figures\">\n<summary>Figures and hashes</summary>\n{}</details>\n",
@@ -143,7 +143,6 @@ fn labelled_metrics(run: &RunPageData) -> Vec<(&'static str, Markup)> {
     let mut facts = vec![("events", text(format::events(report)))];
     let totals = RunOrSweepMetrics::of_run(report)
         .explained(&run.explanation)
-        .extended(&run.extensions)
         .named()
         .into_iter();
     facts.extend(totals.map(|(name, value)| (name, text(value))));

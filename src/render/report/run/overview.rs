@@ -11,7 +11,7 @@ use crate::render::text::summary::{SummaryOpening, outages};
 
 /// Renders the main finding, the impact, any known hazard, the key figures and the chart.
 pub fn render(run: &RunPageData) -> Markup {
-    let opening = SummaryOpening::of_explained_run(&run.report, &run.explanation, &run.extensions);
+    let opening = SummaryOpening::of_run(&run.report, &run.explanation);
 
     // The impact begins with the totals of these checks, which say more than one example.
     let counted = [
@@ -39,7 +39,7 @@ pub fn render(run: &RunPageData) -> Markup {
         .map(|details| &details.chart)
         .filter(|chart| !chart.is_empty());
     let chart = chart.map(|chart| {
-        let limit = (!run.extensions.traffic.is_empty())
+        let limit = (!run.report.traffic.is_empty())
             .then_some(" Calls that fail inside a program are not drawn.");
         run_figure(
             chart,
@@ -67,12 +67,12 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
 
     // Real clients have `traffic`. The wire does not show what their library told its caller, so
     // the figure is the program's own count of failed calls, if it reports one.
-    let failed = if run.extensions.traffic.is_empty() {
+    let failed = if run.report.traffic.is_empty() {
         ("commands failed", Some(grouped(report.commands.failed)))
     } else {
         (
             "calls failed",
-            run.extensions.calls.map(|calls| grouped(calls.failed)),
+            run.report.calls.map(|calls| grouped(calls.failed)),
         )
     };
     let mut figures = vec![
@@ -80,13 +80,10 @@ fn key_figures(run: &RunPageData) -> Option<Markup> {
         failed,
         (
             "writes lost",
-            RunOrSweepMetrics::of_run(report)
-                .extended(&run.extensions)
-                .lost_writes()
-                .map(grouped),
+            RunOrSweepMetrics::of_run(report).lost_writes().map(grouped),
         ),
     ];
-    let harm = run.extensions.harm.as_ref();
+    let harm = run.report.harm.as_ref();
     for (name, number) in [
         ("writes at risk", harm.map_or(0, |harm| harm.writes_at_risk)),
         ("never finished", report.commands.unfinished),

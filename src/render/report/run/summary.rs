@@ -89,7 +89,7 @@ pub fn causes(run: &RunPageData) -> Markup {
     };
 
     for note in run
-        .extensions
+        .report
         .traffic
         .iter()
         .filter_map(traffic::repeated_message)

@@ -7,12 +7,12 @@ mod summary;
 
 use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingWithStatus;
-use rebound_sim::results::{SweepExtensions, SweepReport};
+use rebound_sim::results::SweepReport;
 
 use super::{assets, baseline, fix};
 use crate::render::html;
 use crate::render::text::summary::worst_seed;
-pub use json::PrintedSweepReport;
+pub use json::SweepWithFix;
 pub use summary::verdict;
 
 /// The parts of a sweep's page that need its scenario.
@@ -24,12 +24,7 @@ pub struct SweepPageNotes {
 }
 
 /// Renders the page.
-pub fn page(
-    report: &SweepReport,
-    extensions: &SweepExtensions,
-    notes: &SweepPageNotes,
-    since: &[FindingWithStatus],
-) -> String {
+pub fn page(report: &SweepReport, notes: &SweepPageNotes, since: &[FindingWithStatus]) -> String {
     let spread = match &report.detail {
         Some(detail) => [
             charts::outages(report, detail),
@@ -39,21 +34,21 @@ pub fn page(
         .collect(),
         None => charts::without_detail(report),
     };
-    let worst_seed = worst_seed::of_sweep(report, extensions, None).map(|seed| seed.to_string());
+    let worst_seed = worst_seed::of_sweep(report, None).map(|seed| seed.to_string());
     let body = [
-        summary::heading(report, &extensions.notable),
+        summary::heading(report),
         html::caveats(notes.warning.as_slice()),
-        summary::notable(report, &extensions.notable, worst_seed.as_deref()),
+        summary::notable(report, worst_seed.as_deref()),
         notes.fix.as_ref().map(fix::section).unwrap_or_default(),
         baseline::section(since),
         charts::verdicts(report),
-        summary::findings(report, &extensions.owners),
+        summary::findings(report),
         summary::worst(report),
         summary::flagged_seeds(report),
         flagged_vs_clean::section(report),
         charts::chains(report),
         spread,
-        html::section("Totals", &summary::facts(report, extensions.notable.harm)),
+        html::section("Totals", &summary::facts(report, report.notable_runs.harm)),
     ];
 
     let map = report.detail.as_ref().map(|detail| &detail.redirects);

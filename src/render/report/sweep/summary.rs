@@ -2,9 +2,7 @@
 
 use itertools::Itertools;
 use rebound_engine::CompactSort;
-use rebound_sim::results::{
-    HarmTotals, NotableRuns, OwnerTally, SweepReport, TruncatedSeedList, Verdict,
-};
+use rebound_sim::results::{HarmTotals, SweepReport, TruncatedSeedList, Verdict};
 
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::report::command_line;
@@ -30,7 +28,7 @@ pub fn title(report: &SweepReport) -> String {
 }
 
 /// Renders the title, the verdict and the impact.
-pub fn heading(report: &SweepReport, notable: &NotableRuns) -> Markup {
+pub fn heading(report: &SweepReport) -> Markup {
     let class = verdict(report).name();
     let word = if report.verdicts.total() == 0 {
         "nothing ran"
@@ -45,13 +43,14 @@ pub fn heading(report: &SweepReport, notable: &NotableRuns) -> Markup {
         grouped(requested_seeds(report))
     );
     let mut html = html::heading(&title(report), &below);
-    let answer = SummaryOpening::of_sweep(report, notable, None);
+    let answer = SummaryOpening::of_sweep(report, None);
     html.push(html::answer(&answer.caveats, &answer.impact));
     html
 }
 
 /// Explains the most important finding, and names the seeds that did the most harm.
-pub fn notable(report: &SweepReport, runs: &NotableRuns, worst_seed: Option<&str>) -> Markup {
+pub fn notable(report: &SweepReport, worst_seed: Option<&str>) -> Markup {
+    let runs = &report.notable_runs;
     let mut facts = Vec::new();
     if let Some(seed) = worst_seed {
         let run = command(&run_line(report, seed));
@@ -133,7 +132,7 @@ pub fn facts(report: &SweepReport, harm: HarmTotals) -> Markup {
 }
 
 /// Renders the findings by check, ordered by their harm and by the number of runs affected.
-pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
+pub fn findings(report: &SweepReport) -> Markup {
     const TITLE: &str = "Findings by check";
     let seeds = |check| report.finding_seeds.get(check).copied().unwrap_or(0);
     let mut checks: Vec<_> = report
@@ -171,7 +170,7 @@ pub fn findings(report: &SweepReport, owners: &OwnerTally) -> Markup {
             Cell::number(&share(seeds, runs), seeds as f64).bar(seeds as f64 / runs.max(1) as f64),
             Cell::count(found),
             Cell::text(&causes.join(", ")),
-            Cell::text(&owner_names(&owners.of(check, None))),
+            Cell::text(&owner_names(&report.owners.of(check, None))),
             seed_cell(first),
         ]);
     }

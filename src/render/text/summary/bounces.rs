@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_sim::results::{BouncedClient, CheckId, RunExtensions, RunReport};
+use rebound_sim::results::{BouncedClient, CheckId, RunReport};
 
 use super::paragraph;
 use crate::output::Output;
@@ -40,8 +40,8 @@ pub fn missing_list_note(report: &RunReport) -> Option<&'static str> {
 }
 
 /// Returns the table after a blank line, or nothing if no client was bounced.
-pub fn table(out: &Output, report: &RunReport, extensions: &RunExtensions) -> String {
-    let Some(clients) = &extensions.bounced_clients else {
+pub fn table(out: &Output, report: &RunReport) -> String {
+    let Some(clients) = &report.bounced_clients else {
         let note = missing_list_note(report);
         return note.map_or(String::new(), |note| format!("\n{}", paragraph(note, "")));
     };

@@ -11,8 +11,7 @@ use rebound_engine::{Duration, Time};
 use rebound_sim::real::RealServersReport;
 use rebound_sim::results::{
     BouncedClient, Cause, Causes, CheckId, ClientCounts, ClientGroupReport, ClientTraffic, Finding,
-    Harm, HarmTotals, NotableRuns, RunExtensions, RunHarm, RunReport, StepSweepSummary,
-    SweepReport,
+    Harm, HarmTotals, RunHarm, RunReport, StepSweepSummary, SweepReport,
 };
 use rebound_sim::scenario::QuotedName;
 use rebound_sim::scenario::programs::NO_SCENARIO;
@@ -32,25 +31,13 @@ pub struct SummaryOpening {
 }
 
 impl SummaryOpening {
-    pub fn of_run(report: &RunReport) -> SummaryOpening {
-        SummaryOpening::of_explained_run(
-            report,
-            &RunExplanation::default(),
-            &RunExtensions::default(),
-        )
-    }
-
-    /// Like [`of_run`](Self::of_run), but leaves the outages to their explanation if they have one.
-    pub fn of_explained_run(
-        report: &RunReport,
-        explanation: &RunExplanation,
-        extensions: &RunExtensions,
-    ) -> SummaryOpening {
+    /// Leaves the outages to their explanation if they have one.
+    pub fn of_run(report: &RunReport, explanation: &RunExplanation) -> SummaryOpening {
         let is_explained = !outages::notable(explanation).is_empty();
-        let groups = latency::groups_of_run(report, extensions.harm.as_ref());
+        let groups = latency::groups_of_run(report);
         let totals = ClientImpactMetrics {
             figures: RunOrSweepMetrics::of_run(report).explained(explanation),
-            ending: extensions
+            ending: report
                 .harm
                 .as_ref()
                 .map(|harm| FinalHarm::of_run(harm, explanation)),
@@ -58,11 +45,11 @@ impl SummaryOpening {
             findings: &report.findings_total,
             lost_after_wait: count_lost_after_wait(&report.causes, |tally| tally.findings),
             examples: &report.findings,
-            bounced_clients: extensions.bounced_clients.as_deref(),
+            bounced_clients: report.bounced_clients.as_deref(),
             lost_pops: count_of_cause(&report.causes, Cause::LostPop)
                 .map_or(0, |count| count.findings),
-            has_real_clients: !extensions.traffic.is_empty() || !extensions.programs.is_empty(),
-            traffic: &extensions.traffic,
+            has_real_clients: !report.traffic.is_empty() || !report.programs.is_empty(),
+            traffic: &report.traffic,
             has_scenario: report.scenario != NO_SCENARIO,
             has_unknowns: count_of_cause(&report.causes, Cause::UnknownInput).is_some(),
             checks_off: &report.checks_off,
@@ -77,15 +64,11 @@ impl SummaryOpening {
 
     /// Omits the outage lengths if `example` never ended, because they would only measure the rest
     /// of the run.
-    pub fn of_sweep(
-        report: &SweepReport,
-        notable: &NotableRuns,
-        example: Option<&ExplainedOutage>,
-    ) -> SummaryOpening {
-        let harm = notable.harm;
+    pub fn of_sweep(report: &SweepReport, example: Option<&ExplainedOutage>) -> SummaryOpening {
+        let harm = report.notable_runs.harm;
         let is_measured = harm.runs == report.verdicts.total();
         let never_ended = example.is_some_and(ExplainedOutage::is_without_recovery);
-        let groups = latency::groups_of_sweep(report, notable);
+        let groups = latency::groups_of_sweep(report);
         let totals = ClientImpactMetrics {
             figures: RunOrSweepMetrics::of_sweep(report),
             ending: is_measured.then(|| FinalHarm::of_sweep(harm)),
@@ -400,9 +383,10 @@ impl ClientImpactMetrics<'_> {
         let errors = self.examples.iter();
         let errors = errors.filter(|finding| finding.check == CheckId::ErrorSurfaced);
         // A single error has a time, but no period.
-        let periods = errors.filter_map(|finding| {
+        let periods = errors.map(|finding| {
             let at = Time(finding.at_ns);
-            Some(finding.data.as_ref()?.period.unwrap_or((at, at)))
+            let period = finding.data.as_ref().and_then(|data| data.period);
+            period.unwrap_or((at, at))
         });
 
         match periods.reduce(|one, other| (one.0.min(other.0), one.1.max(other.1))) {

@@ -3,37 +3,24 @@
 use std::cmp::Reverse;
 
 use itertools::Itertools;
-use rebound_sim::results::{
-    Cause, CheckId, Harm, OwnedCause, Owner, SeedSeverity, SweepExtensions, SweepReport,
-};
+use rebound_sim::results::{Cause, CheckId, Harm, OwnedCause, Owner, SeedSeverity, SweepReport};
 
 /// Returns the worst flagged seed. `fail_on` is the value of `--fail-on`.
-pub fn of_sweep(
-    report: &SweepReport,
-    extensions: &SweepExtensions,
-    fail_on: Option<&[Owner]>,
-) -> Option<u64> {
-    if let Some(found) = &extensions.notable.finding
+pub fn of_sweep(report: &SweepReport, fail_on: Option<&[Owner]>) -> Option<u64> {
+    if let Some(found) = &report.notable_runs.finding
         && found.harm.is_some()
         && fail_on.is_none_or(|owners| found.owner.may_be_among(owners))
     {
         return found.seed.parse().ok();
     }
 
-    let causes = leading_causes(extensions.owners.iter(), fail_on);
-    worst_of(&causes).or_else(|| estimate(report, extensions, &causes))
+    let causes = leading_causes(report.owners.iter(), fail_on);
+    worst_of(&causes).or_else(|| estimate(report, &causes))
 }
 
 /// Returns the worst seed with a finding of `check`, unless an earlier release ran some of them.
-pub fn of_check(
-    check: CheckId,
-    extensions: &SweepExtensions,
-    fail_on: Option<&[Owner]>,
-) -> Option<u64> {
-    let causes = extensions
-        .owners
-        .iter()
-        .filter(|found| found.check == check);
+pub fn of_check(check: CheckId, report: &SweepReport, fail_on: Option<&[Owner]>) -> Option<u64> {
+    let causes = report.owners.iter().filter(|found| found.check == check);
     worst_of(&leading_causes(causes, fail_on))
 }
 
@@ -78,11 +65,7 @@ fn worst_of(causes: &[&OwnedCause]) -> Option<u64> {
 
 /// Chooses a seed from an earlier release's result. That has only the extremes of all runs, whose
 /// seeds may be clean, or lack the leading `causes`.
-fn estimate(
-    report: &SweepReport,
-    extensions: &SweepExtensions,
-    causes: &[&OwnedCause],
-) -> Option<u64> {
+fn estimate(report: &SweepReport, causes: &[&OwnedCause]) -> Option<u64> {
     let flagged = &report.flagged_seeds;
     if let Some(commonest) = causes.iter().max_by_key(|found| found.runs)
         && commonest.runs < flagged.count
@@ -90,7 +73,7 @@ fn estimate(
         return commonest.first_seed.parse().ok();
     }
 
-    let notable = &extensions.notable;
+    let notable = &report.notable_runs;
     let loss = notable.loss.as_ref().map(|run| &run.seed);
     let chain = report.worst_seeds.first().filter(|run| run.max_chain > 1);
     let outage = notable.outage.as_ref().map(|run| &run.seed);

@@ -12,7 +12,7 @@ use super::observed::ObservedRun;
 use super::transactions;
 use super::write_provenance::LostWriteAnalysis;
 use super::writes_at_risk::RiskAssessment;
-use super::{Cause, Check, CheckState, DetailedFinding, Findings, NodeAtEnd, RawFinding, RunEnd};
+use super::{Cause, Check, CheckState, Findings, NodeAtEnd, RawFinding, RunEnd};
 use crate::inspection::OpaqueWrite;
 use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId, CommandOutcome, ReadResult, WriteRange};
@@ -242,18 +242,12 @@ impl LostWriteCheck {
         let owner = provenance.owner(cause, Some(client));
         findings.add_owned(cause, owner, || match emptied_by {
             Some(node) => self.emptied_transaction(acknowledged, node),
-            None => self
-                .build_finding(cause, acknowledged, lost, provenance)
-                .into(),
+            None => self.build_finding(cause, acknowledged, lost, provenance),
         });
     }
 
     /// Builds the finding for a transaction that `node` has acknowledged without its commands.
-    fn emptied_transaction(
-        &self,
-        acknowledged: &AcknowledgedCommand,
-        node: NodeId,
-    ) -> DetailedFinding {
+    fn emptied_transaction(&self, acknowledged: &AcknowledgedCommand, node: NodeId) -> RawFinding {
         let at = acknowledged.at;
         let why = format!(
             "{} acknowledged the command, and the reply reached the client at {at}. {}",

@@ -6,7 +6,6 @@
 mod bounce;
 mod chains;
 mod connection_storm;
-mod detailed_finding;
 mod diverged_replica;
 mod duplicate_write;
 mod early_unblock;
@@ -47,7 +46,6 @@ mod unvoted_election;
 mod write_provenance;
 mod writes_at_risk;
 
-pub(crate) use detailed_finding::DetailedFinding;
 pub(crate) use event_kind::EventKind;
 pub use linearizability::OperationHistorySink;
 pub use primaries::PrimaryTracker;
@@ -96,7 +94,7 @@ use rebound_engine::Time;
 
 use rebound_scenario::results::{
     BouncedClient, Cause, CauseCount, Causes, CheckId, CommandFate, FailoverEvent, Finding,
-    HarmfulOutage, Owner, RedirectChainHop,
+    FindingDetail, HarmfulOutage, Owner, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -124,6 +122,12 @@ pub struct RawFinding {
     pub period: (Time, Time),
     /// The failover events of that period, filled in by [`Checks::take_findings`].
     pub events: Vec<FailoverEvent>,
+    /// The facts that are more specific than the cause.
+    pub details: Vec<FindingDetail>,
+    /// The party that is responsible, filled in when the finding is counted.
+    pub owner: Owner,
+    /// The end of the command, if the finding is about one that may or may not have been served.
+    pub fate: Option<CommandFate>,
 }
 
 impl RawFinding {
@@ -148,7 +152,19 @@ impl RawFinding {
             node: None,
             period: (at, at),
             events: Vec::new(),
+            details: Vec::new(),
+            owner: Owner::Unknown,
+            fate: None,
         }
+    }
+
+    /// Adds facts that are more specific than the cause.
+    pub(crate) fn with_details(
+        mut self,
+        details: impl IntoIterator<Item = FindingDetail>,
+    ) -> RawFinding {
+        self.details.extend(details);
+        self
     }
 
     /// Sets the node that the finding is about.
@@ -221,7 +237,7 @@ struct CauseFindings {
     total: u64,
     /// The affected clients, one bit each.
     affected_clients: Vec<u64>,
-    kept_findings: Vec<DetailedFinding>,
+    kept_findings: Vec<RawFinding>,
 }
 
 impl Findings {
@@ -252,31 +268,27 @@ impl Findings {
     }
 
     /// Counts a finding whose cause decides its owner.
-    pub(crate) fn add<F: Into<DetailedFinding>>(
-        &mut self,
-        cause: Cause,
-        found: impl FnOnce() -> F,
-    ) {
+    pub(crate) fn add(&mut self, cause: Cause, found: impl FnOnce() -> RawFinding) {
         self.add_owned(cause, owner_of_cause(cause), found);
     }
 
     /// Counts a finding. Calls `found`, which formats it, only if it is kept.
-    pub(crate) fn add_owned<F: Into<DetailedFinding>>(
+    pub(crate) fn add_owned(
         &mut self,
         cause: Cause,
         owner: Owner,
-        found: impl FnOnce() -> F,
+        found: impl FnOnce() -> RawFinding,
     ) {
         self.add_with_fate(cause, owner, None, found);
     }
 
     /// Like [`add_owned`](Self::add_owned), for a finding whose harm depends on its command's end.
-    fn add_with_fate<F: Into<DetailedFinding>>(
+    fn add_with_fate(
         &mut self,
         cause: Cause,
         owner: Owner,
         fate: Option<CommandFate>,
-        found: impl FnOnce() -> F,
+        found: impl FnOnce() -> RawFinding,
     ) {
         if self.is_disabled(cause) {
             return;
@@ -287,13 +299,13 @@ impl Findings {
 
         // The verdict for some owners and the main finding are read from the kept findings, so each
         // owner needs one, and so does each way in which its commands ended.
-        let is_alike = |kept: &DetailedFinding| kept.owner == owner && kept.fate == fate;
+        let is_alike = |kept: &RawFinding| kept.owner == owner && kept.fate == fate;
         let is_first = || max_kept > 0 && !by_cause.kept_findings.iter().any(is_alike);
         if by_cause.total <= max_kept || is_first() {
-            by_cause.kept_findings.push(DetailedFinding {
+            by_cause.kept_findings.push(RawFinding {
                 owner,
                 fate,
-                ..found().into()
+                ..found()
             });
         }
     }
@@ -365,13 +377,13 @@ impl Findings {
 
     /// Removes the kept findings, sorted by the severity of check and cause, then by time. The
     /// counts stay.
-    fn take(&mut self) -> Vec<DetailedFinding> {
+    fn take(&mut self) -> Vec<RawFinding> {
         let kept = self
             .by_cause
             .iter_mut()
             .map(|by_cause| &mut by_cause.kept_findings);
         let mut kept: Vec<_> = kept.flat_map(std::mem::take).collect();
-        kept.sort_by_key(|DetailedFinding { raw, .. }| (raw.cause.check(), raw.cause, raw.at));
+        kept.sort_by_key(|found| (found.cause.check(), found.cause, found.at));
         kept
     }
 }
@@ -784,15 +796,9 @@ impl Checks {
 
     /// Removes and returns the first few findings of each cause, the most severe check first.
     pub fn take_findings(&mut self) -> Vec<RawFinding> {
-        let kept = self.take_detailed_findings().into_iter();
-        kept.map(|finding| finding.raw).collect()
-    }
-
-    /// Like [`Checks::take_findings`], but keeps the details.
-    pub(crate) fn take_detailed_findings(&mut self) -> Vec<DetailedFinding> {
         let mut kept = self.findings.take();
-        for DetailedFinding { raw, .. } in &mut kept {
-            raw.events = self.state.failovers.explain(raw, &self.state.primaries);
+        for found in &mut kept {
+            found.events = self.state.failovers.explain(found, &self.state.primaries);
         }
         kept
     }

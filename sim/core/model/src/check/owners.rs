@@ -13,7 +13,7 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, HashSlot};
 
 use super::chains::RedirectChain;
-use super::{CheckState, Checks, DetailedFinding, Findings, RawFinding};
+use super::{CheckState, Checks, Findings, RawFinding};
 use crate::check::observed::{Attribution, ObservedRun};
 use crate::trace::Event;
 
@@ -64,7 +64,7 @@ impl CheckState {
     }
 
     /// Adds the stall or the refusal that has decided a finding about an unserved client or node.
-    pub(super) fn with_deciding_fact(&self, mut found: RawFinding) -> DetailedFinding {
+    pub(super) fn with_deciding_fact(&self, mut found: RawFinding) -> RawFinding {
         let client = found.command.map(|(client, ..)| client).or(found.client);
         let host = match client {
             Some(client) => Some(self.plan.client_host(client)),
@@ -72,7 +72,7 @@ impl CheckState {
         };
         let (since, until) = found.period;
         let Some(fact) = self.service.deciding_fact(host, &(since..until)) else {
-            return found.into();
+            return found;
         };
 
         found.why.push(' ');

@@ -10,7 +10,7 @@ use rebound_scenario::scenario::programs::requests::RequestStage;
 use super::dispatch::ReceivingEndpoint;
 use super::process::{HostOwner, Process, SocketOwner};
 use super::{ActiveRun, ScheduledEvent, Scheduler, WorldState};
-use crate::check::{DetailedFinding, RawFinding};
+use crate::check::RawFinding;
 use crate::dns::DnsResolver;
 use crate::real::{
     ConnectDestination, Context, Effect, FinalNodeState, Input, RealServerProcesses, ServerError,
@@ -210,11 +210,11 @@ impl SocketOwner for RealProcess {
 }
 
 /// Returns the finding that an effect reports, if it reports one.
-fn to_finding(effect: Effect, now: Time) -> Option<DetailedFinding> {
+fn to_finding(effect: Effect, now: Time) -> Option<RawFinding> {
     if let Effect::Crashed(why) = effect {
-        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why).into())
+        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why))
     } else if let Effect::Violation(cause, why) = effect {
-        Some(RawFinding::of_nodes(cause, now, why).into())
+        Some(RawFinding::of_nodes(cause, now, why))
     } else if let Effect::DetailedViolation(cause, why, details) = effect {
         Some(RawFinding::of_nodes(cause, now, why).with_details(details))
     } else {
@@ -318,8 +318,8 @@ impl ActiveRun<'_> {
             if let Effect::InspectionLog(process, _) = effect {
                 self.apply_real_effect(process, effect, sched.now(), sched);
             } else if let Some(mut found) = to_finding(effect, sched.now()) {
-                if found.raw.cause == Cause::ServerCrashed {
-                    found.raw.why.insert_str(0, "During the final inspection: ");
+                if found.cause == Cause::ServerCrashed {
+                    found.why.insert_str(0, "During the final inspection: ");
                 }
                 self.report_violation(found);
             }
@@ -327,12 +327,12 @@ impl ActiveRun<'_> {
         Ok(())
     }
 
-    fn report_violation(&mut self, found: DetailedFinding) {
+    fn report_violation(&mut self, found: RawFinding) {
         let findings = &mut self.state.recorder.checks.findings;
-        if found.raw.cause == Cause::MissingFile {
-            findings.missing_file = Some(found.raw.why);
+        if found.cause == Cause::MissingFile {
+            findings.missing_file = Some(found.why);
         } else {
-            findings.add(found.raw.cause, || found);
+            findings.add(found.cause, || found);
         }
     }
 

@@ -15,8 +15,7 @@ use rebound_engine::{
     LegacyScheduleStream, RecordedChoice, ReplayFallback, Schedule, StopReason, Time,
 };
 use rebound_scenario::results::{
-    BouncedClient, CallCounts, CheckId, ClientGroupTally, JudgedExtent, ReadOrWrite, RunExtensions,
-    RunHarm, RunReport,
+    BouncedClient, CheckId, ClientGroupTally, JudgedExtent, ReadOrWrite, RunReport,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::ExternalClients;
@@ -31,8 +30,7 @@ pub struct ScenarioRunner {
     sched: Scheduler,
     state: WorldState,
     progress: Option<Arc<RunProgress>>,
-    /// The harm of the last run.
-    harm: RunHarm,
+    lists_bounced_clients: bool,
 }
 
 impl ScenarioRunner {
@@ -64,13 +62,21 @@ impl ScenarioRunner {
             sched,
             state,
             progress: None,
-            harm: RunHarm::default(),
+            lists_bounced_clients: true,
         })
     }
 
     /// Makes all later runs update `progress`.
     pub fn report_progress_to(&mut self, progress: Arc<RunProgress>) {
         self.progress = Some(progress);
+    }
+
+    /// Leaves [`RunReport::bounced_clients`] unknown in all later runs. Naming each client takes
+    /// time, and a sweep only counts them.
+    #[must_use]
+    pub fn without_bounced_clients(mut self) -> ScenarioRunner {
+        self.lists_bounced_clients = false;
+        self
     }
 
     /// Runs `seed` and passes the trace to `sink`.
@@ -340,9 +346,14 @@ impl ScenarioRunner {
         sink.judged_causes(&recorder.checks.findings.judged_causes);
 
         let mut report = recorder.report(&plan, version, seed, conclusion);
-        self.harm = recorder.measure_harm(&plan, &report);
-        self.harm
-            .rank_findings(&mut report, recorder.checks.harmful_outages());
+        let mut harm = recorder.measure_harm(&plan, &report);
+        harm.rank_findings(&mut report, recorder.checks.harmful_outages());
+        if !report.causes.contains_key(CheckId::NotSimulated.name()) {
+            report.harm = Some(harm);
+        }
+        if self.lists_bounced_clients {
+            report.bounced_clients = self.bounced_clients(&report);
+        }
         Ok(report)
     }
 
@@ -385,29 +396,6 @@ impl ScenarioRunner {
     fn rebuild(&mut self) {
         let fresh = ScenarioRunner::new(Arc::clone(&self.plan), self.state.version);
         (self.sched, self.state) = (fresh.sched, fresh.state);
-    }
-
-    /// Returns the results of the last run that its `report` has no field for.
-    pub fn extensions(&self, report: &RunReport) -> RunExtensions {
-        let traffic = ObservedRun::of(&self.plan).map_or(&[][..], |observed| &observed.traffic);
-        let lost_messages = &self.state.recorder.checks.findings.lost_messages;
-        let is_simulated = !report.causes.contains_key(CheckId::NotSimulated.name());
-        RunExtensions {
-            lost_messages: lost_messages
-                .iter()
-                .map(|(at, count)| (*at, *count))
-                .collect(),
-            calls: CallCounts::total(traffic),
-            traffic: traffic.to_vec(),
-            programs: self.plan.program_reports(),
-            bounced_clients: self.bounced_clients(report),
-            harm: is_simulated.then(|| self.harm.clone()),
-        }
-    }
-
-    /// Returns the harm of the last run.
-    pub fn harm(&self) -> &RunHarm {
-        &self.harm
     }
 
     /// Returns the bounced clients of the last run, if they are known. An empty list claims that no

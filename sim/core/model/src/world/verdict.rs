@@ -6,7 +6,7 @@ use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_net::HostId;
 use rebound_scenario::results::{
-    Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects,
+    CallCounts, Cause, CheckId, ClientCounts, ClientGroupTally, Finding, FindingCauseAndSubjects,
     FindingIdentity, MODEL, ResyncCounts, RunReport, StepReport, Verdict, WriteCounts,
 };
 use rebound_scenario::scenario::external_clients::RecordedClients;
@@ -15,7 +15,7 @@ use rebound_server::valkey::Behaviour;
 
 use super::recorder::TraceRecorder;
 use crate::check::observed::{ObservedRun, RunConclusion, waited_until};
-use crate::check::{DetailedFinding, NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
+use crate::check::{NodeAtEnd, RawFinding, RunEnd, UnfinishedCommand};
 use crate::real::RealServersReport;
 
 const INSTALL_SERVER: &str = "`conda install -c conda-forge valkey-server` or `apt install \
@@ -161,7 +161,8 @@ impl TraceRecorder {
         stuck
     }
 
-    /// Builds the report of a run that has [ended](Self::end). Its findings are not ranked yet.
+    /// Builds the report of a run that has [ended](Self::end). It has no harm yet, and its
+    /// findings are not ranked.
     pub(super) fn report(
         &mut self,
         plan: &Plan,
@@ -184,7 +185,7 @@ impl TraceRecorder {
         let verdict = self.verdict(&steps);
         let causes = self.checks.causes();
 
-        let found = self.checks.take_detailed_findings();
+        let found = self.checks.take_findings();
         let findings: Vec<Finding> = found
             .into_iter()
             .map(|found| format_finding(plan, version, seed, found))
@@ -205,6 +206,9 @@ impl TraceRecorder {
                 crash.first_seed = seed.to_string();
             }
         }
+
+        let traffic = ObservedRun::of(plan).map_or(&[][..], |observed| &observed.traffic);
+        let lost_messages = &self.checks.findings.lost_messages;
 
         RunReport {
             schema: RunReport::SCHEMA.to_owned(),
@@ -242,6 +246,15 @@ impl TraceRecorder {
             findings_total,
             findings_clients,
             causes,
+            programs: plan.program_reports(),
+            traffic: traffic.to_vec(),
+            calls: CallCounts::total(traffic),
+            lost_messages: lost_messages
+                .iter()
+                .map(|(at, count)| (*at, *count))
+                .collect(),
+            bounced_clients: None,
+            harm: None,
         }
     }
 
@@ -283,23 +296,18 @@ fn resyncs_by_name(
 }
 
 /// Formats a finding for the report.
-fn format_finding(plan: &Plan, version: &Behaviour, seed: u64, found: DetailedFinding) -> Finding {
-    let DetailedFinding {
-        raw: found,
-        details,
-        owner,
-        fate,
-    } = found;
-
-    let mut data = FindingCauseAndSubjects::new(found.cause);
-    data.node = found.node;
-    data.client = found.command.map(|(client, _, _)| client).or(found.client);
-    data.command = found.command.map(|(_, number, kind)| (number, kind));
-    data.period = Some(found.period).filter(|(since, until)| since < until);
-    data.events = found.events;
-    data.details = details;
-    data.owner = owner;
-    data.fate = fate;
+fn format_finding(plan: &Plan, version: &Behaviour, seed: u64, found: RawFinding) -> Finding {
+    let data = FindingCauseAndSubjects {
+        cause: found.cause,
+        node: found.node,
+        client: found.command.map(|(client, _, _)| client).or(found.client),
+        command: found.command.map(|(_, number, kind)| (number, kind)),
+        period: Some(found.period).filter(|(since, until)| since < until),
+        events: found.events,
+        details: found.details,
+        fate: found.fate,
+        harm: None,
+    };
 
     let client = data.client.map(|client| plan.client_name(client));
     let client_option = client
@@ -338,6 +346,7 @@ fn format_finding(plan: &Plan, version: &Behaviour, seed: u64, found: DetailedFi
         why,
         replay: replay_command(plan, version, seed) + &client_option,
         client,
+        owner: Some(found.owner),
         data: Some(data),
     }
 }

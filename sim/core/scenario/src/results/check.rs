@@ -1,30 +1,10 @@
-//! The report of `rebound check`, and the file of regression seeds.
+//! The items of the report of `rebound check`, and the file of regression seeds.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::CheckId;
 use super::run::{RunReport, Verdict};
-
-/// The report of all checks: `rebound check --format json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-// Unknown fields are allowed, because `rebound check` also prints what it skipped.
-#[serde(rename = "CheckReport")]
-pub struct ScenarioTestReport {
-    /// Always `rebound.check/1`.
-    pub schema: String,
-    /// The model's version.
-    pub model: String,
-    /// Regression seeds first, then the scenarios' expectations, each in the files' order.
-    pub items: Vec<ScenarioTestResult>,
-    /// The number of items with each outcome.
-    pub totals: ScenarioTestTotals,
-}
-
-impl ScenarioTestReport {
-    /// The value of [`ScenarioTestReport::schema`].
-    pub const SCHEMA: &str = "rebound.check/1";
-}
 
 /// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

@@ -1,6 +1,6 @@
 //! Structured data of a check violation: its cause, subjects and preceding failover events.
 
-use super::{Harm, Owner};
+use super::Harm;
 use rebound_engine::Time;
 
 use crate::results::{Cause, FindingDetail};
@@ -26,11 +26,9 @@ pub struct FindingCauseAndSubjects {
     pub events: Vec<FailoverEvent>,
     /// The facts that are more specific than the cause.
     pub details: Vec<FindingDetail>,
-    /// The party that is responsible.
-    pub owner: Owner,
     /// The end of the command, if the finding is about one that may or may not have been served.
     pub fate: Option<CommandFate>,
-    /// The worst harm of the run that the finding is behind. Stored results lack it.
+    /// The worst harm of the run that the finding is behind, once the findings have been ranked.
     pub harm: Option<Harm>,
 }
 
@@ -41,24 +39,6 @@ pub enum CommandFate {
     /// It ended with this error code.
     Failed(&'static str),
     Unfinished,
-}
-
-impl FindingCauseAndSubjects {
-    /// Creates the data of a finding that is about no particular node, client or event.
-    pub fn new(cause: Cause) -> FindingCauseAndSubjects {
-        FindingCauseAndSubjects {
-            cause,
-            node: None,
-            client: None,
-            command: None,
-            period: None,
-            events: Vec::new(),
-            details: Vec::new(),
-            owner: Owner::Unknown,
-            fate: None,
-            harm: None,
-        }
-    }
 }
 
 /// An event that decides which node is a primary.

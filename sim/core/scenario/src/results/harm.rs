@@ -86,7 +86,7 @@ impl RunHarm {
         let mut harm = RunHarm {
             lost_writes: report.writes.lost,
             failed_commands: report.commands.failed,
-            outage_ns: report.outage_ns_given(None),
+            outage_ns: report.outage_ns(),
             groups: vec![ClientGroupHarm::default(); report.groups.len()],
             ..RunHarm::default()
         };
@@ -175,9 +175,9 @@ impl RunReport {
         self.groups.iter().map(of_group).max().unwrap_or(0)
     }
 
-    /// Returns the longest outage of `harm`. A report alone has only an upper bound of that.
-    pub(super) fn outage_ns_given(&self, harm: Option<&RunHarm>) -> u64 {
-        if let Some(harm) = harm {
+    /// Returns the longest outage of any client. Without the harm, it is only an upper bound.
+    pub(super) fn outage_ns(&self) -> u64 {
+        if let Some(harm) = &self.harm {
             return harm.outage_ns;
         }
 

@@ -33,10 +33,9 @@ pub struct FindingIdentity {
 impl FindingIdentity {
     /// Returns the identity of a finding. One that was read from a file has no site and no harm.
     pub fn of(finding: &Finding) -> FindingIdentity {
-        let data = finding.data.as_ref();
         FindingIdentity {
-            owner: data.map(|data| data.owner),
-            harm: data.and_then(|data| data.harm),
+            owner: finding.owner,
+            harm: finding.data.as_ref().and_then(|data| data.harm),
             ..FindingIdentity::of_mechanism(finding)
         }
     }

@@ -4,7 +4,6 @@ mod cause;
 mod check;
 mod choices;
 mod detail;
-mod extensions;
 mod finding_data;
 mod finding_detail;
 mod harm;
@@ -37,8 +36,8 @@ pub use crate::scenario::check_config::{
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
 pub use check::{
-    CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestReport,
-    ScenarioTestResult, ScenarioTestTotals, describe_outcome,
+    CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestResult,
+    ScenarioTestTotals, describe_outcome,
 };
 pub use choices::RecordedRandomChoices;
 pub use detail::{
@@ -46,8 +45,6 @@ pub use detail::{
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
     SweepDetailTally, TimeBins,
 };
-pub use extensions::BouncedClient;
-pub use extensions::RunExtensions;
 pub use finding_data::CommandFate;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use finding_detail::FindingDetail;
@@ -56,15 +53,15 @@ pub use identity::FindingIdentity;
 pub use judged::JudgedExtent;
 pub use latencies::{LatencyHistogram, LatencyReport};
 pub use margin::Margin;
-pub use notable::{HarmTotals, NotableRuns, SeedFinding, SeedMaximum, SweepExtensions};
+pub use notable::{HarmTotals, NotableRuns, SeedFinding, SeedMaximum};
 pub use owner::{OwnedCause, Owner, OwnerTally};
 pub use ranking::HarmfulOutage;
 pub use real_servers::{RealServersReport, can_judge};
 pub use recurrence::Recurrence;
 pub use resyncs::ResyncCounts;
 pub use run::{
-    BounceCounts, ClientCounts, CommandCounts, Finding, FindingsOfCause, MODEL, RedirectChainHop,
-    RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
+    BounceCounts, BouncedClient, ClientCounts, CommandCounts, Finding, FindingsOfCause, MODEL,
+    RedirectChainHop, RedirectCounts, RedirectEndpoints, RunReport, Verdict, WriteCounts,
 };
 pub use service::{
     ClientGroupReport, ClientGroupTally, LatencyAndOutageReport, LatencyAndOutageTally, ReadOrWrite,

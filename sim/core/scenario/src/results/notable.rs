@@ -5,14 +5,7 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CheckId, Harm, Owner, OwnerTally, RunHarm, RunReport, RunSeverity};
-
-/// The results of a sweep for which the released `SweepReport` has no field.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct SweepExtensions {
-    pub owners: OwnerTally,
-    pub notable: NotableRuns,
-}
+use super::{CheckId, Harm, Owner, RunHarm, RunReport, RunSeverity};
 
 /// The worst runs of a sweep. The lowest seed wins a tie.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -98,7 +91,8 @@ impl NotableRuns {
         self.runs == 0
     }
 
-    pub(super) fn add(&mut self, seed: u64, run: &RunReport, harm: Option<&RunHarm>) {
+    pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
+        let harm = run.harm.as_ref();
         let maximum = |value: u64| {
             (value > 0).then(|| SeedMaximum {
                 seed: seed.to_string(),
@@ -108,14 +102,14 @@ impl NotableRuns {
 
         self.merge(NotableRuns {
             runs: 1,
-            outage: maximum(run.outage_ns_given(harm)),
+            outage: maximum(run.outage_ns()),
             loss: maximum(run.writes.lost),
             finding: run.main_finding().map(|finding| SeedFinding {
                 seed: seed.to_string(),
                 check: finding.check,
                 owner: finding.owner(),
                 why: finding.why.clone(),
-                severity: Some(RunSeverity::of(finding.check, run, harm)),
+                severity: Some(RunSeverity::of(finding.check, run)),
                 harm: harm.and_then(|harm| harm.of_main_finding),
             }),
             harm: harm.map(HarmTotals::of).unwrap_or_default(),

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use strum::IntoStaticStr;
 
-use super::{CheckId, Finding, RunHarm, RunReport, RunSeverity, SeedSeverity, StepReport, Verdict};
+use super::{CheckId, Finding, RunReport, RunSeverity, SeedSeverity, StepReport, Verdict};
 
 /// The party that is responsible for a finding, or for a part of an outage.
 #[derive(
@@ -58,7 +58,7 @@ impl Owner {
 impl Finding {
     /// Returns the owner, which is unknown in the results of earlier releases.
     pub fn owner(&self) -> Owner {
-        self.data.as_ref().map_or(Owner::Unknown, |data| data.owner)
+        self.owner.unwrap_or(Owner::Unknown)
     }
 
     /// Returns whether the finding flags its run, and may be the fault of one of `owners`.
@@ -133,7 +133,7 @@ impl OwnerTally {
         owners
     }
 
-    pub(super) fn add(&mut self, seed: u64, run: &RunReport, harm: Option<&RunHarm>) {
+    pub(super) fn add(&mut self, seed: u64, run: &RunReport) {
         let flagging = run
             .findings
             .iter()
@@ -148,7 +148,7 @@ impl OwnerTally {
                 first_seed: seed.to_string(),
                 worst: Some(SeedSeverity {
                     seed: seed.to_string(),
-                    severity: RunSeverity::of(check, run, harm),
+                    severity: RunSeverity::of(check, run),
                 }),
             });
         }

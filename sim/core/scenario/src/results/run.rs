@@ -1,6 +1,6 @@
 //! The report of one run.
 
-use rebound_engine::CompactSort;
+use rebound_engine::{CompactSort, Time};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -11,7 +11,8 @@ use super::finding_data::FindingCauseAndSubjects;
 use super::resyncs::ResyncCounts;
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepReport};
-use super::{Cause, CheckId, Owner};
+use super::{CallCounts, CheckId, ClientTraffic, Owner, RunHarm};
+use crate::scenario::programs::ProgramReport;
 use rebound_client::ClientId;
 use strum::IntoStaticStr;
 
@@ -129,6 +130,41 @@ pub struct RunReport {
     /// The causes of the findings, by check.
     #[serde(default)]
     pub causes: Causes<CauseCount>,
+    /// The programs that took part. Missing if there were none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub programs: Vec<ProgramReport>,
+    /// The failures on the connections of real clients. Missing if the run had no real client.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub traffic: Vec<ClientTraffic>,
+    /// The calls that programs reported in `REBOUND_CALLS`. If it is missing, the counts are unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<CallCounts>,
+    /// The number of messages that subscribers missed, by the time of their publication.
+    #[serde(skip)]
+    pub lost_messages: Vec<(Time, u64)>,
+    /// Every client that the `bounce` check flagged, in the scenario's order. If it is missing, they
+    /// are unknown: the check was off or could not judge the run, or a stored report lacks them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bounced_clients: Option<Vec<BouncedClient>>,
+    /// The harm to the clients. Missing if the run was not judged, or a stored report lacks it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harm: Option<RunHarm>,
+}
+
+/// A client with commands that were redirected more often than the `bounce` check allows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct BouncedClient {
+    /// The client, as `group/number`.
+    pub client: String,
+    /// The number of its bounced commands, including failed and unfinished ones.
+    pub commands: u64,
+    /// The highest number of redirects of one command.
+    pub max_chain: u64,
+    /// The virtual time of the first redirect of those commands, in nanoseconds.
+    pub since_ns: u64,
+    /// The virtual time of their last redirect, in nanoseconds.
+    pub until_ns: u64,
 }
 
 /// Client counts.
@@ -200,7 +236,7 @@ pub struct BounceCounts {
 }
 
 /// A violation that a check found.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Finding {
     /// The check.
@@ -223,64 +259,28 @@ pub struct Finding {
     pub why: String,
     /// The command that replays the run.
     pub replay: String,
-    /// The typed data from which the fields above were rendered. A report that was read from JSON
-    /// has only the cause and the owner, or nothing if its release had no owners.
-    // This struct is released and cannot gain a field, so JSON shows the owner in this one's place.
-    #[serde(rename = "owner", default, skip_serializing_if = "Option::is_none")]
-    #[serde(serialize_with = "serialize_owner")]
-    #[schemars(with = "Option<Owner>", description = "The party that is responsible.")]
+    /// The party that is responsible.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub owner: Option<Owner>,
+    /// The typed data from which the fields above were rendered. A stored report lacks it.
+    #[serde(skip)]
     pub data: Option<FindingCauseAndSubjects>,
-}
-
-fn serialize_owner<S: serde::Serializer>(
-    data: &Option<FindingCauseAndSubjects>,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    data.as_ref().map(|data| data.owner).serialize(serializer)
-}
-
-impl<'de> Deserialize<'de> for Finding {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // JSON stores only the `owner` of `data`. Its cause is rebuilt from the cause's name.
-        #[derive(Deserialize)]
-        #[serde(deny_unknown_fields, expecting = "struct Finding")]
-        struct StoredFinding {
-            check: CheckId,
-            #[serde(default)]
-            cause: String,
-            at_ns: u64,
-            node: Option<String>,
-            client: Option<String>,
-            command: Option<String>,
-            chain: Vec<RedirectChainHop>,
-            why: String,
-            replay: String,
-            owner: Option<Owner>,
-        }
-
-        let stored = StoredFinding::deserialize(deserializer)?;
-        let known = Cause::named(stored.check, &stored.cause).zip(stored.owner);
-        Ok(Finding {
-            check: stored.check,
-            cause: stored.cause,
-            at_ns: stored.at_ns,
-            node: stored.node,
-            client: stored.client,
-            command: stored.command,
-            chain: stored.chain,
-            why: stored.why,
-            replay: stored.replay,
-            data: known.map(|(cause, owner)| FindingCauseAndSubjects {
-                owner,
-                ..FindingCauseAndSubjects::new(cause)
-            }),
-        })
-    }
 }
 
 impl RunReport {
     /// The value of [`RunReport::schema`].
     pub const SCHEMA: &str = "rebound.run/1";
+
+    /// Returns whether two executions of one run agree. What a real program prints and the
+    /// processor time that it takes may differ.
+    pub fn agrees_with(&self, other: &RunReport) -> bool {
+        let without_programs = |report: &RunReport| RunReport {
+            programs: Vec::new(),
+            traffic: Vec::new(),
+            ..report.clone()
+        };
+        self == other || without_programs(self) == without_programs(other)
+    }
 
     /// Returns the names of the checks that have a finding.
     pub fn found(&self) -> impl Iterator<Item = &str> {

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CheckId, Harm, RunHarm, RunReport};
+use super::{CheckId, Harm, RunReport};
 
 /// The harm in a run that a check has flagged.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -30,11 +30,11 @@ pub struct SeedSeverity {
 }
 
 impl RunSeverity {
-    pub(super) fn of(check: CheckId, run: &RunReport, harm: Option<&RunHarm>) -> RunSeverity {
+    pub(super) fn of(check: CheckId, run: &RunReport) -> RunSeverity {
         RunSeverity {
             findings: run.findings_total.get(check.name()).copied().unwrap_or(0),
             max_chain: run.hops.max_chain,
-            outage_ns: run.outage_ns_given(harm),
+            outage_ns: run.outage_ns(),
         }
     }
 

@@ -1,23 +1,25 @@
 //! The report of a sweep.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::CheckId;
 use super::cause::{CauseSummary, Causes};
 use super::detail::SweepDetailReport;
 use super::resyncs::ResyncCounts;
 use super::run::{BounceCounts, ClientCounts, CommandCounts, RedirectCounts, WriteCounts};
 use super::service::ClientGroupReport;
 use super::steps::{BudgetExhaustion, StepSweepSummary};
+use super::{CheckId, NotableRuns, OwnerTally};
 
 /// The report of a sweep: `rebound sweep --format json`.
 ///
-/// It is the same, byte for byte, however many threads or machines shared the work.
+/// Without `--timing` it is the same, byte for byte, however many threads or machines shared the
+/// work.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-// Unknown fields are allowed, because `rebound sweep` also prints the owners of the findings.
+// Unknown fields are allowed, because `rebound sweep` also prints a fix.
 pub struct SweepReport {
     /// Always `rebound.sweep/1`.
     pub schema: String,
@@ -106,6 +108,25 @@ pub struct SweepReport {
     /// Distributions over commands, clients, seeds and time. Present only with `--detail`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<SweepDetailReport>,
+    /// The owners of the findings. Missing if no run was flagged.
+    #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
+    pub owners: OwnerTally,
+    /// The worst runs. Missing if an earlier release ran some of the seeds.
+    #[serde(default, skip_serializing_if = "NotableRuns::is_empty")]
+    pub notable_runs: NotableRuns,
+    /// Wall time of this process's share of the sweep, in nanoseconds; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub wall_ns: Option<u64>,
+    /// Events per second of wall time; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub events_per_s: Option<f64>,
+    /// Seeds per second of wall time; only with `--timing`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub seeds_per_s: Option<f64>,
+    /// The system calls of programs that failed in this process's share of the sweep, because
+    /// Rebound does not simulate them. Missing if there are none.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty", default)]
+    pub unsupported_calls: BTreeSet<String>,
 }
 
 impl SweepReport {
@@ -114,6 +135,17 @@ impl SweepReport {
 
     /// The most seeds that [`SweepReport::flagged_seeds`] lists.
     pub const MAX_FLAGGED_SEEDS: usize = 10_000;
+
+    /// Adds the speed of a process that ran `seeds` with `events` in the wall time `elapsed`.
+    pub fn add_timing(&mut self, elapsed: Duration, seeds: u64, events: u64) {
+        let rate = |count: u64| {
+            let per_second = count as f64 / elapsed.as_secs_f64().max(1e-9);
+            (per_second * 10.0).round() / 10.0
+        };
+        self.wall_ns = Some(elapsed.as_nanos().try_into().unwrap_or(u64::MAX));
+        self.events_per_s = Some(rate(events));
+        self.seeds_per_s = Some(rate(seeds));
+    }
 }
 
 /// The seeds of a sweep.

@@ -21,7 +21,7 @@ use super::sweep::{
     ChainLengthBucket, LongRedirectChainSeed, SweepReport, SweepSeedCoverage, TruncatedSeedList,
     VerdictCounts,
 };
-use super::{CheckId, NotableRuns, OwnerTally, RealServersReport, RunHarm, SweepExtensions};
+use super::{CheckId, NotableRuns, OwnerTally, RealServersReport};
 
 /// The maximum length of each list of seeds with trace hashes.
 const MAX_LISTED: usize = 10;
@@ -100,11 +100,6 @@ pub struct SeedByChainLength {
 impl SweepTally {
     /// Adds the report of the run with `seed`.
     pub fn add(&mut self, seed: u64, run: &RunReport) {
-        self.add_with_harm(seed, run, None);
-    }
-
-    /// Like [`add`](Self::add), with the part of the run's harm that its report lacks.
-    pub fn add_with_harm(&mut self, seed: u64, run: &RunReport, harm: Option<&RunHarm>) {
         let seed_and_hash = || SeedTraceHash {
             seed,
             trace_hash: run.trace_hash.clone(),
@@ -137,8 +132,8 @@ impl SweepTally {
             keep_minimum(&mut self.finding_first, check, seed);
         }
         self.causes.add(seed, run);
-        self.owners.add(seed, run, harm);
-        self.notable.add(seed, run, harm);
+        self.owners.add(seed, run);
+        self.notable.add(seed, run);
 
         for site in run
             .real_servers
@@ -298,25 +293,6 @@ impl SweepTally {
             })
     }
 
-    /// Returns the owners of the findings, for which the report has no field.
-    pub fn owners(&self) -> &OwnerTally {
-        &self.owners
-    }
-
-    /// Returns the owners with the worst runs. Those are unknown if some runs come from the
-    /// checkpoint of a release that did not record them.
-    pub fn extensions(&self) -> SweepExtensions {
-        let is_whole = self.notable.runs == self.verdicts.total();
-        SweepExtensions {
-            owners: self.owners.clone(),
-            notable: if is_whole {
-                self.notable.clone()
-            } else {
-                NotableRuns::default()
-            },
-        }
-    }
-
     /// Returns the number of runs with each verdict.
     pub fn verdicts(&self) -> &VerdictCounts {
         &self.verdicts
@@ -347,7 +323,14 @@ impl SweepTally {
         let further = self.further_flagged.iter().map(u64::to_string);
         flagged_seeds.first.extend(further);
 
+        // The checkpoint of an earlier release may not have recorded its worst runs.
         let done = self.verdicts.total();
+        let notable_runs = if self.notable.runs == done {
+            self.notable.clone()
+        } else {
+            NotableRuns::default()
+        };
+
         SweepReport {
             schema: SweepReport::SCHEMA.to_owned(),
             scenario: of.scenario.to_owned(),
@@ -397,6 +380,12 @@ impl SweepTally {
             writes: self.writes.clone(),
             events: self.events,
             digest: format!("{:032x}", self.digest),
+            owners: self.owners.clone(),
+            notable_runs,
+            wall_ns: None,
+            events_per_s: None,
+            seeds_per_s: None,
+            unsupported_calls: BTreeSet::new(),
             detail: self
                 .detail
                 .as_ref()
@@ -576,6 +565,12 @@ mod tests {
             resyncs: BTreeMap::new(),
             connections_opened: 2,
             writes: WriteCounts::default(),
+            programs: Vec::new(),
+            traffic: Vec::new(),
+            calls: None,
+            lost_messages: Vec::new(),
+            bounced_clients: None,
+            harm: None,
             findings: Vec::new(),
             findings_total: counted.collect(),
             findings_clients: BTreeMap::new(),

@@ -57,6 +57,12 @@ fn report() -> RunReport {
         findings_total: Default::default(),
         findings_clients: Default::default(),
         causes: Default::default(),
+        programs: Vec::new(),
+        traffic: Vec::new(),
+        calls: None,
+        lost_messages: Vec::new(),
+        bounced_clients: None,
+        harm: None,
     }
 }
 

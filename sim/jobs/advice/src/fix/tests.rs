@@ -33,7 +33,7 @@ fn execute(run: &PlannedRun) -> Rerun {
     let mut runner = ScenarioRunner::new(Arc::clone(&run.plan), run.version);
     let report = runner.run(run.seed, &mut NoTrace);
     Rerun {
-        harm: Arc::new(runner.extensions(&report).harm.unwrap()),
+        harm: Arc::new(report.harm.clone().unwrap()),
         report: Arc::new(report),
         stale_reads: 0,
         has_promotion: true,

@@ -9,6 +9,4 @@ mod timeouts;
 
 pub use profile::ClientProfile;
 pub(crate) use remedy::proven_remedy;
-pub use remedy::{
-    AUTHENTICATE, program_remedies, recipe_symptom, remedy_of_harm, was_last_refused_with,
-};
+pub use remedy::{AUTHENTICATE, program_remedies, recipe_symptom, was_last_refused_with};

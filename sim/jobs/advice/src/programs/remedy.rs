@@ -10,7 +10,6 @@ use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::{NodePlan, Plan};
 use rebound_sim::valkey::{NodeId, version_named};
 use rebound_trial::facts::FindingFact;
-use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialReason};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
@@ -24,12 +23,6 @@ use crate::symptom::HarmSymptoms;
 
 pub const AUTHENTICATE: &str = "A server answered NOAUTH. Give the client the password in \
     REBOUND_PASSWORD, so that it authenticates on every new connection.";
-
-/// A client that follows the servers within this time has nothing to improve.
-const NEGLIGIBLE_DELAY: Duration = Duration::secs(1);
-
-const NONE_NEEDED: &str =
-    "The program needs none: it was served within 1 s of the servers' recovery.";
 
 const BACK_OFF: &str = "Wait before each further attempt. If the loop is inside a library, look \
     for its retry options.";
@@ -213,22 +206,6 @@ pub(crate) fn proven_remedy(
         )
     });
     proven.map(general_sentence)
-}
-
-/// Returns the remedy for a harm that lets its row pass. No report prints it, but released JSON has it.
-pub fn remedy_of_harm(
-    run: &TrialRun,
-    reason: &TrialReason,
-    figures: FailoverFigures,
-) -> Option<&'static str> {
-    let is_negligible = |nanos| nanos < NEGLIGIBLE_DELAY.as_nanos();
-    let is_prompt = figures.recovered && figures.client_outage_ns.is_some_and(is_negligible);
-
-    if reason.kind() == ReasonKind::Outage && is_prompt {
-        Some(NONE_NEEDED)
-    } else {
-        prevent_loss(run, reason)
-    }
 }
 
 /// Returns the remedy for lost writes that the program did not cause.

@@ -22,7 +22,7 @@ use super::setups::load;
 use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
 use super::{AuditOptions, outline, recent_lines, variants};
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::run_spec::RunSpec;
 use crate::{saved_seed, shrink};
@@ -186,10 +186,10 @@ pub(super) fn execute(
         deployment: Some(DeploymentState::new(plan, build)),
         ..RunHistory::default()
     };
-    let report = match RunSpec::new(Arc::clone(plan), build, seed).try_run(&mut history) {
-        Ok((report, _)) => Ok(report),
-        Err(RunError::Process(why)) => Err(why.to_string()),
-        Err(error) => return Err(error.into()),
+    let report = match RunSpec::new(Arc::clone(plan), build, seed).run(&mut history) {
+        Ok(report) => Ok(report),
+        Err(Error::Process(why)) => Err(why),
+        Err(error) => return Err(error),
     };
     Ok(RunOutcome::with_history(plan, report, history))
 }

@@ -10,7 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::trace::{Record, ServerCoverage, Sink};
 
 use super::AuditOptions;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::run_spec::RunSpec;
 
 /// The most stretches of lines that are named.
@@ -47,10 +47,10 @@ pub(super) fn describe(
     let mut hits = LastLineHits::default();
     let mut timed = plan.clone();
     timed.execution.times_lines_until = Some(until);
-    match RunSpec::new(Arc::new(timed), options.server, seed).try_run(&mut hits) {
+    match RunSpec::new(Arc::new(timed), options.server, seed).run(&mut hits) {
         // A run without a result reports no lines.
-        Ok(_) | Err(RunError::Process(_)) => {}
-        Err(error) => return Err(error.into()),
+        Ok(_) | Err(Error::Process(_)) => {}
+        Err(error) => return Err(error),
     }
 
     let mut stretches: Vec<_> = files

@@ -20,7 +20,7 @@ use super::setups::{AuditSetup, AuditSetups, SetupOrigin, load};
 use super::state::{AuditDirection, AuditTally, EvidenceKey};
 use super::suspects::OpenSuspects;
 use super::symptom::{RunOutcome, Symptom};
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::pool::StopFlag;
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
@@ -325,11 +325,11 @@ impl<'a> SetupSearch<'a> {
                 (executed.trial, executed.plan, Ok(executed.report))
             }
             // A server that cannot continue is a symptom if the other build can.
-            Err(RunError::Process(why)) => {
+            Err(Error::Process(why)) => {
                 let plan = load(&self.fuzzer.trial_scenario(&trial), &self.setup.plan.path)?;
-                (trial, plan, Err(why.to_string()))
+                (trial, plan, Err(why))
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error),
         };
 
         let mut ours = RunOutcome::new(&plan, report);

@@ -23,7 +23,7 @@ use super::state::{AuditDirection, AuditTally};
 use super::streams::{StreamDifference, quote};
 use super::symptom::Symptom;
 use super::{AuditEvidence, AuditOptions, SeedComparison};
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
 
 /// The further seeds on which a difference is examined.
@@ -239,10 +239,9 @@ impl SuiteAudit<'_> {
                 last_test,
                 is_cancelled: &|| cancelled.load(Relaxed),
             };
-            let launcher = launcher_for(build)
-                .map_err(RunError::Process)?
-                .expect("the setups have refused a modelled version");
-            Ok(launcher.record_suite(run).map_err(RunError::Process)?)
+            let launcher =
+                launcher_for(build)?.expect("the setups have refused a modelled version");
+            Ok(launcher.record_suite(run)?)
         };
 
         let tick = |_: &[SuiteRecording]| {

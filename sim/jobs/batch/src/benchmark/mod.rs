@@ -17,7 +17,6 @@ use rebound_trial::measure::Trial;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::error::RunError;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
@@ -208,15 +207,15 @@ fn execute(trial: &Trial, seed: u64) -> Result<ExecutedRun, Error> {
     let mut events = 0;
     let mut reached_lines = BTreeSet::new();
     let measured = BenchmarkRun::measure(trial, &mut reached_lines, |plan, observer| {
-        let (report, _) = RunSpec::new(plan, trial.version, seed).try_run(observer)?;
+        let report = RunSpec::new(plan, trial.version, seed).run(observer)?;
         events += report.events;
         Ok(report)
     });
 
     let run = match measured {
         Ok(run) => run,
-        Err(RunError::Process(why)) => BenchmarkRun::NotMeasured(why.to_string()),
-        Err(RunError::Job(error)) => return Err(error),
+        Err(Error::Process(why)) => BenchmarkRun::NotMeasured(why),
+        Err(error) => return Err(error),
     };
     Ok(ExecutedRun {
         run,

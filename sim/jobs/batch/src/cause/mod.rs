@@ -27,11 +27,9 @@ use rebound_sim::trace::{Record, Sink};
 use rebound_view::{StoryLine, describe_choice};
 
 pub use report::{
-    RandomChoiceAblation, ReproductionRatePoint, RootCauseInterval, RootCauseReport,
-    TimelineStepAblation, differ_significantly,
+    DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RandomChoiceAblation,
+    ReproductionRatePoint, RootCauseInterval, RootCauseReport, TimelineStepAblation,
 };
-
-pub use report::{DecisiveLoss, FindingExtent, NeededEvent, PacketLossAblation, RootCauseAnalysis};
 
 use crate::counterfactual::Counterfactual;
 use crate::delay_search::find_delays;
@@ -41,6 +39,7 @@ pub use crate::delay_search::{
 };
 use crate::error::Error;
 use crate::observer::ProgressListener;
+use crate::pool::available_threads;
 use crate::run_spec::RunSpec;
 use crate::selected_finding::select_finding;
 use crate::shrink::describe_step;
@@ -51,60 +50,66 @@ use variations::RootCauseRerunner;
 /// The maximum number of choices to ablate in one interval.
 const MAX_ABLATIONS: usize = 12;
 
-/// The decision whether an analysis samples continuations, which takes hundreds of runs.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum Continuations {
-    /// Fill [`RootCauseReport::curve`] and [`RootCauseReport::turns`].
-    Sample,
-    /// Leave them empty.
-    Skip,
+/// The options of [`cause`].
+#[derive(Clone, Debug)]
+pub struct RootCauseOptions {
+    /// The run.
+    pub case: RunSpec,
+    /// The path of the run's schedule, for the commands in the report.
+    pub schedule_file: Option<String>,
+    /// The check whose finding to explain. The default is the run's most harmful finding.
+    pub check: Option<CheckId>,
+    /// Fills [`RootCauseReport::curve`] and [`RootCauseReport::turns`], which takes hundreds of runs.
+    pub samples_continuations: bool,
+    /// The number of worker threads.
+    pub threads: usize,
+    /// The wall-clock time after which a search for delays stops.
+    pub max_time: Option<Duration>,
 }
 
-/// Finds the root cause of the finding of `check`, or of the run's most harmful finding. The result
-/// does not depend on the number of threads.
+impl RootCauseOptions {
+    /// Returns the default options: no continuations, and all available threads.
+    pub fn new(case: RunSpec) -> RootCauseOptions {
+        RootCauseOptions {
+            case,
+            schedule_file: None,
+            check: None,
+            samples_continuations: false,
+            threads: available_threads(),
+            max_time: None,
+        }
+    }
+}
+
+/// Finds the root cause of a finding. The result does not depend on the number of threads. Only a
+/// search for delays reports its progress to `listener`.
 ///
 /// # Errors
-/// If the run has no such finding, or the model panics.
+/// If the run has no such finding or does not reproduce, or the model panics.
 pub fn cause(
-    case: &RunSpec,
-    check: Option<CheckId>,
-    threads: usize,
+    options: &RootCauseOptions,
+    listener: &mut dyn ProgressListener<DelaySearchProgress>,
 ) -> Result<RootCauseReport, Error> {
-    Ok(analyse(case, None, check, Continuations::Sample, threads)?.report)
-}
-
-/// Like [`cause`], with the results that a [`RootCauseReport`] has no field for. `schedule_file` is
-/// the path of the run's schedule, for the commands in the result.
-///
-/// # Errors
-/// If the run has no such finding, or the model panics.
-pub fn analyse(
-    case: &RunSpec,
-    schedule_file: Option<&str>,
-    check: Option<CheckId>,
-    continuations: Continuations,
-    threads: usize,
-) -> Result<RootCauseAnalysis, Error> {
-    if case.plan.is_self_contained() {
-        return analyse_delays(case, schedule_file, check, None, &mut ());
+    if options.case.plan.is_self_contained() {
+        return analyse_delays(options, listener);
     }
 
-    let case = &case.unrecorded();
+    let case = &options.case.unrecorded();
     let mut step_times = StepTimes::default();
     let (run, decided) = run_recorded(case, case.given_choices(), &mut step_times)?;
-    let finding = select_finding(&run, check)?;
+    let finding = select_finding(&run, options.check)?;
 
     let variations = RootCauseRerunner {
         case,
-        schedule_file,
+        schedule_file: options.schedule_file.as_deref(),
         wanted: FindingIdentity::of(finding),
-        threads,
+        threads: options.threads,
     };
 
     // A run that follows a given schedule has no random continuations.
     let mut curve = ReproductionCurve::default();
     let mut turns = Vec::new();
-    if continuations == Continuations::Sample && !variations.follows_schedule() {
+    if options.samples_continuations && !variations.follows_schedule() {
         let found_at = Time(finding.at_ns);
         curve = ReproductionCurve::sample(&variations, &decided, found_at, run.events)?;
         let story = summary::story(case, finding)?;
@@ -117,7 +122,11 @@ pub fn analyse(
     let losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
     let (choices, needed_choices) = test_choices(&variations, finding, &decided, losses.as_ref())?;
 
-    let report = RootCauseReport {
+    let step_effects = steps.iter().map(summarize_step).collect();
+    let (needless, needed_steps): (Vec<_>, _) = steps
+        .into_iter()
+        .partition(|step| step.without == Recurrence::Same);
+    Ok(RootCauseReport {
         schema: RootCauseReport::SCHEMA.to_owned(),
         scenario: run.scenario.clone(),
         version: run.version.clone(),
@@ -128,13 +137,7 @@ pub fn analyse(
         curve: curve.points(),
         turns,
         choices,
-        steps: steps.iter().map(summarize_step).collect(),
-    };
-    let (needless, needed_steps): (Vec<_>, _) = steps
-        .into_iter()
-        .partition(|step| step.without == Recurrence::Same);
-    Ok(RootCauseAnalysis {
-        report,
+        steps: step_effects,
         losses,
         needed_steps,
         needless_step: needless.into_iter().next(),
@@ -144,26 +147,20 @@ pub fn analyse(
 }
 
 /// Finds the request and the delays that make a program fail, if it starts its own servers. It has
-/// no steps or packets. `schedule_file` is as for [`analyse`].
-///
-/// # Errors
-/// If the run has no such finding, or does not reproduce.
-pub fn analyse_delays(
-    case: &RunSpec,
-    schedule_file: Option<&str>,
-    check: Option<CheckId>,
-    max_time: Option<Duration>,
+/// no steps or packets.
+fn analyse_delays(
+    options: &RootCauseOptions,
     listener: &mut dyn ProgressListener<DelaySearchProgress>,
-) -> Result<RootCauseAnalysis, Error> {
-    let mut found = find_delays(case, check, max_time, listener)?;
-    if let Some(path) = schedule_file {
+) -> Result<RootCauseReport, Error> {
+    let mut found = find_delays(&options.case, options.check, options.max_time, listener)?;
+    if let Some(path) = &options.schedule_file {
         found
             .ablation
             .add_option(&format!("--schedule {}", shell_path(path)));
     }
     let run = found.original;
 
-    let report = RootCauseReport {
+    Ok(RootCauseReport {
         schema: RootCauseReport::SCHEMA.to_owned(),
         scenario: run.scenario,
         version: run.version,
@@ -175,9 +172,6 @@ pub fn analyse_delays(
         turns: Vec::new(),
         choices: Vec::new(),
         steps: Vec::new(),
-    };
-    Ok(RootCauseAnalysis {
-        report,
         losses: None,
         needed_steps: Vec::new(),
         needless_step: None,

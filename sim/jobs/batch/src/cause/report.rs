@@ -5,17 +5,41 @@ use rebound_engine::{ChoiceValue, CompactSort};
 use rebound_sim::results::{FindingSignature, Recurrence};
 use rebound_view::{StoryKind, StoryLine};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 
 use crate::delay_search::DelayAblation;
 
 /// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "CauseReport", deny_unknown_fields)]
-pub struct RootCauseAnalysis {
-    /// The results for single choices and steps.
-    #[serde(flatten)]
-    pub report: RootCauseReport,
+pub struct RootCauseReport {
+    /// Always `rebound.cause/1`.
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The behaviour that nodes follow.
+    #[serde(rename = "behaviour")]
+    pub version: String,
+    /// The seed, as a decimal string.
+    pub seed: String,
+    /// The signature of the finding.
+    pub same: FindingSignature,
+    /// The time of the finding, in nanoseconds of virtual time.
+    pub found_ns: u64,
+    /// The number of random continuations tried from each instant. Zero if a schedule fixes every
+    /// choice of the run, or if it has no scenario.
+    /// It is at most 16, so a count cannot show that a finding is certain.
+    pub futures: u64,
+    /// The number of continuations that reproduce the finding, in order of time. The first point is
+    /// for other seeds.
+    pub curve: Vec<ReproductionRatePoint>,
+    /// The intervals in which that number changes by at least a third of `futures`. In so small a
+    /// sample, chance alone can cause that.
+    pub turns: Vec<RootCauseInterval>,
+    /// For a run that follows a schedule: the effect of resetting each choice to its default.
+    pub choices: Vec<RandomChoiceAblation>,
+    /// The effect of removing each timeline step and each randomly scheduled fault.
+    pub steps: Vec<TimelineStepAblation>,
     /// The effect of the run's lost packets. Missing if it has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub losses: Option<PacketLossAblation>,
@@ -123,7 +147,10 @@ impl PacketLossAblation {
     }
 }
 
-impl RootCauseAnalysis {
+impl RootCauseReport {
+    /// The value of [`RootCauseReport::schema`].
+    pub const SCHEMA: &str = "rebound.cause/1";
+
     /// Returns a story line for each decisive step, loss and choice, in order of time.
     pub fn marks(&self) -> Vec<StoryLine> {
         let mark = |event: &NeededEvent| {
@@ -168,41 +195,8 @@ fn mark_at(at_ns: u64, words: String) -> StoryLine {
     }
 }
 
-/// The random choices and the steps that a finding depends on.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[serde(rename = "CauseReport")]
-pub struct RootCauseReport {
-    /// Always `rebound.cause/1`.
-    pub schema: String,
-    /// The scenario's name.
-    pub scenario: String,
-    /// The behaviour that nodes follow.
-    #[serde(rename = "behaviour")]
-    pub version: String,
-    /// The seed, as a decimal string.
-    pub seed: String,
-    /// The signature of the finding.
-    pub same: FindingSignature,
-    /// The time of the finding, in nanoseconds of virtual time.
-    pub found_ns: u64,
-    /// The number of random continuations tried from each instant. Zero if a schedule fixes every
-    /// choice of the run, or if it has no scenario. It is at most 16, so a count cannot show that a finding is certain.
-    pub futures: u64,
-    /// The number of continuations that reproduce the finding, in order of time. The first point is
-    /// for other seeds.
-    pub curve: Vec<ReproductionRatePoint>,
-    /// The intervals in which that number changes by at least a third of `futures`. In so small a
-    /// sample, chance alone can cause that.
-    pub turns: Vec<RootCauseInterval>,
-    /// For a run that follows a schedule: the effect of resetting each choice to its default.
-    pub choices: Vec<RandomChoiceAblation>,
-    /// The effect of removing each timeline step and each randomly scheduled fault.
-    pub steps: Vec<TimelineStepAblation>,
-}
-
 /// A point of the reproduction curve.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "Point", deny_unknown_fields)]
 pub struct ReproductionRatePoint {
     /// The instant from which choices were drawn afresh, in nanoseconds of virtual time. Null for
@@ -213,7 +207,7 @@ pub struct ReproductionRatePoint {
 }
 
 /// An interval of the run in which the number of continuations that reproduce the finding changes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "Turn", deny_unknown_fields)]
 pub struct RootCauseInterval {
     /// The start, in nanoseconds of virtual time.
@@ -231,7 +225,7 @@ pub struct RootCauseInterval {
 }
 
 /// The effect of resetting one random choice to its default.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "ChoiceTried", deny_unknown_fields)]
 pub struct RandomChoiceAblation {
     /// The choice's name.
@@ -245,7 +239,7 @@ pub struct RandomChoiceAblation {
 }
 
 /// The effect of removing one timeline step or fault.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename = "StepTried", deny_unknown_fields)]
 pub struct TimelineStepAblation {
     /// A description of the step.
@@ -258,32 +252,4 @@ pub struct TimelineStepAblation {
 /// few samples, a smaller difference is noise.
 pub fn differ_significantly(one: u64, other: u64, futures: u64) -> bool {
     one.abs_diff(other) * 3 >= futures
-}
-
-impl RootCauseReport {
-    /// The value of [`RootCauseReport::schema`].
-    pub const SCHEMA: &str = "rebound.cause/1";
-
-    /// Returns a story line for each of [`RootCauseReport::turns`].
-    pub fn marks(&self) -> Vec<StoryLine> {
-        let mark = |turn: &RootCauseInterval| {
-            let decisive = turn.choices.iter().filter(|choice| !choice.survives);
-            let decisive: Vec<&str> = decisive.map(|choice| choice.words.as_str()).collect();
-            let what = if decisive.is_empty() {
-                String::new()
-            } else {
-                format!(": {}", decisive.join("; "))
-            };
-            let words = format!(
-                "DECIDES: of {} random continuations, {} reproduce {} before this point and \
-                     {} after it{what}",
-                self.futures,
-                turn.before,
-                self.same.check.name(),
-                turn.after
-            );
-            mark_at(turn.from_ns, words)
-        };
-        self.turns.iter().map(mark).collect()
-    }
 }

@@ -11,7 +11,7 @@ use rebound_sim::results::{
 use rebound_sim::scenario::{Expectation, replay_command, shell_path};
 use rebound_sim::world::ScenarioRunner;
 
-use super::baseline::{BaselineComparison, KeptBaseline, MeasuredRun};
+use super::baseline::{BaselineComparison, KeptBaseline};
 use super::change::KeptSeedChange;
 use super::file::RegressionEntry;
 use super::foreign_seeds;
@@ -58,7 +58,7 @@ impl JudgedTask {
 
 /// The run by which an entry is judged.
 struct DecidingRun {
-    run: MeasuredRun,
+    run: RunReport,
     /// True if it followed the entry's schedule.
     is_by_schedule: bool,
     /// The schedule's run, if that does not give the expected findings either.
@@ -128,11 +128,11 @@ impl RegressionTask {
     }
 
     /// Runs `seed`, or `schedule` in its place, in two fresh worlds and compares the reports.
-    fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<MeasuredRun, Error> {
+    fn run_twice(&self, seed: u64, schedule: Option<&Schedule>) -> Result<RunReport, Error> {
         let first = self.measure(seed, schedule)?;
         let again = self.measure(seed, schedule)?;
-        if again.report != first.report {
-            let text = mismatch(seed, &first.report.trace_hash, &again.report.trace_hash)
+        if !again.agrees_with(&first) {
+            let text = mismatch(seed, &first.trace_hash, &again.trace_hash)
                 + &rdrand_note(&self.plan, self.version);
             return Err(Error::Nondeterminism(format!("{}: {text}", self.plan.path)));
         }
@@ -180,7 +180,7 @@ impl RegressionTask {
         entry: &RegressionEntry,
         baseline: Option<&KeptBaseline<'_>>,
     ) -> Result<DecidingRun, Error> {
-        let judge = |run: &MeasuredRun| entry.judge(&self.plan, &run.report);
+        let judge = |run: &RunReport| entry.judge(&self.plan, run);
         let mut deciding = DecidingRun {
             run: self.run_twice(seed, None)?,
             is_by_schedule: false,
@@ -192,7 +192,7 @@ impl RegressionTask {
 
         let scheduled = self.run_twice(seed, Some(schedule))?;
         match judge(&scheduled) {
-            CheckOutcome::Failed => deciding.failed_schedule = Some(scheduled.report),
+            CheckOutcome::Failed => deciding.failed_schedule = Some(scheduled),
             // A schedule leaves out most faults, so it must not hide what the seed has gained.
             CheckOutcome::Drifted
                 if entry.other_model_error().is_none()
@@ -222,7 +222,7 @@ impl RegressionTask {
 
         let baseline = KeptBaseline::of(self, entry, seed);
         let deciding = self.deciding_run(seed, entry, baseline.as_ref())?;
-        let run = &deciding.run.report;
+        let run = &deciding.run;
 
         // An audit's entry measures a figure, and its random steps need not all apply.
         let untested = if entry.symptom.is_none() {
@@ -272,7 +272,7 @@ impl RegressionTask {
             item,
             // The seed without the schedule would replay a different run.
             seed: (!deciding.is_by_schedule).then_some(seed),
-            run: Some(deciding.run.report),
+            run: Some(deciding.run),
         };
         let mut judged = JudgedTask {
             result,
@@ -375,7 +375,7 @@ fn judge_by_baseline(
 
     // `--fail-on` lets a failed seed pass, which a drifted one would not.
     if outcome == CheckOutcome::Failed
-        && !is_excused(&run.report, fail_on)
+        && !is_excused(run, fail_on)
         && let Some(remarks) = baseline.excuse_checks(run)
     {
         comparison.remarks.extend(remarks);

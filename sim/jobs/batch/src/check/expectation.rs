@@ -273,6 +273,12 @@ mod tests {
             findings_total: counted.collect(),
             findings_clients: Default::default(),
             causes: Default::default(),
+            programs: Vec::new(),
+            traffic: Vec::new(),
+            calls: None,
+            lost_messages: Vec::new(),
+            bounced_clients: None,
+            harm: None,
         }
     }
 

@@ -14,7 +14,7 @@ use rebound_trial::figures::FailoverFigures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::baseline::{FurtherRuns, MeasuredRun, identities_of};
+use super::baseline::{FurtherRuns, identities_of};
 use super::kept_tests::{KeptTestResult, NO_RECOVERY};
 use super::schedule_files;
 use super::subject::CheckSubject;
@@ -223,7 +223,7 @@ impl RegressionEntry {
     /// Creates the entry that expects `run`, a run of `plan` with `subject`, for the file in `folder`.
     pub fn new(
         folder: &Path,
-        subject: &CheckSubject<'_>,
+        subject: &CheckSubject,
         plan: &Plan,
         run: &RunReport,
         symptom: Option<&str>,
@@ -394,14 +394,14 @@ impl RegressionEntry {
 
     /// Returns whether `subject` has all the real software of this entry. The model cannot stand in
     /// for it, because it lacks the bugs of a build or a program.
-    pub fn can_be_retested_on(&self, subject: &CheckSubject<'_>) -> bool {
+    pub fn can_be_retested_on(&self, subject: &CheckSubject) -> bool {
         let has_servers = !self.has_real_servers() || subject.servers.is_some();
         let has_programs = !self.has_programs() || self.programs == subject.program_groups;
         has_servers && has_programs && self.scripts.is_subset(&subject.scripts())
     }
 
     /// Returns whether `subject` has real software in the same places as this entry.
-    pub fn applies_to(&self, subject: &CheckSubject<'_>) -> bool {
+    pub fn applies_to(&self, subject: &CheckSubject) -> bool {
         (self.version == REAL_SERVERS) == subject.servers.is_some()
             && self.programs == subject.program_groups
             && self.scripts == subject.scripts()
@@ -495,9 +495,9 @@ impl RegressionEntry {
 
     /// Like [`kept`](Self::kept), with the harm and the findings of `run`. The entry has no
     /// further runs yet.
-    pub(super) fn kept_with_harm(&self, plan: &Plan, run: &MeasuredRun) -> RegressionEntry {
-        let mut entry = self.kept(plan, &run.report);
-        entry.identities = identities_of(&run.report);
+    pub(super) fn kept_with_harm(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
+        let mut entry = self.kept(plan, run);
+        entry.identities = identities_of(run);
         entry.further_runs = None;
         entry.harm.clone_from(&run.harm);
         // The file has no groups, and an entry that is kept again must equal the stored one.

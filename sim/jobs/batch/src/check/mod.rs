@@ -10,6 +10,7 @@ mod keep;
 mod kept_tests;
 mod location;
 mod new_seeds;
+mod report;
 mod retest;
 mod schedule_files;
 mod selection;
@@ -19,11 +20,7 @@ mod versions;
 
 use std::path::{Path, PathBuf};
 
-use rebound_sim::results::{
-    CheckOutcome, MODEL, Owner, ScenarioTestReport, ScenarioTestResult, ScenarioTestTotals,
-};
-use rebound_sim::scenario::ScenarioOverride;
-use rebound_sim::valkey::Behaviour;
+use rebound_sim::results::{CheckOutcome, Owner, ScenarioTestResult};
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
@@ -38,8 +35,9 @@ pub use execute::RegressionTaskResult;
 pub(crate) use expectation::{ExpectationTally, relax_for_sample_size};
 pub use file::RegressionFile;
 pub use location::FileLocation;
+pub use report::CheckReport;
 pub use selection::SkippedFile;
-pub use subject::CheckSubject;
+pub use subject::{CheckSubject, ProgramAttacher};
 pub use tasks::{
     InputFileError, RegressionTask, RegressionTaskKind, is_unrelated_file, regression_file,
     scenario_files,
@@ -61,19 +59,22 @@ pub struct RegressionCheckOptions {
     pub threads: usize,
     /// Rewrites `regressions.json` to expect the current results.
     pub keep: bool,
+    /// The software under test, and the part of the folder to check.
+    pub subject: CheckSubject,
 }
 
 impl RegressionCheckOptions {
     /// The default number of seeds for each expectation.
     pub const SEEDS_PER_SCENARIO: u64 = 20;
 
-    /// Returns the default options, with all available threads.
+    /// Returns the default options, for the model and with all available threads.
     pub fn new(folder: impl Into<PathBuf>) -> RegressionCheckOptions {
         RegressionCheckOptions {
             folder: folder.into(),
             seeds_per_scenario: RegressionCheckOptions::SEEDS_PER_SCENARIO,
             threads: available_threads(),
             keep: false,
+            subject: CheckSubject::default(),
         }
     }
 }
@@ -93,20 +94,13 @@ pub struct RegressionCheckProgress {
 #[derive(Debug)]
 pub struct RegressionCheckResults {
     /// The report.
-    pub report: ScenarioTestReport,
+    pub report: CheckReport,
     /// Each task with its result, in the order of the report.
     pub items: Vec<(RegressionTask, RegressionTaskResult)>,
+    /// The difference between each item and its entry, in the same order.
+    pub changes: KeptSeedChanges,
     /// Items whose entries in `regressions.json` were rewritten, as they were judged before.
     pub kept: Vec<ScenarioTestResult>,
-}
-
-/// The parts of a folder that a check has not tested as their author may expect.
-#[derive(Debug, Default)]
-pub struct CheckOmissions {
-    /// The files of which nothing was checked.
-    pub skipped: Vec<SkippedFile>,
-    /// The kept seeds that run another version than their scenario names.
-    pub warnings: Vec<KeptVersionWarning>,
 }
 
 /// The change of each item of a check. Only a kept seed can have one.
@@ -136,68 +130,19 @@ impl<E: Into<Error>> From<E> for RegressionCheckError {
 
 /// Checks the regression file and all expectations in the folder.
 ///
+/// Real servers get a scenario's first expectation that names their release. Without one, they get
+/// those that name the modelled version nearest to theirs, and those that name no version. A
+/// regression entry is for either the model or real servers. Keeping also adds the flagged seeds of
+/// real servers and programs.
+///
 /// # Errors
-/// If a file is invalid, a seed is not deterministic, the model panics, or the observer stops the
-/// check.
+/// If a file is invalid, an override does not fit a scenario, a program cannot run, a seed is not
+/// deterministic, the model panics, or the observer stops the check.
 pub fn check(
     options: &RegressionCheckOptions,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<RegressionCheckResults, RegressionCheckError> {
-    check_with_overrides(options, None, &[], observer)
-}
-
-/// Checks the model, or `servers` if given, with `overrides` applied to every scenario.
-///
-/// Real servers get a scenario's first expectation that names their release. Without one, they get
-/// those that name the modelled version nearest to theirs, and those that name no behaviour. A
-/// regression entry is for either the model or real servers. With overrides all entries are left
-/// out, because each has its own.
-///
-/// # Errors
-/// As [`check`], and if an override does not fit a scenario.
-pub fn check_with_overrides(
-    options: &RegressionCheckOptions,
-    servers: Option<&'static Behaviour>,
-    overrides: &[ScenarioOverride],
-    observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<RegressionCheckResults, RegressionCheckError> {
-    check_and_list_skipped(options, servers, overrides, observer).map(|(results, _)| results)
-}
-
-/// Like [`check_with_overrides`], and also returns the files of which nothing was checked.
-///
-/// # Errors
-/// As [`check_with_overrides`].
-pub fn check_and_list_skipped(
-    options: &RegressionCheckOptions,
-    servers: Option<&'static Behaviour>,
-    overrides: &[ScenarioOverride],
-    observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<(RegressionCheckResults, Vec<SkippedFile>), RegressionCheckError> {
-    let subject = CheckSubject {
-        servers,
-        overrides,
-        ..CheckSubject::default()
-    };
-    // This function has never written the file for real servers.
-    let options = RegressionCheckOptions {
-        keep: options.keep && servers.is_none(),
-        ..options.clone()
-    };
-    let (results, omissions, _) = check_subject(&options, &subject, observer)?;
-    Ok((results, omissions.skipped))
-}
-
-/// Like [`check_and_list_skipped`], for any software. `check --keep` also adds the flagged seeds of real
-/// servers and programs. It also returns how each item differs from its entry.
-///
-/// # Errors
-/// As [`check_with_overrides`], and if a program cannot run.
-pub fn check_subject(
-    options: &RegressionCheckOptions,
-    subject: &CheckSubject<'_>,
-    observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<(RegressionCheckResults, CheckOmissions, KeptSeedChanges), RegressionCheckError> {
+    let subject = &options.subject;
     let file = regression_file(&options.folder);
     // Each regression entry has its own overrides. A check with any overrides therefore leaves the
     // entries out, unless it names runs to keep.
@@ -228,7 +173,6 @@ pub fn check_subject(
         }
         let mut search = NewSeedSearch {
             options,
-            subject,
             entries: &mut entries,
             selection: &mut selection,
             observer,
@@ -242,10 +186,7 @@ pub fn check_subject(
     if subject.scenarios.is_empty() {
         selection.skip_unrelated_files(&options.folder)?;
     }
-    let omissions = CheckOmissions {
-        skipped: std::mem::take(&mut selection.skipped),
-        warnings: versions::warnings(&options.folder, &entries, &selection.pinned),
-    };
+    let warnings = versions::warnings(&options.folder, &entries, &selection.pinned);
 
     let items: Vec<RegressionTask> = selection.tasks().cloned().collect();
     let threads = memory_limit::max_threads(options.threads, items.iter().map(|item| &*item.plan));
@@ -254,7 +195,14 @@ pub fn check_subject(
         .iter()
         .map(|pinned| &entries[pinned.entry])
         .collect();
-    let judged = judge_all(&items, &selected, &file, subject.fail_on, threads, observer)?;
+    let judged = judge_all(
+        &items,
+        &selected,
+        &file,
+        subject.fail_on.as_deref(),
+        threads,
+        observer,
+    )?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -282,22 +230,22 @@ pub fn check_subject(
         RegressionFile::update(&file, &stored, entries)?;
     }
 
-    let (judged, changes): (Vec<_>, _) = judged
+    let (judged, changes): (Vec<_>, KeptSeedChanges) = judged
         .into_iter()
         .map(|task| (task.result, task.change))
         .unzip();
-    let report: Vec<_> = judged.iter().map(|judged| judged.item.clone()).collect();
-    let results = RegressionCheckResults {
-        report: ScenarioTestReport {
-            schema: ScenarioTestReport::SCHEMA.to_owned(),
-            model: MODEL.to_owned(),
-            totals: ScenarioTestTotals::of(&report),
-            items: report,
+    let harm_changes = changes.iter().flatten().flat_map(|change| &change.harm);
+    Ok(RegressionCheckResults {
+        report: CheckReport {
+            skipped: selection.skipped,
+            warnings,
+            harm_changes: harm_changes.cloned().collect(),
+            ..CheckReport::new(judged.iter().map(|judged| judged.item.clone()).collect())
         },
         items: items.into_iter().zip(judged).collect(),
+        changes,
         kept,
-    };
-    Ok((results, omissions, changes))
+    })
 }
 
 /// Judges items in parallel; the results are in the items' order. The first items belong to

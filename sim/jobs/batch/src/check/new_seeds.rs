@@ -10,13 +10,12 @@ use rebound_sim::valkey::Behaviour;
 
 use super::file::RegressionEntry;
 use super::selection::{TaskSelection, expectation_of};
-use super::subject::CheckSubject;
 use super::tasks::{
     PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, regression_file,
 };
 use super::{FileLocation, RegressionCheckOptions, RegressionCheckProgress};
 use crate::audit::pinned::PinnedSymptom;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
@@ -28,7 +27,6 @@ const BATCH: usize = 256;
 /// A search that appends to `entries`, and adds a task for each new entry to `selection`.
 pub(super) struct NewSeedSearch<'a, O> {
     pub options: &'a RegressionCheckOptions,
-    pub subject: &'a CheckSubject<'a>,
     pub entries: &'a mut Vec<RegressionEntry>,
     pub selection: &'a mut TaskSelection,
     pub observer: &'a mut O,
@@ -37,17 +35,17 @@ pub(super) struct NewSeedSearch<'a, O> {
 impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
     /// Searches a scenario on the real servers, or else under each behaviour that it names.
     pub fn search(&mut self, scenario: &ScenarioTasks) -> Result<(), Error> {
-        if self.subject.names_runs() {
+        if self.options.subject.names_runs() {
             return self.keep_named(&scenario.plan);
         }
-        if let Some(reason) = self.subject.obstacle(&scenario.plan) {
+        if let Some(reason) = self.options.subject.obstacle(&scenario.plan) {
             self.selection.skip(&scenario.plan.path, reason);
             return Ok(());
         }
 
-        let plan = self.subject.apply(&scenario.plan)?;
+        let plan = self.options.subject.apply(&scenario.plan)?;
         let tasks = &scenario.expectations;
-        let mut versions = match self.subject.servers {
+        let mut versions = match self.options.subject.servers {
             Some(servers)
                 if expectation_of(tasks, servers)
                     .is_some_and(|(_, expectation)| expectation.skip) =>
@@ -63,7 +61,10 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
 
         for version in versions {
             // The seed that a search has saved in the scenario is used only if the caller names none.
-            match (self.subject.seeds_to_keep, saved_seed::read(&plan)) {
+            match (
+                &self.options.subject.seeds_to_keep[..],
+                saved_seed::read(&plan),
+            ) {
                 ([], Some((seed, symptom))) => {
                     self.keep_saved(RunSpec::new(Arc::clone(&plan), version, seed), symptom)?
                 }
@@ -78,13 +79,13 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
 
     /// Keeps the runs that the caller has named, whatever their verdicts.
     fn keep_named(&mut self, plan: &Arc<Plan>) -> Result<(), Error> {
-        let subject = self.subject;
+        let subject = &self.options.subject;
         if let Some(reason) = subject.obstacle(plan) {
             return Err(Error::Input(format!("{}: {reason}", plan.path)));
         }
         let plan = subject.apply(plan)?;
         let version = subject.servers.or(subject.version).unwrap_or(plan.version);
-        for seed in BTreeSet::from_iter(subject.seeds_to_keep) {
+        for seed in BTreeSet::from_iter(&subject.seeds_to_keep) {
             let case = RunSpec::new(Arc::clone(&plan), version, *seed);
             if let Some(index) = self.find_entry(&case) {
                 self.select(index, case);
@@ -105,13 +106,13 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         if self.find_entry(&case).is_some() {
             return Ok(());
         }
-        match case.try_run(&mut NoTrace) {
-            Ok((run, _)) => {
+        match case.run(&mut NoTrace) {
+            Ok(run) => {
                 let symptom = Some(symptom).filter(|name| PinnedSymptom::is_name(name));
                 self.add(
                     RegressionEntry::new(
                         &self.options.folder,
-                        self.subject,
+                        &self.options.subject,
                         &case.plan,
                         &run,
                         symptom,
@@ -119,11 +120,11 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
                     case,
                 );
             }
-            Err(RunError::Process(why)) if PinnedSymptom::is_run_error(symptom) => {
+            Err(Error::Process(why)) if PinnedSymptom::is_run_error(symptom) => {
                 let reason = format!("its seed can be kept only with a build that runs it: {why}");
                 self.selection.skip(&case.plan.path, reason);
             }
-            Err(error) => return Err(error.into()),
+            Err(error) => return Err(error),
         }
         Ok(())
     }
@@ -143,14 +144,19 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
             let batch: Vec<RunSpec> = cases.by_ref().take(BATCH).collect();
             let runs = self.run_all(&batch)?;
             for (case, run) in batch.into_iter().zip(runs) {
-                let entry =
-                    RegressionEntry::new(&self.options.folder, self.subject, plan, &run, None);
+                let entry = RegressionEntry::new(
+                    &self.options.folder,
+                    &self.options.subject,
+                    plan,
+                    &run,
+                    None,
+                );
                 let found = (entry.findings.clone(), entry.crashes.clone());
                 if run.verdict != Verdict::Flagged || seen.contains(&found) {
                     continue;
                 }
 
-                if self.subject.seeds_to_keep.is_empty() {
+                if self.options.subject.seeds_to_keep.is_empty() {
                     seen.push(found);
                 }
                 if self.find_entry(&case).is_none() {
@@ -186,7 +192,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
 
     fn find_entry(&self, case: &RunSpec) -> Option<usize> {
         self.entries.iter().position(|entry| {
-            entry.applies_to(self.subject) && entry.pins(&self.options.folder, case)
+            entry.applies_to(&self.options.subject) && entry.pins(&self.options.folder, case)
         })
     }
 
@@ -197,7 +203,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
 
     fn select(&mut self, entry: usize, case: RunSpec) {
         let named = case.plan.version.name;
-        let is_other_version = self.subject.servers.is_none() && case.version.name != named;
+        let is_other_version = self.options.subject.servers.is_none() && case.version.name != named;
         self.entries[entry].scenario_version = is_other_version.then(|| named.to_owned());
 
         let task = RegressionTask {

@@ -40,7 +40,7 @@ impl TaskSelection {
     pub fn new(
         pinned: Vec<PinnedTask>,
         scenarios: &[ScenarioTasks],
-        subject: &CheckSubject<'_>,
+        subject: &CheckSubject,
     ) -> Result<TaskSelection, Error> {
         let mut selection = TaskSelection::default();
         for mut entry in pinned {
@@ -89,7 +89,7 @@ impl TaskSelection {
         &mut self,
         file: &Path,
         entries: &[RegressionEntry],
-        subject: &CheckSubject<'_>,
+        subject: &CheckSubject,
     ) {
         let path = file.to_string_lossy();
         if !subject.overrides.is_empty() && file.exists() {

@@ -1,6 +1,7 @@
 //! The software that `rebound check` tests: the model, real servers and programs.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -12,33 +13,42 @@ use rebound_sim::valkey::Behaviour;
 use crate::error::Error;
 
 /// A function that adds the command line's programs to a scenario.
-type AttachPrograms<'a> = dyn Fn(Arc<Plan>) -> Result<Arc<Plan>, Error> + 'a;
+#[derive(Clone)]
+pub struct ProgramAttacher(pub Arc<AttachPrograms>);
+
+type AttachPrograms = dyn Fn(Arc<Plan>) -> Result<Arc<Plan>, Error> + Send + Sync;
+
+impl fmt::Debug for ProgramAttacher {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ProgramAttacher")
+    }
+}
 
 /// The software under test. It comes from the caller, because no file may name a command.
-#[derive(Default)]
-pub struct CheckSubject<'a> {
+#[derive(Clone, Debug, Default)]
+pub struct CheckSubject {
     /// The real servers, or `None` for the model.
     pub servers: Option<&'static Behaviour>,
     /// The changes to every scenario.
-    pub overrides: &'a [ScenarioOverride],
+    pub overrides: Vec<ScenarioOverride>,
     /// The client groups that run programs.
     pub program_groups: BTreeSet<String>,
     /// Adds those programs to a scenario that has their groups.
-    pub attach_programs: Option<&'a AttachPrograms<'a>>,
+    pub attach_programs: Option<ProgramAttacher>,
     /// The seeds that keeping keeps: for each of `scenarios`, or else wherever they are flagged.
     /// With none, it searches for some.
-    pub seeds_to_keep: &'a [u64],
+    pub seeds_to_keep: Vec<u64>,
     /// The only scenarios to check. If empty, all of the folder are checked.
-    pub scenarios: &'a [PathBuf],
+    pub scenarios: Vec<PathBuf>,
     /// The modelled version under which to keep or retest seeds, instead of their scenario's.
     pub version: Option<&'static Behaviour>,
     /// The name and text of each built-in scenario.
-    pub built_in: Vec<(&'a str, &'a str)>,
+    pub built_in: Vec<(&'static str, &'static str)>,
     /// If given, an item fails only if one of its runs is not clean for these owners.
-    pub fail_on: Option<&'a [Owner]>,
+    pub fail_on: Option<Vec<Owner>>,
 }
 
-impl CheckSubject<'_> {
+impl CheckSubject {
     /// Returns whether the caller has named the runs to keep, so that nothing else is checked.
     pub(super) fn names_runs(&self) -> bool {
         !self.scenarios.is_empty() && !self.seeds_to_keep.is_empty()
@@ -110,12 +120,12 @@ impl CheckSubject<'_> {
 
     /// Returns `plan` with the overrides and the programs.
     pub(super) fn apply(&self, plan: &Arc<Plan>) -> Result<Arc<Plan>, Error> {
-        let plan = match self.overrides {
+        let plan = match &self.overrides[..] {
             [] => Arc::clone(plan),
             overrides => Arc::new(plan.with_overrides(overrides)?),
         };
-        match self.attach_programs {
-            Some(attach) => attach(plan),
+        match &self.attach_programs {
+            Some(ProgramAttacher(attach)) => attach(plan),
             None => Ok(plan),
         }
     }

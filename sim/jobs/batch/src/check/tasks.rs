@@ -154,7 +154,7 @@ pub(super) fn discover(
     folder: &Path,
     seeds: u64,
     regressions: &[RegressionEntry],
-    subject: &CheckSubject<'_>,
+    subject: &CheckSubject,
 ) -> Result<(Vec<PinnedTask>, Vec<ScenarioTasks>), RegressionCheckError> {
     let mut problems = InputFileErrors::default();
     let files = selected_files(folder, subject, &mut problems);
@@ -177,7 +177,7 @@ pub(super) fn discover(
 pub(super) fn discover_kept_seeds(
     folder: &Path,
     regressions: &[RegressionEntry],
-    subject: &CheckSubject<'_>,
+    subject: &CheckSubject,
 ) -> Result<Vec<PinnedTask>, RegressionCheckError> {
     let mut problems = InputFileErrors::default();
     let files = selected_files(folder, subject, &mut problems);
@@ -189,11 +189,11 @@ pub(super) fn discover_kept_seeds(
 /// Returns the scenarios that `subject` names, or else those of the folder.
 fn selected_files(
     folder: &Path,
-    subject: &CheckSubject<'_>,
+    subject: &CheckSubject,
     problems: &mut InputFileErrors,
 ) -> Vec<PathBuf> {
     if !subject.scenarios.is_empty() {
-        return subject.scenarios.to_vec();
+        return subject.scenarios.clone();
     }
     scenario_files(folder).unwrap_or_else(|failure| {
         problems.add(FileLocation::of(folder), failure);
@@ -206,7 +206,7 @@ fn selected_files(
 fn regression_tasks<'e>(
     folder: &Path,
     regressions: impl Iterator<Item = (usize, &'e RegressionEntry)>,
-    subject: &CheckSubject<'_>,
+    subject: &CheckSubject,
     files: &[PathBuf],
     problems: &mut InputFileErrors,
 ) -> Vec<PinnedTask> {
@@ -300,7 +300,7 @@ fn regression_tasks<'e>(
 fn expectation_tasks(
     path: &Path,
     seeds: u64,
-    subject: &CheckSubject<'_>,
+    subject: &CheckSubject,
     problems: &mut InputFileErrors,
 ) -> Option<ScenarioTasks> {
     let built_in = subject.load_built_in(Path::new("."), path);

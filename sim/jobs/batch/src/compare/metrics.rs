@@ -205,7 +205,7 @@ impl MetricsSink {
         let (postponed, longest_postponement) = self.postponed.finish(end, &mut self.series);
         self.series.finish(end);
         let hand_over = self.hand_overs.finish(end);
-        let traced = self.harm.finish(runner.harm().clone());
+        let traced = self.harm.finish(report.harm.clone().unwrap_or_default());
 
         let value = |metric| match metric {
             Metric::Flagged => u64::from(report.verdict == Verdict::Flagged),

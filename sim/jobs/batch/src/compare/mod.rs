@@ -23,22 +23,18 @@ mod variants;
 mod work;
 
 pub use findings::CheckFindingCounts;
-pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, TabulatedComparison};
+pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
 pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
 
 pub use report::{
     CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference, ScenarioComparison,
     VersionResults,
 };
-pub use run::{
-    CompareCompletion, CompareOptions, CompareProgress, CompareResult, check_versions, compare,
-};
-pub use run::{ComparisonSoFar, compare_or_stop};
+pub use run::{CompareOptions, CompareProgress, CompareResult, check_versions, compare};
 pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
 pub use table::{ComparisonAccumulator, ComparisonTallies};
-pub use variants::tabulate_variants;
 pub use variants::{
     DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,
     SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,

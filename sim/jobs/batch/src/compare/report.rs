@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::findings::CheckFindingCounts;
+use super::harms::HarmTable;
 use super::series::RedirectPostponeTimeSeries;
 use super::variants::VariantComparison;
 use rebound_sim::results::{
@@ -13,9 +14,8 @@ use rebound_sim::results::{
 };
 
 /// The report of a comparison: `rebound compare --format json`.
-///
-/// It accepts unknown fields, because that command adds its tables of harms.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
 pub struct CompareReport {
     /// Always `rebound.compare/1`.
     pub schema: String,
@@ -31,6 +31,10 @@ pub struct CompareReport {
     /// behaviours were compared.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variants: Option<VariantComparison>,
+    /// The harm to clients: a table for each scenario, or one for all `variants`. Missing with
+    /// `--suggest`, and in reports of earlier releases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tables: Vec<HarmTable>,
 }
 
 impl CompareReport {

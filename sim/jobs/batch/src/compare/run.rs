@@ -9,7 +9,6 @@ use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
-use super::harms::TabulatedComparison;
 use super::report::CompareReport;
 use super::state::{CompareCheckpointState, count_runs};
 use super::work::{ComparisonJobs, RunsOfOneSeed};
@@ -69,31 +68,8 @@ pub struct CompareProgress {
 /// The result of [`compare`].
 #[derive(Debug)]
 pub struct CompareResult {
-    /// The report, unless the comparison was stopped.
-    pub outcome: CompareCompletion,
-    /// An error if the final checkpoint could not be written.
-    pub saved: Result<(), Error>,
-}
-
-/// The outcome of a comparison.
-#[derive(Debug)]
-pub enum CompareCompletion {
-    /// All runs finished.
-    Done(Box<CompareReport>),
-    /// The observer stopped the comparison.
-    Stopped {
-        /// The number of finished runs.
-        runs: u64,
-        /// The total number of runs.
-        of: u64,
-    },
-}
-
-/// The result of [`compare_or_stop`].
-#[derive(Debug)]
-pub struct ComparisonSoFar {
     /// The report of the finished seeds.
-    pub comparison: TabulatedComparison,
+    pub report: CompareReport,
     /// The number of finished runs.
     pub runs: u64,
     /// The total number of runs. It is greater if the observer stopped the comparison.
@@ -119,7 +95,7 @@ pub fn check_versions(versions: &[&'static Behaviour]) -> Result<(), Error> {
     Ok(())
 }
 
-/// Executes the unfinished runs of a comparison.
+/// Executes the unfinished runs of a comparison. A stopped one reports its finished seeds.
 ///
 /// # Errors
 /// If the options are invalid, the checkpoint cannot be resumed, a seed is not deterministic, or
@@ -128,25 +104,6 @@ pub fn compare(
     options: &CompareOptions,
     observer: &mut impl ProgressListener<CompareProgress>,
 ) -> Result<CompareResult, Error> {
-    let ComparisonSoFar {
-        comparison,
-        runs,
-        of,
-        saved,
-    } = compare_or_stop(options, observer)?;
-    let outcome = if runs < of {
-        CompareCompletion::Stopped { runs, of }
-    } else {
-        CompareCompletion::Done(Box::new(comparison.report))
-    };
-    Ok(CompareResult { outcome, saved })
-}
-
-/// Like [`compare`], with the tables of harms. A stopped comparison reports its finished seeds.
-pub fn compare_or_stop(
-    options: &CompareOptions,
-    observer: &mut impl ProgressListener<CompareProgress>,
-) -> Result<ComparisonSoFar, Error> {
     check_versions(&options.versions)?;
     let of = count_runs(&options.seeds, options.versions.len() * options.plans.len())?;
 
@@ -177,8 +134,8 @@ pub fn compare_or_stop(
     }
 
     let plans = options.plans.iter().map(|plan| Some(&**plan));
-    Ok(ComparisonSoFar {
-        comparison: checkpointer.state.report(MODEL, &options.versions, plans),
+    Ok(CompareResult {
+        report: checkpointer.state.report(MODEL, &options.versions, plans),
         runs,
         of,
         saved,

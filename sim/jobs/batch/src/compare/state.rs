@@ -6,7 +6,6 @@ use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 
 use super::CompareOptions;
-use super::harms::TabulatedComparison;
 use super::report::{CompareReport, ConfidenceMethod};
 use super::table::ComparisonTallies;
 use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
@@ -197,7 +196,7 @@ impl CompareCheckpointState {
         model: &str,
         versions: &[&'static Behaviour],
         plans: impl Iterator<Item = Option<&'p Plan>>,
-    ) -> TabulatedComparison {
+    ) -> CompareReport {
         let plans: Vec<Option<&Plan>> = plans.collect();
         let scenarios = self.scenarios.iter().zip(&plans);
         // A scenario that was interrupted has fewer, as its verdicts show.
@@ -211,6 +210,7 @@ impl CompareCheckpointState {
                 .map(|(one, plan)| one.figures.report(versions, one.reference(), *plan))
                 .collect(),
             variants: None,
+            tables: Vec::new(),
         };
 
         let tables = (self.scenarios.iter().zip(&report.scenarios).zip(plans))
@@ -220,7 +220,7 @@ impl CompareCheckpointState {
                 saved.figures.harm_table(versions, results, own)
             })
             .collect();
-        TabulatedComparison { report, tables }
+        CompareReport { tables, ..report }
     }
 }
 

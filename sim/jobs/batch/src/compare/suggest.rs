@@ -17,7 +17,7 @@ use super::variants::{
     DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,
     VariantSummary, VariantTally, assemble, pool_for,
 };
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::fix::RerunExecutor;
 use crate::pool::Pool;
 use crate::seeds::Seeds;
@@ -345,7 +345,7 @@ impl ScenarioChangeSearch<'_> {
             .pool
             .map(seeds, |seed| match variant.run(seed, false) {
                 // A real server may refuse a setting.
-                Err(RunError::Process(why)) => Ok(Err(format!("with seed {seed}, {why}"))),
+                Err(Error::Process(why)) => Ok(Err(format!("with seed {seed}, {why}"))),
                 result => Ok(Ok((seed, result?))),
             })?;
         let runs: RunsBySeed = match results.into_iter().collect() {

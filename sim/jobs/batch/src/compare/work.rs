@@ -10,7 +10,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::metrics::{MetricsSink, RunMetrics};
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::verify::check_trace;
 
@@ -75,7 +75,7 @@ pub(super) fn measure_run(
     runner: &mut ScenarioRunner,
     seed: u64,
     verifies: bool,
-) -> Result<(RunReport, RunMetrics), RunError> {
+) -> Result<(RunReport, RunMetrics), Error> {
     let (report, measures, again) = catch_run_panic(plan, version, seed, || {
         let (plan, complete) = runner.begin_run(seed);
         let mut measures = MetricsSink::new(&plan);

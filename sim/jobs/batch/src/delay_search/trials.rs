@@ -13,7 +13,7 @@ use rebound_sim::scenario::programs::journal::{
 use rebound_sim::trace::NoTrace;
 
 use crate::counterfactual::Counterfactual;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
 
@@ -102,11 +102,11 @@ impl TrialRunner<'_> {
         }
         self.progress.runs += 1;
 
-        let recorded = match variant.with_journal().try_recorded() {
+        let recorded = match variant.with_journal().recorded() {
             Ok(recorded) => recorded,
             // Other delays can take the test past a limit, such as that on its output.
-            Err(RunError::Process(_)) => return Ok(DelayTrial::default()),
-            Err(RunError::Job(error)) => return Err(SearchEnd::Failed(error)),
+            Err(Error::Process(_)) => return Ok(DelayTrial::default()),
+            Err(error) => return Err(SearchEnd::Failed(error)),
         };
 
         let report = recorded.run(&mut NoTrace).map_err(SearchEnd::Failed)?;

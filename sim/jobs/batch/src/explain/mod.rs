@@ -25,7 +25,7 @@ pub use rebound_diagnosis::report::{FindingOrigin, GoverningSetting, MeasuredPer
 pub use report::NecessaryStep;
 pub use report::{ExplainedRunReport, RequiredSteps, RunExplanation};
 
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::run_spec::RunSpec;
 
 /// A sink that finds each client group's worst outages, and passes the records on to another sink.
@@ -194,15 +194,9 @@ impl Sink for WorstOutages<'_> {
 /// # Errors
 /// If the run fails or is not deterministic.
 pub fn run_with_phases(case: &RunSpec) -> Result<(RunReport, Vec<ExplainedOutage>), Error> {
-    Ok(try_run_with_phases(case)?)
-}
-
-pub(crate) fn try_run_with_phases(
-    case: &RunSpec,
-) -> Result<(RunReport, Vec<ExplainedOutage>), RunError> {
-    let case = &case.try_recorded()?;
+    let case = &case.recorded()?;
     let mut worst = WorstOutages::new(&case.plan, None);
-    let (report, _) = case.try_run(&mut worst)?;
+    let report = case.run(&mut worst)?;
     let outages = worst.explain(case, &report)?;
     Ok((report, outages))
 }
@@ -219,7 +213,6 @@ impl RunExplanation {
     ) -> Result<RunExplanation, Error> {
         let mut explanation = RunExplanation::without_steps(case, report, worst)?;
         explanation.required_steps = steps::required_steps(case, report)?;
-        explanation.programs = case.plan.program_reports();
         Ok(explanation)
     }
 

@@ -3,77 +3,22 @@
 use std::collections::BTreeMap;
 
 use rebound_diagnosis::report::{ExplainedOutage, FindingOrigin};
-use rebound_sim::results::{CheckId, Finding, RunExtensions, RunReport};
-use rebound_sim::scenario::programs::ProgramReport;
+use rebound_sim::results::{CheckId, Finding, RunReport};
 use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use rebound_advice::report::FindingFix;
 
 /// The report of one run with its explanation: `rebound run --format json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "RunReport", deny_unknown_fields)]
 pub struct ExplainedRunReport {
     /// The results.
     #[serde(flatten)]
     pub report: RunReport,
     /// The explanation. Older reports have an empty one.
-    #[serde(flatten, serialize_with = "serialize_without_programs")]
-    pub explanation: RunExplanation,
-    /// The results that `report` has no field for.
     #[serde(flatten)]
-    pub extensions: RunExtensions,
-}
-
-impl ExplainedRunReport {
-    /// Joins a report and its explanation.
-    pub fn new(report: RunReport, explanation: RunExplanation) -> ExplainedRunReport {
-        let mut extensions = RunExtensions::default();
-        extensions.programs.clone_from(&explanation.programs);
-        ExplainedRunReport::extended(report, extensions, explanation)
-    }
-
-    /// Joins all results of a run and their explanation.
-    pub fn extended(
-        report: RunReport,
-        extensions: RunExtensions,
-        mut explanation: RunExplanation,
-    ) -> ExplainedRunReport {
-        explanation.programs.clone_from(&extensions.programs);
-        ExplainedRunReport {
-            report,
-            explanation,
-            extensions,
-        }
-    }
-}
-
-/// Omits the released copy of [`RunExtensions::programs`], which would be a duplicate key.
-fn serialize_without_programs<S: Serializer>(
-    explanation: &RunExplanation,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    let mut explanation = explanation.clone();
-    explanation.programs.clear();
-    explanation.serialize(serializer)
-}
-
-impl<'de> Deserialize<'de> for ExplainedRunReport {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // The first part that knows a key takes it, so `extensions` gets the programs.
-        #[derive(Deserialize)]
-        #[serde(deny_unknown_fields)]
-        struct StoredRun {
-            #[serde(flatten)]
-            report: RunReport,
-            #[serde(flatten)]
-            extensions: RunExtensions,
-            #[serde(flatten)]
-            explanation: RunExplanation,
-        }
-        let run = StoredRun::deserialize(deserializer)?;
-        Ok(Self::extended(run.report, run.extensions, run.explanation))
-    }
+    pub explanation: RunExplanation,
 }
 
 /// The facts about a run beyond its results. Most take further runs to establish.
@@ -97,10 +42,6 @@ pub struct RunExplanation {
     /// was asked for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fix: Option<FindingFix>,
-    /// The programs that took part. Missing if there were none.
-    // A copy of `RunExtensions::programs`, kept because this field has been released.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub programs: Vec<ProgramReport>,
 }
 
 impl RunExplanation {

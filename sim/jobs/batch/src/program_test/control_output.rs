@@ -66,7 +66,7 @@ impl ControlOutput {
         match self.longer[index].get_or_init(|| self.execute(length, options)) {
             Ok(ordinary) => Ok(NewOutput::of_run(run, ordinary)),
             // The longer run has exceeded a limit, such as that on its output, which the trial has not.
-            Err(Error::Input(_)) => Ok(suspected),
+            Err(Error::Input(_) | Error::Process(_)) => Ok(suspected),
             Err(error) => Err(error.clone()),
         }
     }
@@ -76,9 +76,9 @@ impl ControlOutput {
         scenario.set_phase(RunPhase::LoadUntil, length);
 
         let case = options.case(self.program, &scenario.into_document(), "the control")?;
-        let (_, extensions) = case.recorded()?.run_extended(&mut NoTrace)?;
+        let report = case.recorded()?.run(&mut NoTrace)?;
 
-        let executions = extensions
+        let executions = report
             .programs
             .iter()
             .flat_map(|program| &program.executions);

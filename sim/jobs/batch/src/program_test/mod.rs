@@ -155,8 +155,8 @@ impl TestOptions {
         let name = self.programs[index].0.clone();
         let scenario = self.deployment.control().into_document();
         let case = self.case(index, &scenario, "the control")?.recorded()?;
-        let (report, mut extensions) = case.run_extended(&mut NoTrace)?;
-        let mut program = extensions.programs.swap_remove(0);
+        let mut report = case.run(&mut NoTrace)?;
+        let mut program = report.programs.swap_remove(0);
 
         let mut findings = report.findings.iter();
         if report.stopped.is_some()
@@ -173,7 +173,7 @@ impl TestOptions {
                 remedy: was_last_refused_with(&case.plan, "NOAUTH").then_some(AUTHENTICATE),
             });
         }
-        if self.limits.failed_calls.is_some() && extensions.calls.is_none() {
+        if self.limits.failed_calls.is_some() && report.calls.is_none() {
             return Err(TestError::NoCalls(name));
         }
         program.warnings.extend(newer_command_warnings(&case.plan));

@@ -241,11 +241,11 @@ fn judge_run(
         .expect("the run was on request");
 
     let mut observer = TrialObserver::new(plan);
-    let results = case.run_extended(&mut observer)?;
+    let report = case.run(&mut observer)?;
     // Replace the run's outages with their parts within each test. The first call clears the ends
     // that the observer has seen, which would lengthen those parts again.
     observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
-    let mut run = observer.finish(results, |_, sink| case.run(sink).map(drop))?;
+    let mut run = observer.finish(report, |_, sink| case.run(sink).map(drop))?;
 
     let mut tally = FullTally {
         plan,
@@ -289,7 +289,7 @@ fn judge_run(
     };
     let blind_spots = blind_spots::find(&case.plan);
     let needs_real_servers = controlled.lacks_command();
-    let mut program = run.extensions.programs.swap_remove(0);
+    let mut program = run.report.programs.swap_remove(0);
     program.warnings.extend(newer_command_warnings(&case.plan));
     Ok(OnRequestReport {
         schema: "rebound.on-request/1",

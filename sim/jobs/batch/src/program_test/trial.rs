@@ -27,10 +27,9 @@ use super::opened_files::OpenedFiles;
 use super::report::{TestDiagnosis, TestFinding};
 use super::saved_test::SavedTest;
 use super::{SavedTrace, TestDeployment, TestOptions};
-use crate::error::RunError;
 use crate::run_spec::RunSpec;
 use crate::{Error, saved_seed, trials};
-use rebound_advice::programs::{ClientProfile, program_remedies, remedy_of_harm};
+use rebound_advice::programs::{ClientProfile, program_remedies};
 
 /// The most outages that a finding stores.
 const MAX_OUTAGES: usize = 4;
@@ -136,7 +135,7 @@ fn diagnose(run: &TrialRun, reason: &TrialReason, followed_for: Option<Duration>
         outages,
         followed_ns: followed_for.map(|time| time.0),
         execution: stored_execution(run),
-        traffic: run.extensions.traffic.first().cloned(),
+        traffic: run.report.traffic.first().cloned(),
     }
 }
 
@@ -256,7 +255,7 @@ impl Combination<'_> {
     }
 
     /// Executes one run of a trial, and a control if that must decide where an outage ends.
-    fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, RunError> {
+    fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, Error> {
         let mut run = trials::observe(&self.case(options, &plan.written)?)?;
 
         let recorded = Arc::clone(&run.plan);
@@ -273,8 +272,8 @@ impl Combination<'_> {
     }
 
     /// Measures a trial, with the regular requests that the program neglected in it.
-    fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, RunError> {
-        let measure = |trial: &Trial| -> Result<MeasuredTrial, RunError> {
+    fn measure(&self, options: &TestOptions, trial: &Trial) -> Result<MeasuredTrial, Error> {
+        let measure = |trial: &Trial| -> Result<MeasuredTrial, Error> {
             let mut measured = trial.measure(|plan| self.observe(options, &plan))?;
             measured.silences = self.silences(options, &measured)?;
             Ok(measured)
@@ -465,13 +464,11 @@ impl Combination<'_> {
 
         let mut measured = match self.measure(options, &trial) {
             Ok(measured) => measured,
-            Err(RunError::Job(error)) => return Err(error),
-            Err(RunError::Process(why)) => {
-                result
-                    .doubts
-                    .push(doubt(CheckId::NotJudged, why.to_string(), None)?);
+            Err(Error::Process(why)) => {
+                result.doubts.push(doubt(CheckId::NotJudged, why, None)?);
                 return Ok(result);
             }
+            Err(error) => return Err(error),
         };
 
         let output = self.control.output.compare(&measured.runs[0], options)?;
@@ -591,8 +588,7 @@ impl Combination<'_> {
         let remedies = if remark.result > TrialResult::Accepted {
             program_remedies(run, self.failover.name(), reason, &profile)
         } else {
-            let remedy = remedy_of_harm(run, reason, measured.figures);
-            remedy.into_iter().map(str::to_owned).collect()
+            Vec::new()
         };
 
         let trace = Some(SavedTrace::of(run, options));

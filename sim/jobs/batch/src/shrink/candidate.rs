@@ -4,9 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{
-    CheckId, FindingIdentity, Harm, RunHarm, RunReport, StepOutcome, StepReport,
-};
+use rebound_sim::results::{CheckId, FindingIdentity, Harm, RunReport, StepOutcome, StepReport};
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
@@ -64,11 +62,12 @@ pub(super) struct ShrinkHeadline {
 
 impl ShrinkGoal {
     /// Returns whether a run reproduces the original finding and its harm.
-    fn is_met_by(&self, report: &RunReport, harm: &RunHarm) -> bool {
+    fn is_met_by(&self, report: &RunReport) -> bool {
         let mut required = self.failure.iter().chain([&self.finding]);
         let has_findings = required.all(|finding| finding.find(report).is_some());
         let has_headline = self.headline.is_none_or(|headline| {
-            harm.worst == headline.worst_harm && self.finding.is_main_finding_of(report)
+            let worst_harm = report.harm.as_ref().and_then(|harm| harm.worst);
+            worst_harm == headline.worst_harm && self.finding.is_main_finding_of(report)
         });
         has_findings && has_headline
     }
@@ -218,7 +217,7 @@ impl ShrinkCandidate {
         let run = catch_panic(|| {
             let mut runner = ScenarioRunner::new(Arc::new(plan), version);
             let report = runner.follow(0, &self.choices, &mut NoTrace);
-            let is_same_bug = wanted.is_met_by(&report, runner.harm());
+            let is_same_bug = wanted.is_met_by(&report);
             (report, is_same_bug)
         });
         // A panic is a different defect from the finding that is being preserved.

@@ -112,11 +112,11 @@ pub fn shrink(
 
     let case = &options.case.unrecorded();
     let plan = &*case.plan;
-    let (report, extensions, recorded) = case.record_extended(&mut NoTrace)?;
+    let (report, recorded) = case.record(&mut NoTrace)?;
     let finding = select_finding(&report, options.check)?;
     let wanted = FindingIdentity::of(finding);
     let headline = options.check.is_none().then(|| ShrinkHeadline {
-        worst_harm: extensions.harm.and_then(|harm| harm.worst),
+        worst_harm: report.harm.as_ref().and_then(|harm| harm.worst),
     });
     // Unless the caller has chosen a check, a program that failed must fail in the result too.
     let failure = (report.findings.iter())

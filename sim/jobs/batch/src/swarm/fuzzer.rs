@@ -17,7 +17,7 @@ use super::corpus::Corpus;
 use super::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use super::late_pause::LatePauseDetector;
 use super::trial::FaultSearchTrial;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::run_spec::RunSpec;
 
@@ -173,7 +173,7 @@ impl Fuzzer {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, RunError> {
+    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let executed = self.run_once(trial)?;
         if !executed.has_late_pause || finding_identities(&executed.report).is_empty() {
             return Ok(executed);
@@ -186,7 +186,7 @@ impl Fuzzer {
         Ok(self.run_once(&fewer).unwrap_or(executed))
     }
 
-    fn run_once(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, RunError> {
+    fn run_once(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let plan = self.plan(trial)?;
         let executed = catch_run_panic(&plan, self.version, trial.seed, || {
             let mut runner = ScenarioRunner::new(Arc::clone(&plan), self.version);
@@ -233,8 +233,8 @@ impl Fuzzer {
 
     /// Adds the minimised scenario to a panic's message, because the seed alone cannot reproduce
     /// it.
-    fn add_scenario_to_panic(&self, error: RunError, trial: &FaultSearchTrial) -> RunError {
-        let RunError::Job(Error::Panicked { what, mut panic }) = error else {
+    fn add_scenario_to_panic(&self, error: Error, trial: &FaultSearchTrial) -> Error {
+        let Error::Panicked { what, mut panic } = error else {
             return error;
         };
         let trial = trial.clone().minimise(|fewer| {
@@ -245,7 +245,7 @@ impl Fuzzer {
             true
         });
         let what = format!("{what} as the scenario {}", self.trial_scenario(&trial));
-        Error::Panicked { what, panic }.into()
+        Error::Panicked { what, panic }
     }
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind

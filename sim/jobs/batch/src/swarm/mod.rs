@@ -15,7 +15,9 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{OwnerTally, SweepIdentity, SweepReport, SweepTally, Verdict};
+use rebound_sim::results::{
+    NotableRuns, OwnerTally, SweepIdentity, SweepReport, SweepTally, Verdict,
+};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
@@ -63,8 +65,7 @@ impl FaultSearchOptions {
 
 /// The result of a fault search: `rebound sweep --swarm --format json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-// Unknown fields are allowed, because the command also prints the owners of the findings.
-#[serde(rename = "SwarmReport")]
+#[serde(rename = "SwarmReport", deny_unknown_fields)]
 pub struct FaultSearchReport {
     /// Always `rebound.swarm/2`.
     pub schema: String,
@@ -76,6 +77,9 @@ pub struct FaultSearchReport {
     pub coverage: CoverageReport,
     /// Each kind of finding, in the order of discovery.
     pub finds: Vec<FaultSearchFinding>,
+    /// The owners of the findings. Missing if no run was flagged.
+    #[serde(default, skip_serializing_if = "OwnerTally::is_empty")]
+    pub owners: OwnerTally,
 }
 
 impl FaultSearchReport {
@@ -92,34 +96,16 @@ pub struct FaultSearchResult {
     pub progress: SweepProgress,
     /// True if the search ran out of seeds or of new coverage, false if it was stopped.
     pub complete: bool,
+    /// The run that stopped the search, because it was not deterministic, the model panicked, or a
+    /// real server could not continue. The report has the seeds before it.
+    pub failure: Option<FaultSearchFailure>,
 }
 
 /// Runs a fault search. The first run with each kind of finding is repeated in a fresh world.
-///
-/// # Errors
-/// If a run is not deterministic, the model panics, or a real server cannot continue.
 pub fn swarm(
     options: &FaultSearchOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
-) -> Result<FaultSearchResult, Error> {
-    let (result, failure) = swarm_until_failure(options, observer);
-    failure.map_or(Ok(result), |failure| Err(failure.error))
-}
-
-/// Like [`swarm`], but if a run fails, returns that run with the result of the seeds before it.
-pub fn swarm_until_failure(
-    options: &FaultSearchOptions,
-    observer: &mut impl ProgressListener<SweepProgress>,
-) -> (FaultSearchResult, Option<FaultSearchFailure>) {
-    let (result, _, failure) = swarm_with_owners(options, observer);
-    (result, failure)
-}
-
-/// Like [`swarm_until_failure`], with the owners of the findings.
-pub fn swarm_with_owners(
-    options: &FaultSearchOptions,
-    observer: &mut impl ProgressListener<SweepProgress>,
-) -> (FaultSearchResult, OwnerTally, Option<FaultSearchFailure>) {
+) -> FaultSearchResult {
     let mut fuzzer = Fuzzer::new(
         &options.plan,
         options.version,
@@ -170,12 +156,12 @@ pub fn swarm_with_owners(
         }
     }
 
-    let result = FaultSearchResult {
+    FaultSearchResult {
         report: collector.report(options, &fuzzer, &finds),
         progress: collector.progress,
         complete: !collector.stopped,
-    };
-    (result, collector.tally.owners().clone(), failure)
+        failure,
+    }
 }
 
 /// The collector of a running search.
@@ -226,13 +212,18 @@ impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
             seeds: options.seeds.0.clone(),
         };
         let domain = CoverageReachabilityFacts::new(plan, options.version);
+
+        // A seed alone does not repeat its run, so it cannot stand for a worst run.
+        let mut sweep = SweepReport {
+            overrides: plan.override_texts(),
+            notable_runs: NotableRuns::default(),
+            ..self.tally.report(of)
+        };
         FaultSearchReport {
             schema: FaultSearchReport::SCHEMA.to_owned(),
             budget: options.budget,
-            sweep: rebound_sim::results::SweepReport {
-                overrides: plan.override_texts(),
-                ..self.tally.report(of)
-            },
+            owners: std::mem::take(&mut sweep.owners),
+            sweep,
             coverage: fuzzer.coverage.report(&domain, self.without_new),
             finds: finds.report(options, fuzzer),
         }

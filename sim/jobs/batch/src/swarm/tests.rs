@@ -32,6 +32,12 @@ pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> FaultSearchOpt
     }
 }
 
+fn search(options: &FaultSearchOptions) -> FaultSearchResult {
+    let result = swarm(options, &mut ());
+    assert!(result.failure.is_none(), "{:?}", result.failure);
+    result
+}
+
 #[test]
 fn threads_change_nothing() {
     for guide in [
@@ -44,14 +50,14 @@ fn threads_change_nothing() {
             threads: 3,
             ..one.clone()
         };
-        let of = |options| swarm(options, &mut ()).expect("a search").report;
+        let of = |options| search(options).report;
         assert_eq!(of(&one), of(&three), "{guide:?}");
     }
 }
 
 #[test]
 fn each_trigger_set_reproduces_its_finding() {
-    let found = swarm(&options("0..60", FaultSearchStrategy::Coverage), &mut ()).expect("a search");
+    let found = search(&options("0..60", FaultSearchStrategy::Coverage));
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");
     assert!(finds.iter().any(|find| find.ways.len() > 1));
@@ -86,7 +92,7 @@ fn a_search_ends_when_nothing_is_new() {
         until_covered: Some(15),
         ..options("0..100000", FaultSearchStrategy::Coverage)
     };
-    let found = swarm(&options, &mut ()).expect("a search");
+    let found = search(&options);
     assert!(found.complete);
     let seeds = found.report.sweep.seeds.done;
     assert!(seeds < 50_000, "{seeds}");
@@ -96,10 +102,6 @@ fn a_search_ends_when_nothing_is_new() {
 #[test]
 fn only_the_scenarios_own_steps_are_summed() {
     let options = options("0..8", FaultSearchStrategy::Nothing);
-    let steps = swarm(&options, &mut ())
-        .expect("a search")
-        .report
-        .sweep
-        .steps;
+    let steps = search(&options).report.sweep.steps;
     assert_eq!(steps.len(), options.plan.timeline.len());
 }

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use rebound_sim::results::{MODEL, SweepExtensions, SweepReport, SweepTally};
+use rebound_sim::results::{MODEL, SweepReport, SweepTally};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -103,17 +103,6 @@ pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SweepResult, Error> {
-    Ok(sweep_with_owners(options, observer)?.0)
-}
-
-/// Like [`sweep`], with the owners of the findings and the worst runs.
-///
-/// # Errors
-/// As for `sweep`.
-pub fn sweep_with_owners(
-    options: &SweepOptions,
-    observer: &mut impl ProgressListener<SweepProgress>,
-) -> Result<(SweepResult, SweepExtensions), Error> {
     let checkpointer = Checkpointer::open(
         options.resume.as_deref(),
         SweepCheckpointState::new(options),
@@ -151,13 +140,15 @@ pub fn sweep_with_owners(
 
     // Check determinism by repeating the lowest flagged seeds and those with the longest chains.
     reproduce(&work, &checkpointer.state.tally, threads)?;
-    let extensions = checkpointer.state.tally.extensions();
-    let result = SweepResult {
-        report: (checkpointer.state).report(MODEL, options.version, Some(&options.plan)),
+    let mut report = (checkpointer.state).report(MODEL, options.version, Some(&options.plan));
+    for program in options.plan.program_reports() {
+        report.unsupported_calls.extend(program.unsupported_calls);
+    }
+    Ok(SweepResult {
+        report,
         progress,
         saved: checkpointer.finish(),
-    };
-    Ok((result, extensions))
+    })
 }
 
 /// The collector of a running sweep.

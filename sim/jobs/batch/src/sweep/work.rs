@@ -37,7 +37,7 @@ pub(crate) struct SeedChunkResult {
 
 impl SweepJobs<'_> {
     pub fn runner(&self) -> ScenarioRunner {
-        ScenarioRunner::new(Arc::clone(&self.0.plan), self.0.version)
+        ScenarioRunner::new(Arc::clone(&self.0.plan), self.0.version).without_bounced_clients()
     }
 
     /// Runs the seeds of `chunk`, until one fails or `stop` is set.
@@ -87,13 +87,13 @@ impl SweepJobs<'_> {
         let flagged = report.verdict == Verdict::Flagged;
         if self.0.verify || (flagged && seed.is_multiple_of(VERIFY_EVERY)) {
             let again = try_run(plan, version, runner, seed)?;
-            if again != report {
+            if !again.agrees_with(&report) {
                 let text = mismatch(seed, &report.trace_hash, &again.trace_hash);
                 return Err(Error::Nondeterminism(text + &rdrand_note(plan, version)));
             }
         }
 
-        tally.add_with_harm(seed, &report, Some(runner.harm()));
+        tally.add(seed, &report);
         tally.add_groups(runner.groups());
         counters.seeds.fetch_add(1, Ordering::Relaxed);
         counters.events.fetch_add(report.events, Ordering::Relaxed);

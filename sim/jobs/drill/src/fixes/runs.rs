@@ -147,7 +147,7 @@ impl<'a> AdviceRuns<'a> {
             match DrillOutcome::measure(drill, &positions, &self.rehearsal.settings) {
                 Ok(row) if row.whole_harm().is_some() => Ok(Some(Arc::new(row))),
                 // A real server may refuse a setting.
-                Ok(_) | Err(Error::Input(_)) => Ok(None),
+                Ok(_) | Err(Error::Input(_) | Error::Process(_)) => Ok(None),
                 Err(error) => Err(error),
             }
         })

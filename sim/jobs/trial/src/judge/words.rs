@@ -172,7 +172,7 @@ fn summarize_finding(fact: &FindingFact) -> Option<String> {
         });
     }
 
-    let cause = fact.finding.data.as_ref().map(|data| data.cause);
+    let cause = Cause::named(fact.finding.check, &fact.finding.cause);
     if matches!(cause, Some(Cause::IdenticalRequests | Cause::UnseenEffect)) {
         return Some("may repeat a write".into());
     }

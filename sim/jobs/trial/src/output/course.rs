@@ -89,7 +89,7 @@ fn needs_no_error(run: &TrialRun) -> bool {
         waits.map(|phase| phase.length_ns).sum::<u64>() < LONGEST_PAUSE.0
     });
 
-    let mut traffic = run.extensions.traffic.iter();
+    let mut traffic = run.report.traffic.iter();
     let has_lost_connection =
         traffic.any(|counts| counts.lost_connections + counts.refused_connections > 0);
 

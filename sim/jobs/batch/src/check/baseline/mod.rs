@@ -11,14 +11,14 @@ use std::cell::OnceCell;
 
 use rebound_engine::Schedule;
 use rebound_sim::harm_change::{HarmChange, HarmTrend};
-use rebound_sim::results::{CheckId, FindingIdentity, RunHarm, RunReport, Verdict};
+use rebound_sim::results::{CheckId, FindingIdentity, RunReport, Verdict};
 use rebound_sim::trace::NoTrace;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
-use crate::error::RunError;
+use crate::error::Error;
 use evidence::{FurtherEvidence, FurtherRunPair};
 use record::{KeptRunRecord, MAX_SEEDS, with_any_harm};
 
@@ -32,17 +32,9 @@ const EVENT_BUDGET: u64 = 1_000_000;
 /// The fewest further seeds. Real servers and programs get no more, because their events are slow.
 const MIN_SEEDS: u64 = 8;
 
-/// A run with its harm, which is `None` if the run could not be simulated.
-pub(super) struct MeasuredRun {
-    pub report: RunReport,
-    pub harm: Option<RunHarm>,
-}
-
-impl MeasuredRun {
-    fn record(&self) -> Option<KeptRunRecord> {
-        let harm = self.harm.as_ref()?;
-        Some(KeptRunRecord::new(harm, identities_of(&self.report)))
-    }
+/// Returns the record of a run, unless its harm is unknown.
+fn record_of_run(run: &RunReport) -> Option<KeptRunRecord> {
+    Some(KeptRunRecord::new(run.harm.as_ref()?, identities_of(run)))
 }
 
 /// A clear difference between the harm of a kept seed and the harm that its entry has stored.
@@ -78,20 +70,16 @@ impl RegressionTask {
         &self,
         seed: u64,
         schedule: Option<&Schedule>,
-    ) -> Result<MeasuredRun, RunError> {
-        self.run_spec(seed).with_runner(|runner| {
-            let report = match schedule {
-                Some(schedule) => runner.follow(seed, schedule, &mut NoTrace),
-                None => runner.run(seed, &mut NoTrace),
-            };
-            let harm = runner.extensions(&report).harm;
-            MeasuredRun { report, harm }
+    ) -> Result<RunReport, Error> {
+        self.run_spec(seed).with_runner(|runner| match schedule {
+            Some(schedule) => runner.follow(seed, schedule, &mut NoTrace),
+            None => runner.run(seed, &mut NoTrace),
         })
     }
 
     /// Returns the record of a further run. One that breaks says nothing about the kept seed.
     fn record_of(&self, seed: u64, schedule: Option<&Schedule>) -> Option<KeptRunRecord> {
-        self.measure(seed, schedule).ok()?.record()
+        record_of_run(&self.measure(seed, schedule).ok()?)
     }
 
     /// Executes the further runs of `entry`, whose seed has taken `events`.
@@ -182,21 +170,21 @@ impl<'a> KeptBaseline<'a> {
     }
 
     /// Compares a run of the entry's seed with the kept one.
-    pub fn compare_seed(&self, run: &MeasuredRun) -> BaselineComparison {
+    pub fn compare_seed(&self, run: &RunReport) -> BaselineComparison {
         self.compare(&self.kept, run)
     }
 
     /// Compares a run of the entry's schedule with the run that the schedule had then.
-    pub fn compare_schedule(&self, run: &MeasuredRun) -> BaselineComparison {
+    pub fn compare_schedule(&self, run: &RunReport) -> BaselineComparison {
         match self.further.record_of_schedule() {
             Some(before) => self.compare(&before, run),
             None => BaselineComparison::default(),
         }
     }
 
-    fn compare(&self, before: &KeptRunRecord, run: &MeasuredRun) -> BaselineComparison {
+    fn compare(&self, before: &KeptRunRecord, run: &RunReport) -> BaselineComparison {
         let mut comparison = BaselineComparison::default();
-        let Some(after) = run.record() else {
+        let Some(after) = record_of_run(run) else {
             return comparison;
         };
 
@@ -285,20 +273,20 @@ impl<'a> KeptBaseline<'a> {
 
     /// Explains each check that the seed's run has gained or lost by chance. Returns `None` if chance
     /// does not explain all that differs from the entry.
-    pub fn excuse_checks(&self, run: &MeasuredRun) -> Option<Vec<String>> {
+    pub fn excuse_checks(&self, run: &RunReport) -> Option<Vec<String>> {
         let entry = self.entry;
-        let after = run.record()?;
+        let after = record_of_run(run)?;
 
-        let mut checks_now = run.report.findings.iter().map(|finding| finding.check);
+        let mut checks_now = run.findings.iter().map(|finding| finding.check);
         let is_inconclusive = entry.verdict == Verdict::Inconclusive
-            || run.report.verdict == Verdict::Inconclusive
+            || run.verdict == Verdict::Inconclusive
             || entry.findings.iter().any(|check| check.is_inconclusive())
             || checks_now.any(CheckId::is_inconclusive);
         // These have rules of their own, and a crash is never tolerated as chance.
         let has_defect = entry.symptom.is_some()
             || !entry.crashes.is_empty()
             || after.has_check(CheckId::ServerCrash);
-        if is_inconclusive || has_defect || entry.has_trace_of(&run.report) {
+        if is_inconclusive || has_defect || entry.has_trace_of(run) {
             return None;
         }
 

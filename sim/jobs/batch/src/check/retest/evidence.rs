@@ -3,14 +3,13 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_engine::Schedule;
-use rebound_sim::results::{CheckId, Owner, RunHarm, RunReport};
+use rebound_sim::results::{CheckId, Owner, RunReport};
 use rebound_sim::trace::NoTrace;
 
 use super::target::SeedRetest;
 use crate::audit::pinned::PinnedSymptom;
 use crate::check::execute::is_excused;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::program_test::KeptTest;
 use crate::run_spec::RunSpec;
 use rebound_trial::paired::{is_conclusive, rules_out};
@@ -72,12 +71,6 @@ impl RetestEvidence {
     }
 }
 
-/// One run of a retest.
-struct RetestRun {
-    report: RunReport,
-    harm: RunHarm,
-}
-
 impl SeedRetest<'_> {
     /// Runs the seed and its schedule on the software under test.
     ///
@@ -96,17 +89,14 @@ impl SeedRetest<'_> {
 
         let runs = match self.run_seed_and_schedule(&self.task.run_spec(self.seed)) {
             Ok(runs) => runs,
-            Err(RunError::Process(why)) => {
-                return Ok(RetestEvidence::not_judged(
-                    self.kept_names(),
-                    why.to_string(),
-                ));
+            Err(Error::Process(why)) => {
+                return Ok(RetestEvidence::not_judged(self.kept_names(), why));
             }
-            Err(RunError::Job(error)) => return Err(error),
+            Err(error) => return Err(error),
         };
 
         let mut evidence = self.judge_runs(&runs, fail_on);
-        self.judge_symptom(&runs[0].report, &mut evidence);
+        self.judge_symptom(&runs[0], &mut evidence);
         if !evidence.with_fate(FindingFate::Gone).is_empty() {
             self.confirm_with_control(&mut evidence)?;
             // A scenario with its own choices has the same run for every seed.
@@ -152,40 +142,31 @@ impl SeedRetest<'_> {
     ///
     /// Another version shifts the timing, so the seed's losses and delays may miss the failover.
     /// The schedule names the few choices that the finding needs.
-    fn run_seed_and_schedule(&self, case: &RunSpec) -> Result<Vec<RetestRun>, RunError> {
-        let follow = |schedule: &Schedule| {
-            case.with_runner(|runner| RetestRun {
-                report: runner.follow(self.seed, schedule, &mut NoTrace),
-                harm: runner.harm().clone(),
-            })
-        };
-
-        let (report, extensions) = case.try_run(&mut NoTrace)?;
-        let harm = extensions.harm.unwrap_or_default();
-        let mut runs = vec![RetestRun { report, harm }];
+    fn run_seed_and_schedule(&self, case: &RunSpec) -> Result<Vec<RunReport>, Error> {
+        let mut runs = vec![case.run(&mut NoTrace)?];
         if let Some(schedule) = &self.entry.schedule {
-            runs.push(follow(schedule)?);
+            runs.push(case.with_runner(|runner| runner.follow(self.seed, schedule, &mut NoTrace))?);
         }
         Ok(runs)
     }
 
     /// A finding remains if any run has it, and is gone only if every run rules it out.
-    fn judge_runs(&self, runs: &[RetestRun], fail_on: Option<&[Owner]>) -> RetestEvidence {
+    fn judge_runs(&self, runs: &[RunReport], fail_on: Option<&[Owner]>) -> RetestEvidence {
         // A schedule is of no use if the other version makes none of its choices.
         let ran_schedule = match (&self.entry.schedule, runs) {
             (Some(kept), [_, run]) => {
-                kept.choices.is_empty() || run.report.unmet_choices.len() < kept.choices.len()
+                kept.choices.is_empty() || run.unmet_choices.len() < kept.choices.len()
             }
             (_, _) => false,
         };
         let mut evidence = RetestEvidence {
             ran_schedule,
-            doubt: runs.iter().find_map(|run| why_inconclusive(&run.report)),
+            doubt: runs.iter().find_map(why_inconclusive),
             ..RetestEvidence::default()
         };
 
         let witnesses = [RetestWitness::Seed(self.seed), RetestWitness::Schedule];
-        for (RetestRun { report: run, .. }, witness) in runs.iter().zip(witnesses) {
+        for (run, witness) in runs.iter().zip(witnesses) {
             let found = run.found().filter_map(CheckId::named);
             for check in found.filter(|check| !check.is_inconclusive()) {
                 let fate = if self.entry.findings.contains(&check) {
@@ -207,7 +188,7 @@ impl SeedRetest<'_> {
             }
 
             // A write that is at risk when the run ends is not known to be safe.
-            let risk = runs.iter().find_map(|run| run.harm.risk.as_ref());
+            let risk = runs.iter().find_map(|run| run.harm.as_ref()?.risk.as_ref());
             let fate = if let Some(risk) = risk
                 && check == CheckId::LostWrite
             {
@@ -216,7 +197,7 @@ impl SeedRetest<'_> {
                 FindingFate::NotJudged
             } else if runs
                 .iter()
-                .all(|run| rules_out(check, &self.task.plan, &run.report))
+                .all(|run| rules_out(check, &self.task.plan, run))
             {
                 FindingFate::Gone
             } else {
@@ -259,7 +240,7 @@ impl SeedRetest<'_> {
         };
         let mut causes = CausesByCheck::new();
         for run in self.run_seed_and_schedule(control)? {
-            for (check, found) in causes_of(&run.report) {
+            for (check, found) in causes_of(&run) {
                 causes.entry(check).or_default().extend(found);
             }
         }

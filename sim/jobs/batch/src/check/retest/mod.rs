@@ -8,10 +8,8 @@ mod target;
 
 use std::path::Path;
 
-use rebound_sim::results::{MODEL, ScenarioTestReport, ScenarioTestTotals};
-
 use super::file::{RegressionEntry, RegressionFile};
-use super::subject::CheckSubject;
+use super::report::CheckReport;
 use super::tasks::{self, PinnedTask, RegressionTaskKind, regression_file};
 use super::{
     KeptSeedChanges, RegressionCheckError, RegressionCheckOptions, RegressionCheckProgress,
@@ -25,8 +23,8 @@ use target::SeedRetest;
 
 pub use report::RetestedSeed;
 
-/// Runs every kept seed of the folder on `subject`, whichever version it was kept under. Returns a
-/// [`RetestedSeed`] for each item of the results, and how the run as it was kept has changed.
+/// Runs every kept seed of the folder on the subject, whichever version it was kept under. The
+/// report has a [`RetestedSeed`] for each item. The changes are those of the runs as they were kept.
 ///
 /// An item passes if no finding remains and none is new. A seed that cannot run, or whose runs show
 /// nothing, is not judged.
@@ -36,9 +34,9 @@ pub use report::RetestedSeed;
 /// stops the check.
 pub fn retest(
     options: &RegressionCheckOptions,
-    subject: &CheckSubject<'_>,
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
-) -> Result<(RegressionCheckResults, Vec<RetestedSeed>, KeptSeedChanges), RegressionCheckError> {
+) -> Result<RegressionCheckResults, RegressionCheckError> {
+    let subject = &options.subject;
     let file = regression_file(&options.folder);
     let entries = RegressionFile::read(&file)?;
     let pinned = tasks::discover_kept_seeds(&options.folder, &entries, subject)?;
@@ -50,7 +48,7 @@ pub fn retest(
     let plans = retests.iter().map(|retest| &*retest.task.plan);
     let threads = memory_limit::max_threads(options.threads, plans);
     let mut runner = ObservedPool { threads, observer };
-    let fail_on = subject.fail_on;
+    let fail_on = subject.fail_on.as_deref();
     let mut evidence = runner.map(&retests, |retest| retest.collect_evidence(fail_on))?;
     other_seeds::search(
         &retests,
@@ -64,16 +62,15 @@ pub fn retest(
         retest.doubt_foreign_seed(evidence);
     }
 
-    let (results, seeds) = assemble(&retests, &evidence, &file);
+    let mut results = assemble(&retests, &evidence, &file);
 
     // An edit of the scenario can explain a finding that was not judged. `--keep` would record all
     // seeds, so the advice needs the changes of all.
-    let changes = if seeds.iter().any(|seed| !seed.not_judged.is_empty()) {
-        judge_as_kept(&pinned, &entries, &file, &mut runner)?
-    } else {
-        vec![None; seeds.len()]
-    };
-    Ok((results, seeds, changes))
+    let seeds = &results.report.retested;
+    if seeds.iter().any(|seed| !seed.not_judged.is_empty()) {
+        results.changes = judge_as_kept(&pinned, &entries, &file, &mut runner)?;
+    }
+    Ok(results)
 }
 
 /// Compares each seed of the model with its entry, as a plain check does.
@@ -99,7 +96,7 @@ fn assemble(
     retests: &[SeedRetest<'_>],
     evidence: &[evidence::RetestEvidence],
     file: &Path,
-) -> (RegressionCheckResults, Vec<RetestedSeed>) {
+) -> RegressionCheckResults {
     let mut items = Vec::new();
     let mut seeds = Vec::new();
     for (retest, evidence) in retests.iter().zip(evidence) {
@@ -108,21 +105,16 @@ fn assemble(
         seeds.push(seed);
     }
 
-    let results: Vec<_> = items
-        .iter()
-        .map(|(_, result)| result.item.clone())
-        .collect();
-    let results = RegressionCheckResults {
-        report: ScenarioTestReport {
-            schema: ScenarioTestReport::SCHEMA.to_owned(),
-            model: MODEL.to_owned(),
-            totals: ScenarioTestTotals::of(&results),
-            items: results,
+    let results = items.iter().map(|(_, result)| result.item.clone());
+    RegressionCheckResults {
+        report: CheckReport {
+            retested: seeds,
+            ..CheckReport::new(results.collect())
         },
+        changes: vec![None; items.len()],
         items,
         kept: Vec::new(),
-    };
-    (results, seeds)
+    }
 }
 
 /// A thread pool that reports its progress as that of a check.

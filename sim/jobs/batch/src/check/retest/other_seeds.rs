@@ -15,7 +15,7 @@ use super::evidence::{CausesByCheck, FindingFate, RetestEvidence, RetestWitness,
 use super::target::SeedRetest;
 use crate::check::RegressionCheckProgress;
 use crate::check::execute::is_excused;
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::run_spec::RunSpec;
 use rebound_trial::paired::is_conclusive;
@@ -152,15 +152,15 @@ fn for_each_seed(
 
 /// Returns `None` if a real process could not finish the run.
 fn run(case: &RunSpec, fail_on: Option<&[Owner]>) -> Result<Option<OtherSeedRun>, Error> {
-    match case.try_run(&mut NoTrace) {
-        Ok((run, _)) => Ok(Some(OtherSeedRun {
+    match case.run(&mut NoTrace) {
+        Ok(run) => Ok(Some(OtherSeedRun {
             seed: case.seed,
             causes: causes_of(&run),
             is_conclusive: is_conclusive(&run),
             is_excused: is_excused(&run, fail_on),
         })),
-        Err(RunError::Process(_)) => Ok(None),
-        Err(RunError::Job(error)) => Err(error),
+        Err(Error::Process(_)) => Ok(None),
+        Err(error) => Err(error),
     }
 }
 

@@ -31,7 +31,7 @@ impl<'a> SeedRetest<'a> {
     pub fn new(
         kept: RegressionTask,
         entry: &'a RegressionEntry,
-        subject: &CheckSubject<'_>,
+        subject: &CheckSubject,
     ) -> Result<SeedRetest<'a>, Error> {
         let RegressionTaskKind::Seed(seed, mut expected) = kept.what.clone() else {
             unreachable!("the task of an entry is a seed");
@@ -42,7 +42,7 @@ impl<'a> SeedRetest<'a> {
         // A seed that was kept with modelled clients keeps them.
         let without_programs = CheckSubject {
             servers: subject.servers,
-            overrides: subject.overrides,
+            overrides: subject.overrides.clone(),
             ..CheckSubject::default()
         };
         let software = if entry.has_programs() {

@@ -5,6 +5,6 @@ mod report;
 mod run;
 mod tally;
 
-pub use report::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable, TabulatedComparison};
+pub use report::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
 pub(super) use run::JudgedHarm;
 pub(super) use tally::HarmTally;

@@ -5,33 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::compare::report::CompareReport;
 use crate::own_versions::OwnVersions;
-
-/// The report of a comparison: `rebound compare --format json`.
-//
-// It has the fields that the released `CompareReport` cannot gain.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-#[schemars(rename = "CompareReport")]
-pub struct TabulatedComparison {
-    /// The figures.
-    #[serde(flatten)]
-    pub report: CompareReport,
-    /// The harm to clients: a table for each scenario, or one for all `variants`. Missing with
-    /// `--suggest`, and in reports of earlier releases.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub tables: Vec<HarmTable>,
-}
-
-impl From<CompareReport> for TabulatedComparison {
-    fn from(report: CompareReport) -> TabulatedComparison {
-        TabulatedComparison {
-            report,
-            tables: Vec::new(),
-        }
-    }
-}
 
 /// The harm to clients under each behaviour or variant.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

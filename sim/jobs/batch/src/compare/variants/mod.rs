@@ -10,12 +10,12 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::harms::{HarmTable, HarmTally, TabulatedComparison};
+use super::harms::{HarmTable, HarmTally};
 use super::metrics::RunMetrics;
 use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
-use crate::error::{Error, RunError};
+use crate::error::Error;
 use crate::memory_limit;
 use crate::own_versions::{self, OwnVersions};
 use crate::pool::{Pool, ResultOrder};
@@ -51,11 +51,7 @@ impl ScenarioVariant {
     }
 
     /// Runs a seed. If `verifies` is set, it runs again to check determinism.
-    pub(super) fn run(
-        &self,
-        seed: u64,
-        verifies: bool,
-    ) -> Result<(RunReport, RunMetrics), RunError> {
+    pub(super) fn run(&self, seed: u64, verifies: bool) -> Result<(RunReport, RunMetrics), Error> {
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.version);
         measure_run(&self.plan, self.version, &mut runner, seed, verifies)
     }
@@ -78,18 +74,6 @@ pub fn compare_variants(
     seeds: &Seeds,
     threads: usize,
 ) -> Result<CompareReport, Error> {
-    Ok(tabulate_variants(variants, seeds, threads)?.report)
-}
-
-/// Like [`compare_variants`], with the table of harms.
-///
-/// # Errors
-/// As [`compare_variants`].
-pub fn tabulate_variants(
-    variants: &[ScenarioVariant],
-    seeds: &Seeds,
-    threads: usize,
-) -> Result<TabulatedComparison, Error> {
     if count_runs(seeds, variants.len())? == 0 {
         return Err(Error::Input(
             "a comparison needs a scenario and a seed".to_owned(),
@@ -103,7 +87,7 @@ pub fn tabulate_variants(
             .flat_map(|seed| (0..variants.len()).map(move |index| (seed, index)))
             .collect();
         let runs = pool.map(&jobs, |&(seed, index)| {
-            Ok(variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))?)
+            variants[index].run(seed, seed.is_multiple_of(VERIFY_EVERY))
         })?;
         for (&(seed, index), run) in jobs.iter().zip(&runs) {
             tallies[index].add(seed, run);
@@ -127,9 +111,9 @@ pub fn tabulate_variants(
         rows: harm_rows.collect(),
         own_versions: own_versions_of(variants, seeds),
     };
-    Ok(TabulatedComparison {
-        report,
+    Ok(CompareReport {
         tables: vec![table],
+        ..report
     })
 }
 
@@ -161,5 +145,6 @@ pub(super) fn assemble(
         intervals: ConfidenceMethod::default(),
         scenarios,
         variants: Some(VariantComparison { rows, search }),
+        tables: Vec::new(),
     }
 }

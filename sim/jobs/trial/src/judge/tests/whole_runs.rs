@@ -43,7 +43,7 @@ fn lose(run: &mut TrialRun, owner: Owner) -> &mut TrialRun {
 }
 
 fn harm(run: &mut TrialRun) -> &mut RunHarm {
-    run.extensions.harm.insert(RunHarm {
+    run.report.harm.insert(RunHarm {
         groups: vec![Default::default()],
         ..RunHarm::default()
     })
@@ -86,7 +86,6 @@ fn measure(edit: Edit) -> MeasuredTrial {
             database_changes: Vec::new(),
             plan,
             report: from_value(report.clone()).unwrap(),
-            extensions: Default::default(),
             outages: Vec::new(),
             extent: Default::default(),
             step_times: [(0, Time(10 * SECOND))].into(),

@@ -1,0 +1,70 @@
+//! The report of `rebound check`.
+
+use rebound_sim::results::{MODEL, ScenarioTestResult, ScenarioTestTotals};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::baseline::KeptHarmChange;
+use super::retest::RetestedSeed;
+use super::selection::SkippedFile;
+use super::versions::KeptVersionWarning;
+
+/// The result of `rebound check --format json`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct CheckReport {
+    /// Always `rebound.check/1`.
+    pub schema: String,
+    /// The model's version.
+    pub model: String,
+    /// Regression seeds first, then the scenarios' expectations, each in the files' order.
+    pub items: Vec<ScenarioTestResult>,
+    /// The files of which nothing was checked. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<SkippedFile>,
+    /// The kept seeds that run another version than their scenario names. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<KeptVersionWarning>,
+    /// The clear differences between the harm of kept seeds and their entries. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harm_changes: Vec<KeptHarmChange>,
+    /// The number of items with each outcome.
+    pub totals: ScenarioTestTotals,
+    /// In a retest, the findings of each item that are gone, remain or are new. Otherwise missing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retested: Vec<RetestedSeed>,
+    /// The commands to run next. Missing if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub next: Vec<String>,
+}
+
+impl CheckReport {
+    /// The value of [`CheckReport::schema`].
+    pub const SCHEMA: &str = "rebound.check/1";
+
+    /// Returns the report that has only these items.
+    pub fn new(items: Vec<ScenarioTestResult>) -> CheckReport {
+        CheckReport {
+            schema: CheckReport::SCHEMA.to_owned(),
+            model: MODEL.to_owned(),
+            totals: ScenarioTestTotals::of(&items),
+            items,
+            skipped: Vec::new(),
+            warnings: Vec::new(),
+            harm_changes: Vec::new(),
+            retested: Vec::new(),
+            next: Vec::new(),
+        }
+    }
+
+    /// Adds the report of another folder.
+    pub fn append(&mut self, other: CheckReport) {
+        self.items.extend(other.items);
+        self.totals = ScenarioTestTotals::of(&self.items);
+        self.skipped.extend(other.skipped);
+        self.warnings.extend(other.warnings);
+        self.harm_changes.extend(other.harm_changes);
+        self.retested.extend(other.retested);
+        self.next.extend(other.next);
+    }
+}
