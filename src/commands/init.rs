@@ -1,95 +1,109 @@
 //! `rebound init`: writes a failover scenario from a deployment's files and replies.
-//!
-//! With several drills or a limit, it prints the report of `rebound drill`.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
 
 use clap::Args;
-use rebound_drill::preparation::DrillSelection;
-use rebound_drill::settings::DrillCommand;
+use rebound_drill::preparation::{DrillPreparation, DrillSelection};
+use rebound_drill::rehearsal::Rehearsal;
+use rebound_drill::settings::RehearsalSettings;
+use rebound_import::options::ImportOptions;
 use rebound_trial::catalogue::FailoverKind;
 
-use super::drill::{DrillJob, RehearsalArguments, drill_parser};
-use crate::arguments::baseline::BaselineArguments;
+use super::drill::{DeploymentArguments, InitReport, drill_parser, read_deployment};
 use crate::exit::{Exit, Failure};
-use crate::output::Output;
+use crate::output::{Output, print_multiline};
+use crate::writer::{self, OutputKind};
 
 /// Arguments of `rebound init`.
 #[derive(Args)]
 pub struct Arguments {
-    /// The operation or fault of the scenario; all and extended run drills instead, like `rebound
-    /// drill` [default: planned-failover, or rolling-upgrade with --to]
+    /// The operation or fault of the scenario [default: planned-failover, or rolling-upgrade with --to]
     #[arg(long, value_name = "DRILL", value_parser = drill_parser())]
-    drill: Option<DrillSelection>,
+    drill: Option<FailoverKind>,
     /// Write the scenario to this file, as YAML if it is a .yaml file [default: print JSON, with
     /// the report on standard error]
     #[arg(long, short, value_name = "FILE")]
     out: Option<PathBuf>,
     #[command(flatten)]
-    rehearsal: RehearsalArguments,
+    deployment: DeploymentArguments,
 }
 
-/// Writes the scenario or runs drills, and reports how each setting was treated.
+/// Writes the scenario, and reports how each setting was treated.
 ///
 /// Without arguments, the scenario is a Sentinel drill in every format. Scripts pass it to
 /// `rebound test`, and their programs connect to its Sentinels.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let selection = arguments.drill().map_err(Failure::usage)?;
-    let is_set = matches!(
-        selection,
-        Some(DrillSelection::All | DrillSelection::Extended)
-    );
+    let report = arguments.build_report(out)?;
 
-    let job = DrillJob {
-        command: DrillCommand::Init,
-        arguments: &arguments.rehearsal,
-        selection: selection.as_slice(),
-        accepted: &[],
-        since: &BaselineArguments::default(),
-        runs_drills: is_set || arguments.rehearsal.wants_results(),
-        scenario_file: arguments.out.as_deref(),
-    };
-    job.run(out)
+    let scenario = rebound_batch::shrink::text(&report.scenario);
+    if let Some(path) = &arguments.out {
+        writer::write(path, OutputKind::Scenario, &scenario)?;
+    }
+
+    let summary = report.scenario_text(out);
+    if out.json_wanted() {
+        out.json(&report)?;
+    } else if arguments.out.is_some() {
+        out.text(&summary)?;
+    } else {
+        // The scenario takes standard output, so the summary goes to standard error.
+        out.text(&scenario)?;
+        out.flush()?;
+        if !summary.is_empty() {
+            print_multiline(summary.trim_end());
+        }
+    }
+    Ok(Exit::Clean)
 }
 
 impl Arguments {
     /// Returns the drill that was chosen or implied, if any.
-    ///
-    /// # Errors
-    /// If another option does not fit it.
-    fn drill(&self) -> Result<Option<DrillSelection>, &'static str> {
-        const UPGRADE: DrillSelection = DrillSelection::One(FailoverKind::RollingUpgrade);
-        let implied = if self.rehearsal.to.is_some() {
-            Some(UPGRADE)
-        } else if self.rehearsal.wants_results() {
-            Some(DrillSelection::All)
-        } else {
-            None
-        };
-
-        match self.drill.or(implied) {
-            Some(DrillSelection::Extended) if self.out.is_some() => Err(
-                "--drill extended prints a table and writes no scenario: remove --out, or name \
-                    one drill",
-            ),
-            Some(DrillSelection::All) if self.out.is_some() => Err(
-                "--drill all prints a table and writes no scenario: remove --out, or name \
-                    one drill",
-            ),
-            Some(DrillSelection::All | DrillSelection::Extended)
-                if self.rehearsal.position.is_some() =>
-            {
-                Err("--position applies to one drill: name it with --drill")
-            }
-            all @ Some(DrillSelection::All | DrillSelection::Extended) => Ok(all),
-            _ if self.rehearsal.servers.is_given() && !self.rehearsal.wants_results() => Err(
-                "--server applies only to --drill all: pass it to `rebound run` with the \
-                    scenario",
-            ),
-            Some(drill) if drill != UPGRADE && self.rehearsal.to.is_some() => {
-                Err("--to applies only to --drill rolling-upgrade")
-            }
-            drill => Ok(drill),
+    fn drill(&self) -> Result<Option<FailoverKind>, Failure> {
+        if self.deployment.to.is_none() {
+            return Ok(self.drill);
         }
+
+        let upgrade = FailoverKind::RollingUpgrade;
+        if self.drill.is_some_and(|drill| drill != upgrade) {
+            return Err(Failure::usage(
+                "--to applies only to --drill rolling-upgrade",
+            ));
+        }
+        Ok(Some(upgrade))
+    }
+
+    /// Reads the deployment, builds its scenario, and exports any scripts.
+    fn build_report(&self, out: &mut Output) -> Result<InitReport, Failure> {
+        let selection = self.drill()?.map(DrillSelection::One);
+        let scenario_file = self.out.as_deref();
+        self.deployment.check_outputs(scenario_file)?;
+
+        let stem = scenario_file.and_then(Path::file_stem);
+        let options = ImportOptions {
+            name: stem.map(|stem| stem.to_string_lossy().into_owned()),
+            ..self.deployment.import_options()?
+        };
+        let (deployment, notes) = read_deployment(&self.deployment, &options)?;
+        let rehearsal = Rehearsal {
+            deployment: &deployment,
+            options: &options,
+            notes: &notes,
+            settings: RehearsalSettings {
+                writes_scenario: true,
+                ..self.deployment.settings(selection.as_slice())
+            },
+            installed: OnceLock::new(),
+        };
+        let prepared = DrillPreparation::new(&rehearsal, selection.as_slice())
+            .map_err(|error| Failure::usage(error.to_string()))?;
+
+        let mut report = InitReport::new(&rehearsal, &prepared);
+        report.file = scenario_file.map(|path| path.display().to_string());
+        report.export_scripts(&prepared, &self.deployment)?;
+        if !self.deployment.no_variations {
+            report.vary_assumptions(&rehearsal, &prepared, out)?;
+        }
+        Ok(report)
     }
 }

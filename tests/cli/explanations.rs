@@ -274,9 +274,8 @@ fn running_the_scripts_does_not_excuse_a_loopback_bind() {
             "redis-server --bind 127.0.0.1 --replica",
         ),
     );
-    let ended = lab.shell(
-        "rebound init pods.yaml --no-advice --no-variations --out drill.json > log; cat drill.json",
-    );
+    let ended =
+        lab.shell("rebound init pods.yaml --no-variations --out drill.json > log; cat drill.json");
     let drill: Value = serde_json::from_str(&ended.stdout).expect(&ended.stderr);
     let mut unknowns = drill["unknowns"].as_array().unwrap().iter();
     let bind = unknowns.find(|unknown| unknown["text"].to_string().contains("`bind`"));

@@ -153,7 +153,7 @@ fn no_hint_misleads() {
         ("run x", "no such file", "nearest"),
         (
             "conform --server db.invalid:6379",
-            "init --cli 'valkey-cli -h db.invalid -p 6379'",
+            "drill --cli 'valkey-cli -h db.invalid -p 6379'",
             "./",
         ),
         (

@@ -72,11 +72,7 @@ fn lists_are_short_and_a_name_gives_the_details() {
 fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     let lab = Lab::empty();
     for file in ["s.json", "s.yaml"] {
-        assert_eq!(
-            lab.run(&["init", "-o", file, "--no-advice", "--no-variations"])
-                .code,
-            0
-        );
+        assert_eq!(lab.run(&["init", "-o", file, "--no-variations"]).code, 0);
     }
 
     let written = |file| load(&lab.path(file)).unwrap().written;
@@ -88,15 +84,8 @@ fn the_starter_is_the_same_sentinel_drill_in_every_format() {
     assert_eq!(lab.run(&["init", "-o", "s.yaml"]).code, 2);
     assert_eq!(lab.read("s.yaml"), edited);
     assert_eq!(
-        lab.run(&[
-            "init",
-            "-o",
-            "s.yaml",
-            "--force",
-            "--no-advice",
-            "--no-variations"
-        ])
-        .code,
+        lab.run(&["init", "-o", "s.yaml", "--force", "--no-variations"])
+            .code,
         0
     );
 }
@@ -104,7 +93,7 @@ fn the_starter_is_the_same_sentinel_drill_in_every_format() {
 #[test]
 fn the_extension_selects_the_format_of_a_scenario() {
     let cases = [
-        "init --mode cluster --no-variations --no-advice --force",
+        "init --mode cluster --no-variations --force",
         "scenarios handover-lossy",
         "shrink blocked-clients",
     ];

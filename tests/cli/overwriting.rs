@@ -77,10 +77,10 @@ fn an_option_that_swallows_an_input_is_refused_before_any_other_output() {
     );
 
     lab.write("a.conf", "port 6379\n");
-    for option in ["--html", "--force -o"] {
+    for line in ["drill --html", "init --force -o"] {
         assert_refused(
             &lab,
-            &format!("init {option} *.conf"),
+            &format!("{line} *.conf"),
             "a.conf",
             "a configuration file",
         );

@@ -7,7 +7,7 @@ use crate::program::Lab;
 
 pub const FORMATS: &str = "--junit j.xml --summary s.md --html p.html";
 
-const INIT: &str = "rebound init --client lettuce --clients 1 --set pace.closed.think=200ms --no-variations --no-advice -v";
+const DRILL: &str = "rebound drill --client lettuce --clients 1 --set pace.closed.think=200ms --no-variations --no-advice -v";
 
 /// Returns the terminal's text with single spaces, and the files of [`FORMATS`].
 pub fn all_formats(lab: &Lab, terminal: &str) -> [String; 4] {
@@ -45,9 +45,9 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
     let lab = Lab::empty();
     // No command can read this input again.
     let ended = lab.shell(&format!(
-        "printf 'sentinel monitor db 10.1.1.1 6379 2\\nsentinel down-after-milliseconds db 5000\\n' | {INIT} - --drill all --seeds 1 {FORMATS}"
+        "printf 'sentinel monitor db 10.1.1.1 6379 2\\nsentinel down-after-milliseconds db 5000\\n' | {DRILL} - --seeds 1 {FORMATS}"
     ));
-    assert!(ended.stdout.contains("8 drills found"), "{}", ended.stderr);
+    assert!(ended.stdout.contains("11 drills found"), "{}", ended.stderr);
 
     let command = replay_commands(&ended.stdout)[0];
     assert!(command.contains("quick-restart"), "{command}");
@@ -57,7 +57,11 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
     }
 
     let junit = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
-    let case = junit.suites[0].cases.last().unwrap();
+    let case = junit.suites[0]
+        .cases
+        .iter()
+        .find(|case| case.name.contains("quick-restart"))
+        .unwrap();
     let text = case.system_out.as_ref().unwrap();
     for part in ["erases all data", "why: ", command] {
         assert!(text.contains(part), "{text}");
@@ -72,15 +76,15 @@ fn the_drill_that_loses_all_data_comes_first_and_is_explained_in_every_format() 
 #[ignore = "large: runs a drill of three seeds, resumes it twice and replays its worst seed"]
 fn a_resumed_drill_replays_its_worst_seed() {
     let lab = Lab::empty();
-    let init = format!(
-        "{INIT} --mode sentinel --set down-after-milliseconds=1000 --drill primary-crash --seeds 3 --max-outage 1s --resume state.json"
+    let drill = format!(
+        "{DRILL} --mode sentinel --set down-after-milliseconds=1000 --drill crash --seeds 3 --max-outage 1s --resume state.json"
     ).replace("lettuce", "lettuce-master-replica");
-    let first = lab.shell(&init);
-    std::fs::remove_dir_all(lab.path("rebound-init")).unwrap();
-    assert_eq!(lab.shell(&init).stdout, first.stdout);
+    let first = lab.shell(&drill);
+    std::fs::remove_dir_all(lab.path("rebound-drill")).unwrap();
+    assert_eq!(lab.shell(&drill).stdout, first.stdout);
 
     let report: Value =
-        serde_json::from_str(&lab.shell(&format!("{init} --format json")).stdout).unwrap();
+        serde_json::from_str(&lab.shell(&format!("{drill} --format json")).stdout).unwrap();
     let runs = report["drills"][0]["sample"]["runs"].as_array().unwrap();
     let outage = |run: &Value| run["harm"]["measured"]["outage_ns"].as_u64();
     let worst = runs.iter().max_by_key(|run| outage(run)).unwrap();
@@ -94,21 +98,21 @@ fn a_resumed_drill_replays_its_worst_seed() {
 fn the_folder_of_scenarios_never_stops_a_drill() {
     let lab = Lab::empty();
     lab.write("valkey.conf", "port 6379\n");
-    let init = |files| {
+    let drill = |files| {
         lab.shell(&format!(
-            "{INIT} {files} --drill primary-crash --seeds 1 --max-outage 1s"
+            "{DRILL} {files} --drill crash --seeds 1 --max-outage 1s"
         ))
     };
-    assert_eq!(init("*").stdout, init("*").stdout);
+    assert_eq!(drill("*").stdout, drill("*").stdout);
 
-    std::fs::remove_dir_all(lab.path("rebound-init")).unwrap();
-    lab.write("rebound-init", "a file");
-    let blocked = init("valkey.conf");
+    std::fs::remove_dir_all(lab.path("rebound-drill")).unwrap();
+    lab.write("rebound-drill", "a file");
+    let blocked = drill("valkey.conf");
     assert_eq!(blocked.code, 1);
     assert!(
         blocked
             .stderr
-            .contains("warning: cannot create rebound-init"),
+            .contains("warning: cannot create rebound-drill"),
         "{}",
         blocked.stderr
     );

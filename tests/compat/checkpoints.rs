@@ -211,7 +211,7 @@ fn released_audit_shards_merge_into_the_whole_released_report() {
 #[test]
 #[ignore = "large: repeats every drill that another release has judged"]
 fn a_checkpoint_of_drills_resumes_in_its_model_version() {
-    let line = "init --clients 1 --drill all --no-variations --seeds 1 --resume init-state.json";
+    let line = "drill --clients 1 --no-variations --seeds 1 --resume init-state.json";
     for release in Release::with("init-state.json") {
         if release.model() == rebound_sim::results::MODEL {
             let table = release.expect(line, &[1]).stdout;

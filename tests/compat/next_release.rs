@@ -43,7 +43,7 @@ sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --format json > swe
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 1/2 --resume shard-server-1.json
 sweep scenarios/small.json --seeds 0..4 -j 1 --server SERVER --shard 2/2 --resume shard-server-2.json
 compare scenarios/small.json --seeds 0..4 -j 1 --versions 8.0.0-rc1,7.2.7 --format json > compare.json
-init --clients 1 --drill all --no-variations --seeds 1 -j 1 --resume init-state.json
+drill --clients 1 --no-variations --seeds 1 -j 1 --resume init-state.json
 compare scenarios/small.json --seeds 0..6 -j 1 --versions 8.0.0-rc1,8.0.1 --resume compare-state.json
 compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json > vary.json
 audit scenarios/small.json --seeds 0..2 -j 1 --server SERVER --format json > audit.json
@@ -61,8 +61,8 @@ test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested
 test --mode standalone --failover planned,crash --version 9.1 -j 1 --keep tested --shard 2/2 --resume shard-test-2.json -- /usr/bin/env python3 pinned.py
 shrink scenarios/small.json -j 1 --out shrunk.json
 serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.py
-init --clients 2 --drill primary-crash --out drill.json
-init --clients 2 --drill primary-crash --out drill.yaml
+init --clients 2 --drill crash --out drill.json
+init --clients 2 --drill crash --out drill.yaml
 drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json > drilled.json
 report sweep.json --out pages/sweep.html";
 

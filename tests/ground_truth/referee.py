@@ -1,4 +1,4 @@
-"""Compares the tables of `rebound init` and `rebound test` with what their clients experienced.
+"""Compares the tables of `rebound drill` and `rebound test` with what their clients experienced.
 
     python3 -B tests/ground_truth/referee.py target/debug/rebound --cases 0..700
 
@@ -113,7 +113,7 @@ class Referee:
             (self.folder / name).write_text(FILES[name])
         if not case.test:
             # The table has the worst of its seeds, and the referee replays only the first.
-            code, output = self.call("init", *case.init, "--seeds=1", "--no-advice", *options)
+            code, output = self.call("drill", *case.init, "--seeds=1", "--no-advice", *options)
             report = json.loads(output)
             row = report["drills"][0]
             return code, row["result"], (row["figures"] or {}).get("measured"), report["scenario"]

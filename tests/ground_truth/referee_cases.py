@@ -38,7 +38,7 @@ DEPLOYMENTS = {
 }
 LIBRARIES = ["redis-py", "go-redis", "ioredis", "jedis", "lettuce", "node-redis", "valkey-go"]
 DRILLS = [
-    *("planned-failover", "primary-crash", "quick-restart", "host-loss", "partition", "zone-loss"),
+    *("planned-failover", "crash", "quick-restart", "silent-host", "split-brain", "zone-loss"),
     *("rolling-restart", "rolling-upgrade", "all-pods-restart", "lagging-replica"),
 ]
 COMMON = ["planned", "crash", "silent-host", "frozen-primary", "partition", "lost-reply", "restart"]
@@ -52,10 +52,10 @@ FAILOVERS = {
 STYLES = ["correct", "correct", "no-timeout", "ignores-readonly"]
 # The first cases run in `cargo test`.
 FIRST_CASES = [
-    ("init", "haproxy", "planned-failover", "redis-py"),
+    ("drill", "haproxy", "planned-failover", "redis-py"),
     ("test", "dns", "lagging-replica", "correct"),
     ("test", "dns", "frozen-primary", "no-timeout"),
-    ("init", "standalone", "quick-restart", "jedis"),
+    ("drill", "standalone", "quick-restart", "jedis"),
 ]
 PROGRAM_TIMING = ["--max-time", "0", "--duration", "5s", "--jobs", "1"]
 
@@ -127,8 +127,8 @@ class Case:
 
 
 def choose_trial(rng: random.Random) -> tuple[str, str, str, str]:
-    command = rng.choices(["init", "test", "test-drill"], [9, 9, 2])[0]
-    client = rng.choice(LIBRARIES if command == "init" else STYLES)
+    command = rng.choices(["drill", "test", "test-drill"], [9, 9, 2])[0]
+    client = rng.choice(LIBRARIES if command == "drill" else STYLES)
     if command == "test":
         mode = rng.choice(list(FAILOVERS))
         return command, mode, rng.choice(FAILOVERS[mode]), client
@@ -204,15 +204,13 @@ def generate(number: int) -> Case:
     rng, is_first = random.Random(number), number < len(FIRST_CASES)
     command, deployment, failover, client = FIRST_CASES[number] if is_first else choose_trial(rng)
     max_outage = rng.choice([None, None, 1, 3, 5, 10, 20, 100])
-    # Without any limit, `init` writes a single drill but does not judge it.
-    may_be_unlimited = command != "init" or max_outage is not None
-    max_lost_writes = rng.choice([0, 5, 30, 1000] + [None, None] * may_be_unlimited)
+    max_lost_writes = rng.choice([0, 5, 30, 1000, None, None])
     # An upgrade needs two binaries.
     is_real = rng.random() < REAL_SERVER_SHARE and not is_first and failover != "rolling-upgrade"
     case = Case(deployment, failover, client, max_outage, max_lost_writes, is_real)
     if command != "test":
-        case.init = choose_init_arguments(rng, case, client if command == "init" else "redis-py")
-    if command != "init":
+        case.init = choose_init_arguments(rng, case, client if command == "drill" else "redis-py")
+    if command != "drill":
         case.test = ["drill.json"] if case.init else ["--mode", deployment]
         case.test += ["--failover", "drill" if case.init else failover]
         case.test += PROGRAM_TIMING

@@ -113,6 +113,12 @@ def list_failures(case: Case, truth: Truth) -> list[Claim]:
         claim_excess("an outage", bound_outage(case, truth), case.max_outage),
         claim_excess("a loss", truth.lost_writes, case.max_lost_writes),
     ]
+    if not case.test and case.max_outage is None and case.max_lost_writes is None:
+        claims += [
+            claim_excess("a loss", truth.lost_writes, 0),
+            Claim("a probe's loss", truth.runs[0].probe_lost_writes > 0),
+            Claim("an outage that does not end by itself", truth.is_unfinished),
+        ]
     if case.has_assertion:
         claims.append(Claim("a failed assertion", truth.runs[0].misled > 0))
 

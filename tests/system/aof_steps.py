@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Follows the steps that `rebound init` prints for `appendonly yes` on plain servers under load.
+"""Follows the steps that `rebound drill` prints for `appendonly yes` on plain servers under load.
 
 Each node then restarts in turn, and no write may be lost. As a control, the same restarts must lose
 writes if the setting is only added to the files.
@@ -25,7 +25,7 @@ DRILL = "--drill quick-restart --replicas 1 --max-lost-writes 0 --clients 1 --se
 
 def printed_steps(rebound: Path, files: list[Path]) -> str:
     """Returns the steps of the first recommended change, as JSON."""
-    report = json.loads(run_rebound(rebound, "init", *files, *DRILL.split(), "--format", "json"))
+    report = json.loads(run_rebound(rebound, "drill", *files, *DRILL.split(), "--format", "json"))
     return json.dumps(report["advice"][0]["remedy"]["changes"][0]["runbook"]["steps"])
 
 

@@ -32,10 +32,8 @@ DRILL_MODES = {
     "planned-readonly": ["standalone"],
     "planned-online": ["standalone"],
 }
-# The values of --drill that select several drills.
-DRILL_SETS = {"all", "extended"}
 # The faults that last until Sentinel or a cluster has replaced the primary.
-LONG_FAULTS = {"primary-crash", "host-loss", "partition", "zone-loss", "lagging-replica"}
+LONG_FAULTS = {"crash", "silent-host", "split-brain", "zone-loss", "lagging-replica"}
 # The findings that asynchronous replication allows in a drill. Their checks are off, because a
 # finding costs further runs.
 EXPECTED_FINDINGS = {"duplicate-write", "error-surfaced", "lost-write", "no-primary", "two-primaries"}
@@ -87,7 +85,7 @@ class Case:
 
     def breaks_replication(self) -> bool:
         """Returns whether a replica must resync."""
-        if self.drill == "partition":
+        if self.drill == "split-brain":
             # A standalone primary keeps its clients, and its replication link survives.
             return self.mode != "standalone"
         # The service hides an online replacement, so that drill changes no role.
@@ -106,7 +104,7 @@ def list_drills(rebound: Path) -> list[str]:
     """Returns the drills that the help names, so that a new one cannot be forgotten."""
     text = " ".join(subprocess.check_output([rebound, "init", "--help"], text=True).split())
     [values] = re.findall(r"--drill <DRILL>.*?\[possible values: (.*?)\]", text)
-    return [name for name in values.split(", ") if name not in DRILL_SETS]
+    return values.split(", ")
 
 
 def add_final_steps(drill: dict[str, Any], case: Case) -> None:

@@ -2,7 +2,7 @@
 """Compares the drills of `rebound init` with plain servers that start from the same files.
 
 Each case of drills.json adds lines to the files of a small deployment. Plain servers run the
-primary-crash drill in real time on the loopback interface. Rebound must agree on whether and when a
+crash drill in real time on the loopback interface. Rebound must agree on whether and when a
 replica is promoted, and on whether all replicas are in sync at the end: with --server, and on the
 model unless that is inconclusive. Exits with 1 if a case differs. The server must be 7.0 or later.
 """
@@ -93,7 +93,7 @@ def compare(rebound: Path, server: Path, name: str, case: Case) -> bool:
         with ExitStack() as cleanup:
             processes = [PlainProcess(server, Path(folder, own), cleanup) for own in names]
             files = (start_cluster if is_cluster else start_with_sentinels)(case, processes)
-            options = ["--drill=primary-crash", "--clients=1", "--set=pace.closed.think=200ms"]
+            options = ["--drill=crash", "--clients=1", "--set=pace.closed.think=200ms"]
             run_rebound(rebound, "init", *files, *options, "--out", scenario)
             plain = run_plain(processes[: kinds["node"]], scenario)
         # Even a short time without a primary then has a finding, which gives its length.

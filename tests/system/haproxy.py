@@ -102,7 +102,7 @@ def compare(rebound: Path, server: Path, seed: int) -> str:
         file.write_text(generate(random.Random(seed), port, nodes) + f"stats socket {nodes[0].folder}/admin\n")
         if subprocess.run(["haproxy", "-c", "-f", file], capture_output=True, check=False).returncode:
             return "invalid"
-        options = ["--drill=host-loss", "--clients=1", "--no-variations"]
+        options = ["--drill=silent-host", "--clients=1", "--no-variations"]
         scenario = json.loads(run_rebound(rebound, "init", file, *options))
         if "unknowns" in scenario:
             return "unknown"

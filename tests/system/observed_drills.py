@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares the predictions of `rebound init --cli` with real faults in plain deployments.
+"""Compares the predictions of `rebound drill --cli` with real faults in plain deployments.
 
 A writer measures the outage and the lost writes in each of several trials. The predicted outage must
 be within 20% or one second of the measured range, and some trial must agree on whether writes are
@@ -50,7 +50,7 @@ class Harm(NamedTuple):
     loses_writes: bool
 
 
-AOF, CLUSTER, CRASH = "appendonly yes", "cluster-enabled yes", "primary-crash"
+AOF, CLUSTER, CRASH = "appendonly yes", "cluster-enabled yes", "crash"
 SLOW = ["sentinel down-after-milliseconds shop 8000"]
 PASSWORDS = {"node": ["requirepass a", "masterauth a"], "sentinel": ["sentinel auth-pass shop a"]}
 DEPLOYMENTS = {
@@ -61,10 +61,10 @@ DEPLOYMENTS = {
     "min-replicas": Deployment(CRASH, 2, 3, {"node": ["min-replicas-to-write 1"]}),
     "empty-restart": Deployment("quick-restart", 3, 3, {"node": ['save ""'], "sentinel": SLOW}),
     "aof-restart": Deployment("quick-restart", 2, 0, {"node": [AOF]}),
-    "silent-host": Deployment("host-loss", 3, 5, {"sentinel": SLOW}),
+    "silent-host": Deployment("silent-host", 3, 5, {"sentinel": SLOW}),
     "standalone": Deployment(CRASH, 2, 0, {}),
     "cluster": Deployment(CRASH, 6, 0, {"node": [CLUSTER]}),
-    "slow-cluster": Deployment("host-loss", 6, 0, {"node": [CLUSTER, "cluster-node-timeout 8000"]}),
+    "slow-cluster": Deployment("silent-host", 6, 0, {"node": [CLUSTER, "cluster-node-timeout 8000"]}),
     "no-failover": Deployment(
         CRASH, 6, 0, {"node": [CLUSTER, AOF], "node-3": ["cluster-replica-no-failover yes"]}
     ),
@@ -111,7 +111,7 @@ def measure(processes: list[PlainProcess], drill: str, downtime: float) -> Harm:
     writer.start()
     time.sleep(3)
     if primary.process:
-        primary.process.send_signal(signal.SIGSTOP if drill == "host-loss" else signal.SIGKILL)
+        primary.process.send_signal(signal.SIGSTOP if drill == "silent-host" else signal.SIGKILL)
     time.sleep(downtime)
     primary.kill()
     primary.start()
@@ -136,7 +136,7 @@ def predict(rebound: Path, case: Deployment, entry: int, nodes: list[PlainProces
         client = "sentinel-aware" if case.sentinels else "warm"
         options += [f"--client={client}", "--clients=1", "--no-advice"]
         options += [f"--set={timeout}=200ms" for timeout in ("command_timeout", "dial_timeout")]
-        report = json.loads(run_rebound(rebound, "init", cli, *options))
+        report = json.loads(run_rebound(rebound, "drill", cli, *options))
         for monitor in monitors:
             commands = monitor.recv(1 << 20).decode().splitlines()[2:]
             if not commands or not all(map(READ_ONLY.search, commands)):
@@ -149,7 +149,7 @@ def predict(rebound: Path, case: Deployment, entry: int, nodes: list[PlainProces
     outage = report["drills"][0]["sample"]["runs"][0]["harm"]["measured"]["write_outage"]
     seconds = outage["ns"] / 1e9 if isinstance(outage, dict) else math.inf
     downtime = parse_seconds(fault.get("lasts") or fault["restart_after"])
-    return Harm(seconds, figures["lost_writes"] > 0), downtime
+    return Harm(seconds, figures["measured"]["lost_writes"] > 0), downtime
 
 
 def run_trial(rebound: Path, server: Path, case: Deployment, trial: int) -> tuple[Harm, Harm]:

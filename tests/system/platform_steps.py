@@ -57,14 +57,14 @@ class PlatformCase:
 
 
 DRILLS = [
-    PlatformCase("sidecars.yaml", "--drill partition", ["patch ", "OnDelete"], (", rollingUpdate: null", "")),
+    PlatformCase("sidecars.yaml", "--drill split-brain", ["patch ", "OnDelete"], (", rollingUpdate: null", "")),
     PlatformCase(
         "separate-sentinels.yaml",
-        "--drill host-loss,lost-majority --placement one-host",
+        "--drill silent-host,lost-majority --placement one-host",
         ["a different host", "rollout pause", "-n shop"],
     ),
-    PlatformCase("redis-8.yaml", "--drill partition", ["patch ", "docker compose up"]),
-    PlatformCase("redis-8.yaml", "--drill host-loss,rolling-restart,partition", ["one host", "loadmodule"]),
+    PlatformCase("redis-8.yaml", "--drill split-brain", ["patch ", "docker compose up"]),
+    PlatformCase("redis-8.yaml", "--drill silent-host,rolling-restart,split-brain", ["one host", "loadmodule"]),
 ]
 
 

@@ -9,7 +9,7 @@ use rebound_drill::fixes::{
     ChangeInstructions, RecommendedChange, distinct_changes, recipe_excerpts,
 };
 use rebound_drill::risk::DrillRisk;
-use rebound_drill::settings::DrillCommand;
+use rebound_drill::settings::OUTPUT_FOLDER;
 
 use super::InitReport;
 use super::fixed_drills::FixTable;
@@ -148,8 +148,8 @@ fn defects_section(report: &InitReport) -> String {
 }
 
 /// Writes `changes.md`, and returns its path if it has a change. The drills need no writable folder.
-pub fn save(command: DrillCommand, report: &InitReport) -> Option<String> {
-    let folder = Path::new(command.folder());
+pub fn save(report: &InitReport) -> Option<String> {
+    let folder = Path::new(OUTPUT_FOLDER);
     let path = folder.join("changes.md");
     let existing = writer::recognise(&path);
     let defects = defects_section(report);
@@ -176,7 +176,7 @@ pub fn save(command: DrillCommand, report: &InitReport) -> Option<String> {
             )));
         }
         files::prepare_folder(folder)?;
-        writer::write_report(&path, format!("## {}: changes\n\n{body}", command.name()))
+        writer::write_report(&path, format!("## rebound drill: changes\n\n{body}"))
     };
     if let Err(failure) = write() {
         print_message(&format!("warning: {}", failure.message));

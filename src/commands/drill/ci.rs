@@ -3,9 +3,8 @@
 use itertools::{Itertools, chain};
 use rebound_drill::fixes::recipe_excerpts;
 use rebound_drill::outcome::DrillOutcome;
-use rebound_drill::settings::DrillCommand;
 
-use super::report::{INTERRUPTED_SEARCH, ONLY_FLAGGED};
+use super::report::INTERRUPTED_SEARCH;
 use super::{InitReport, changes, gate};
 use crate::render::ci::markdown::paragraph;
 use crate::render::ci::{self, CiAssertionKind, CiCase, CiCaseStatus, CiReport};
@@ -33,14 +32,6 @@ impl InitReport {
         }
 
         // CI must show a failed case whenever the exit code is 1.
-        if self.is_only_flagged() {
-            let place = ci_report.default_location.clone();
-            ci_report.cases.push(CiCase {
-                status: CiCaseStatus::Failed,
-                ..CiCase::broken(CiAssertionKind::Verdict, place, ONLY_FLAGGED.to_owned())
-            });
-        }
-
         if let Some(risk) = self.standing_failure() {
             let place = ci_report.default_location.clone();
             let text = format!("{} {}", risk.title, risk.why);
@@ -82,7 +73,7 @@ impl InitReport {
 
     /// Returns a case that stands alone, with its risks, caveats and changes.
     fn case(&self, drill: &DrillOutcome, row: &TrialRow, ci_report: &CiReport) -> CiCase {
-        let subject = CiAssertionKind::Survives(drill.failover.drill_name());
+        let subject = CiAssertionKind::Survives(drill.failover.name());
         let mut case = CiCase {
             status: gate::row_verdict(drill).map_or(CiCaseStatus::NotJudged, Into::into),
             course: drill.changes.iter().map(|change| change.status).min(),
@@ -95,11 +86,8 @@ impl InitReport {
 
         let mut case = case.with_row(row);
         case.found = match drill.harm() {
-            Some(harm) if self.settings.command == DrillCommand::Drill => {
-                format!("It {} ({}).", harm.describe(), row.result)
-            }
-            // The status of `init` can rest on a finding of a client, which only the summary names.
-            Some(_) | None => drill.summary(),
+            Some(harm) => format!("It {} ({}).", harm.describe(), row.result),
+            None => drill.summary(),
         };
 
         for change in &drill.harm_changes {

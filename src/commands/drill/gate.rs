@@ -6,7 +6,6 @@ use rebound_batch::row_changes::has_status;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::outcome::{self, DrillOutcome};
 use rebound_drill::risk::{DrillRisk, RiskKind};
-use rebound_drill::settings::DrillCommand;
 use rebound_sim::results::{Harm, Verdict};
 use rebound_trial::growth::HarmChangeStatus;
 use rebound_trial::judge::TrialResult;
@@ -48,7 +47,7 @@ impl InitReport {
             return Verdict::Flagged;
         }
 
-        let own = outcome::verdict(&self.drills, &self.settings);
+        let own = outcome::verdict(&self.drills);
         if !self.since.is_given() {
             return own;
         }
@@ -180,10 +179,6 @@ impl InitReport {
 
     /// Names the risks that leave the exit code as it would be without them.
     pub(super) fn passing_risks_note(&self) -> Option<String> {
-        if self.settings.command != DrillCommand::Drill {
-            return None;
-        }
-
         // A mistake that keeps the drills from running is the reason for exit code 3.
         let has_unrun_drill = self
             .drills
@@ -212,7 +207,7 @@ impl InitReport {
             .risks
             .iter()
             .any(|risk| risk.kind == RiskKind::OldDataLost);
-        if self.settings.command != DrillCommand::Drill || self.has_regression() || loses_old_data {
+        if self.has_regression() || loses_old_data {
             return None;
         }
 

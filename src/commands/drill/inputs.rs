@@ -11,7 +11,7 @@ use rebound_import::options::ImportOptions;
 use rebound_import::report::InitInputFormat;
 use rebound_import::source::{self, InputText};
 
-use super::RehearsalArguments;
+use super::DeploymentArguments;
 use crate::arguments::{report_all, stdin};
 use crate::exit::Failure;
 use crate::output::print_message;
@@ -21,7 +21,7 @@ use crate::writer::{self, OutputKind};
 const MAX_ERRORS: usize = 50;
 
 /// Returns the replies of the running deployment, if the arguments name one, and saves them.
-fn ask_servers(arguments: &RehearsalArguments) -> Result<Option<InputText>, Failure> {
+fn ask_servers(arguments: &DeploymentArguments) -> Result<Option<InputText>, Failure> {
     if arguments.commands().next().is_none() {
         return Ok(None);
     }
@@ -57,7 +57,7 @@ fn ask_servers(arguments: &RehearsalArguments) -> Result<Option<InputText>, Fail
 }
 
 /// Refuses a URL or a command in place of a file, without quoting it or the words after it.
-fn check_paths(arguments: &RehearsalArguments) -> Result<(), Failure> {
+fn check_paths(arguments: &DeploymentArguments) -> Result<(), Failure> {
     let numbered = (1..).zip(arguments.paths());
     for (number, path) in numbered.filter(|(_, path)| !path.exists()) {
         let text = path.to_string_lossy();
@@ -89,7 +89,7 @@ fn read_input(path: &Path) -> Result<InputText, String> {
 
 /// Reads the files and the servers' replies into one deployment. It fails with all errors at once.
 pub fn read_deployment(
-    arguments: &RehearsalArguments,
+    arguments: &DeploymentArguments,
     options: &ImportOptions,
 ) -> Result<(ImportedDeployment, ImportNotes), Failure> {
     check_paths(arguments)?;

@@ -1,6 +1,5 @@
-//! The course of `drill` and `init`. Each part of the report is printed as soon as it is known.
+//! The course of `drill`. Each part of the report is printed as soon as it is known.
 
-use std::path::Path;
 use std::sync::OnceLock;
 
 use rebound_batch::Error;
@@ -8,34 +7,22 @@ use rebound_drill::baseline::{DrillBaseline, label_defects};
 use rebound_drill::fixes::ReportSearch;
 use rebound_drill::preparation::{DrillPreparation, DrillSelection};
 use rebound_drill::rehearsal::Rehearsal;
-use rebound_drill::settings::{DrillCommand, RehearsalSettings};
-use rebound_drill::{batch, control, risk, sensitivity};
+use rebound_drill::settings::RehearsalSettings;
+use rebound_drill::{batch, control, risk};
 use rebound_import::options::ImportOptions;
-use rebound_sim::valkey::Behaviour;
-use rebound_trial::judge::AcceptedFailure;
+use rebound_sim::results::MODEL;
 
-use super::{InitReport, RehearsalArguments, changes, inputs, scripts, text};
-use crate::arguments::baseline::BaselineArguments;
-use crate::arguments::{RealServerArguments, check_model_can_run};
+use super::{Arguments, InitReport, changes, inputs, text};
+use crate::arguments::check_model_can_run;
 use crate::exit::{Exit, Failure};
-use crate::interrupts::interrupted;
-use crate::output::{Output, print_multiline};
+use crate::output::Output;
 use crate::progress;
 use crate::render::ci::CiReport;
-use crate::writer::{self, OutputKind};
 
-/// One invocation of `drill` or `init`.
-pub struct DrillJob<'a> {
-    pub command: DrillCommand,
-    pub arguments: &'a RehearsalArguments,
+/// One invocation of `drill`.
+pub(super) struct DrillJob<'a> {
+    pub arguments: &'a Arguments,
     pub selection: &'a [DrillSelection],
-    /// The values of `--accept`.
-    pub accepted: &'a [AcceptedFailure],
-    pub since: &'a BaselineArguments,
-    /// False if it only writes a scenario or exports scripts.
-    pub runs_drills: bool,
-    /// The value of `--out`.
-    pub scenario_file: Option<&'a Path>,
 }
 
 /// An error here leaves the report unfinished, but worth printing.
@@ -43,11 +30,11 @@ type DrillEnding = Result<(), Error>;
 
 impl DrillJob<'_> {
     pub fn run(&self, out: &mut Output) -> Result<Exit, Failure> {
-        self.check_outputs()?;
+        self.arguments.deployment.check_outputs(None)?;
 
         // A mistyped input may hold a password.
-        let input = self.arguments.paths().find(|path| path.exists());
-        let mut ci_report = CiReport::new(self.command.name(), input.unwrap_or(".".as_ref()));
+        let input = self.arguments.deployment.paths().find(|path| path.exists());
+        let mut ci_report = CiReport::new("rebound drill", input.unwrap_or(".".as_ref()));
 
         let outcome = self.build(out).and_then(|(report, ended)| {
             // Without a single row, there is nothing to print before the error.
@@ -66,62 +53,23 @@ impl DrillJob<'_> {
         self.arguments.formats.finish(ci_report, outcome, out)
     }
 
-    /// Asks for `--force` before a scenario or a saved state is replaced, because users edit those.
-    fn check_outputs(&self) -> Result<(), Failure> {
-        let arguments = self.arguments;
-        if arguments.save.is_some() && arguments.commands().next().is_none() {
-            return Err(Failure::usage(
-                "--save keeps the replies of running servers: pass --cli or a URL",
-            ));
-        }
-
-        for path in self
-            .scenario_file
-            .into_iter()
-            .chain(arguments.save.as_deref())
-        {
-            let has_content = path
-                .metadata()
-                .is_ok_and(|file| file.is_file() && file.len() > 0);
-            if has_content && !arguments.force {
-                return Err(Failure::usage(format!(
-                    "{} exists: pass --force to replace it",
-                    path.display()
-                )));
-            }
-        }
-        Ok(())
-    }
-
     fn import_options(&self) -> Result<ImportOptions, Failure> {
-        let stem = self.scenario_file.and_then(Path::file_stem);
-        let counts_writes = self.arguments.limits().lost_writes > Some(0);
+        let arguments = self.arguments;
+        let counts_writes = arguments.max_lost_writes > Some(0);
 
-        Ok(ImportOptions {
-            name: stem.map(|stem| stem.to_string_lossy().into_owned()),
-            has_light_load: self.command == DrillCommand::Drill && !counts_writes,
-            ..self.arguments.import_options()?
-        })
+        let mut options = arguments.deployment.import_options()?;
+        options.has_light_load = !counts_writes;
+        options.has_scripts |= arguments.servers.scripts.folder.is_some();
+        Ok(options)
     }
 
     fn settings(&self) -> Result<RehearsalSettings, Failure> {
         let arguments = self.arguments;
-        let pinned = match self.selection {
-            [DrillSelection::One(drill)] if arguments.position.is_some() => Some(*drill),
-            _ => None,
-        };
-
         Ok(RehearsalSettings {
-            command: self.command,
             limits: arguments.limits(),
-            excuses_imposed_outage: self.command == DrillCommand::Drill
-                && self.selection.contains(&DrillSelection::Extended),
             seeds: arguments.seeds,
-            threads: arguments.jobs.threads(),
             servers: arguments.servers.together()?,
-            pinned,
-            find_server,
-            is_interrupted: interrupted,
+            ..arguments.deployment.settings(self.selection)
         })
     }
 
@@ -129,8 +77,8 @@ impl DrillJob<'_> {
         let arguments = self.arguments;
         let options = self.import_options()?;
         let settings = self.settings()?;
-        let earlier = self.since.load_drills()?;
-        let (deployment, notes) = inputs::read_deployment(arguments, &options)?;
+        let earlier = self.arguments.since.load_drills()?;
+        let (deployment, notes) = inputs::read_deployment(&arguments.deployment, &options)?;
         let rehearsal = Rehearsal {
             deployment: &deployment,
             options: &options,
@@ -150,31 +98,15 @@ impl DrillJob<'_> {
         }
 
         let mut report = InitReport::new(&rehearsal, &prepared);
-        if let Some(folder) = &arguments.export_scripts
-            && let Some(files) = &prepared.script_files
-        {
-            report.script_instructions = Some(scripts::write_folder(
-                folder,
-                files,
-                self.scenario_file,
-                arguments,
-            )?);
-        }
+        report.model = Some(MODEL);
+        report.export_scripts(&prepared, &arguments.deployment)?;
 
         let mut ended = Ok(());
-        if self.runs_drills {
+        if !arguments.only_exports() {
             ended = self.run_drills(&rehearsal, &prepared, &earlier, &mut report, out)?;
         }
         if ended.is_ok() && self.shows_variations(out) {
-            let varied = out.with_spinner("varying the assumptions", || {
-                sensitivity::vary_all(&rehearsal, &prepared.drills)
-            });
-            ended = varied.map(|varied| report.varied = varied);
-        }
-
-        // An unfinished command writes no file, so that it can be repeated without --force.
-        if ended.is_ok() {
-            report.file = self.scenario_file.map(|path| path.display().to_string());
+            ended = report.vary_assumptions(&rehearsal, &prepared, out);
         }
         Ok((report, ended))
     }
@@ -182,9 +114,7 @@ impl DrillJob<'_> {
     /// The variations take longer than the table, so they run only for an output that has them.
     fn shows_variations(&self, out: &Output) -> bool {
         let is_detailed = out.verbose() || self.arguments.formats.has_page();
-        let is_part_of_init =
-            self.command == DrillCommand::Init && (out.json_wanted() || !self.runs_drills);
-        !self.arguments.no_variations && (is_detailed || is_part_of_init)
+        is_detailed && !self.arguments.deployment.no_variations
     }
 
     /// Adds the table, the risks and the advice to `report`, and prints them.
@@ -207,7 +137,7 @@ impl DrillJob<'_> {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
         for drill in &mut drills {
-            drill.accept(self.accepted);
+            drill.accept(&self.arguments.accept);
         }
         if !earlier.is_empty() {
             for drill in &mut drills {
@@ -224,11 +154,9 @@ impl DrillJob<'_> {
                 .map(|harm| standing_harm = harm);
         }
 
-        if self.command == DrillCommand::Drill {
-            report.defects = Some(label_defects(&prepared.notes.defects, earlier.last()));
-        }
-        report.accepted = self.accepted.to_vec();
-        report.since = self.since.clone();
+        report.defects = Some(label_defects(&prepared.notes.defects, earlier.last()));
+        report.accepted = self.arguments.accept.clone();
+        report.since = self.arguments.since.clone();
         report.worked_without_fault = earlier
             .last()
             .is_some_and(DrillBaseline::rules_out_standing_harm);
@@ -248,7 +176,7 @@ impl DrillJob<'_> {
         if !self.arguments.no_advice {
             report.is_search_interrupted = matches!(ended, Err(Error::Stopped));
             if ended.is_ok() {
-                report.changes_file = changes::save(self.command, report);
+                report.changes_file = changes::save(report);
             }
         }
         Ok(ended)
@@ -297,36 +225,15 @@ impl DrillJob<'_> {
         Ok(ended)
     }
 
-    /// Writes the scenario, and prints the rest of the report.
+    /// Prints the rest of the report.
     fn finish(&self, report: &InitReport, out: &mut Output) -> Result<(), Failure> {
-        let scenario = rebound_batch::shrink::text(&report.scenario);
-        if let Some(path) = self.scenario_file
-            && report.file.is_some()
-        {
-            writer::write(path, OutputKind::Scenario, &scenario)?;
-        }
-
         if out.json_wanted() {
-            return out.json(report);
+            out.json(report)
+        } else if self.arguments.only_exports() {
+            out.text(report.next_steps().trim_start())
+        } else {
+            out.text(&report.closing_text(out))
         }
-        if self.runs_drills {
-            return out.text(&report.closing_text(out));
-        }
-        if self.command == DrillCommand::Drill {
-            return out.text(report.next_steps().trim_start());
-        }
-
-        let summary = report.scenario_text(out);
-        if self.scenario_file.is_some() {
-            return out.text(&summary);
-        }
-
-        // The scenario takes standard output, so the summary goes to standard error.
-        print_now(&scenario, out)?;
-        if !summary.is_empty() {
-            print_multiline(summary.trim_end());
-        }
-        Ok(())
     }
 }
 
@@ -336,9 +243,4 @@ fn print_now(text: &str, out: &mut Output) -> Result<(), Failure> {
     }
     out.text(text)?;
     out.flush()
-}
-
-fn find_server() -> Option<&'static Behaviour> {
-    let find = |name| RealServerArguments::installed(name).ok().flatten();
-    find("valkey-server").or_else(|| find("redis-server"))
 }

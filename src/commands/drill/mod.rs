@@ -1,7 +1,7 @@
 //! `rebound drill`: runs the drills of a deployment, and reports its risks.
 //!
-//! `rebound-import` reads the files, and `rebound-drill` runs the drills. `job` calls both, also for
-//! `rebound init`. The other modules render the `report`.
+//! `rebound-import` reads the files, and `rebound-drill` runs the drills. `job` calls both. The
+//! other modules render the `report`, which `rebound init` prints too.
 
 mod changes;
 mod ci;
@@ -18,24 +18,31 @@ mod scripts;
 mod settings;
 mod text;
 
-use clap::Args;
+use std::path::PathBuf;
+
+use clap::{Args, value_parser};
 use rebound_drill::preparation::DrillSelection;
-use rebound_drill::settings::DrillCommand;
+use rebound_engine::Duration;
 use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::judge::AcceptedFailure;
+use rebound_trial::limits::HarmLimits;
 
+use crate::arguments::RealServerArguments;
 use crate::arguments::baseline::BaselineArguments;
+use crate::arguments::ci::CiArguments;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-pub use job::DrillJob;
-pub use options::{RehearsalArguments, drill_parser};
+pub use inputs::read_deployment;
+use job::DrillJob;
+use options::selection_parser;
+pub use options::{DeploymentArguments, drill_parser};
 pub use report::InitReport;
 
 /// Arguments of `rebound drill`.
 #[derive(Args)]
 pub struct Arguments {
     /// Run only these drills, separated by commas [default: all that apply, except lagging-replica]
-    #[arg(long, value_name = "DRILL", value_parser = drill_parser(), value_delimiter = ',')]
+    #[arg(long, value_name = "DRILL", value_parser = selection_parser(), value_delimiter = ',')]
     drill: Vec<DrillSelection>,
     /// Pass despite this failure, which the report still shows, as in split-brain:lost-write; repeatable
     #[arg(long, value_name = "DRILL[:FAILURE]", value_delimiter = ',', value_parser = |text: &str| AcceptedFailure::parse(text, TrialCommand::Drill))]
@@ -43,34 +50,63 @@ pub struct Arguments {
     #[command(flatten)]
     since: BaselineArguments,
     #[command(flatten)]
-    rehearsal: RehearsalArguments,
+    deployment: DeploymentArguments,
+    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
+    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
+    max_outage: Option<Duration>,
+    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
+    #[arg(long, value_name = "N")]
+    max_lost_writes: Option<u64>,
+    /// Keep the finished drills in this file, and continue from it if it exists
+    #[arg(long, value_name = "FILE")]
+    resume: Option<PathBuf>,
+    /// Run each drill with this many seeds [default: 3, 8 if those differ, or 20 for a rollout, within a limit on work]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000))]
+    seeds: Option<u64>,
+    /// Do not search for remedies
+    #[arg(long)]
+    no_advice: bool,
+    #[command(flatten)]
+    servers: RealServerArguments,
+    #[command(flatten)]
+    formats: CiArguments,
+}
+
+impl Arguments {
+    fn limits(&self) -> HarmLimits {
+        HarmLimits {
+            outage: self.max_outage,
+            lost_writes: self.max_lost_writes,
+            ..HarmLimits::default()
+        }
+    }
+
+    /// Returns whether it exports scripts, and has no option that needs the results of the drills.
+    fn only_exports(&self) -> bool {
+        let wants_results = self.limits().is_given()
+            || self.formats.is_given()
+            || self.resume.is_some()
+            || self.since.is_given();
+        self.deployment.export_scripts.is_some() && !wants_results
+    }
 }
 
 /// Runs the drills, and prints the risks with their fixes.
 pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
-    let shared = &arguments.rehearsal;
-    if shared.position.is_some() && !matches!(arguments.drill[..], [DrillSelection::One(_)]) {
+    let is_one_drill = matches!(arguments.drill[..], [DrillSelection::One(_)]);
+    if arguments.deployment.position.is_some() && !is_one_drill {
         return Err(Failure::usage(
             "--position applies to one drill: name it with --drill",
         ));
     }
-    let only_exports =
-        shared.export_scripts.is_some() && !shared.wants_results() && !arguments.since.is_given();
 
-    // Only `init` has a smaller set of the name `all`.
-    let mut selection = arguments.drill.clone();
-    if selection.is_empty() || selection.contains(&DrillSelection::All) {
-        selection.push(DrillSelection::Extended);
-    }
-
-    let job = DrillJob {
-        command: DrillCommand::Drill,
-        arguments: shared,
-        selection: &selection,
-        accepted: &arguments.accept,
-        since: &arguments.since,
-        runs_drills: !only_exports,
-        scenario_file: None,
+    let selection = match &arguments.drill[..] {
+        [] => &[DrillSelection::All],
+        named => named,
     };
-    job.run(out)
+    DrillJob {
+        arguments,
+        selection,
+    }
+    .run(out)
 }

@@ -5,7 +5,6 @@ use rebound_drill::harm::DrillHarm;
 use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
-use rebound_drill::settings::DrillCommand;
 use rebound_import::options::HostPlacement;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::Plan;
@@ -147,14 +146,8 @@ pub fn main_assumptions(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) 
         }
     }
 
-    if let Some(library) = &prepared.guessed_library {
-        let client = match rehearsal.settings.command {
-            DrillCommand::Drill => "a client that retries promptly".to_owned(),
-            DrillCommand::Init => {
-                format!("{library} or, where that fails, a client that retries promptly")
-            }
-        };
-        guesses.push((client, "--client"));
+    if prepared.guesses_library {
+        guesses.push(("a client that retries promptly".to_owned(), "--client"));
     }
 
     let (facts, inputs): (Vec<_>, Vec<_>) = guesses

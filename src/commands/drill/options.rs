@@ -7,23 +7,23 @@ use clap::builder::{PossibleValue, TypedValueParser};
 use clap::error::ErrorKind;
 use clap::{Arg, Args, Command, value_parser};
 use rebound_drill::preparation::DrillSelection;
-use rebound_drill::settings::DrillCommand;
-use rebound_engine::Duration;
+use rebound_drill::settings::{OUTPUT_FOLDER, RehearsalSettings};
 use rebound_import::collect::is_url;
 use rebound_import::options::{
     DeploymentMode, FailoverKind, HostPlacement, ImportOptions, MAX_CLIENTS,
 };
+use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::limits::HarmLimits;
 
-use crate::arguments::ci::CiArguments;
 use crate::arguments::platform::PlatformArgument;
 use crate::arguments::{JobsArgument, OverrideArguments, RealServerArguments, one_of};
 use crate::exit::Failure;
+use crate::interrupts::interrupted;
 
-/// A deployment, and the way in which its drills run.
+/// A deployment, and the choices that shape its scenarios.
 #[derive(Args)]
-pub struct RehearsalArguments {
+pub struct DeploymentArguments {
     /// Configuration files, manifests, pasted replies, or a valkey:// URL [default: an example deployment]
     ///
     /// These are valkey.conf, sentinel.conf, nodes.conf, haproxy.cfg, Kubernetes manifests, a Compose
@@ -74,48 +74,35 @@ pub struct RehearsalArguments {
     /// Replace an existing scenario, saved state or folder of scripts
     #[arg(long)]
     pub force: bool,
-    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
-    #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
-    max_outage: Option<Duration>,
-    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
-    #[arg(long, value_name = "N")]
-    max_lost_writes: Option<u64>,
-    /// Keep the finished drills in this file, and continue from it if it exists
-    #[arg(long, value_name = "FILE")]
-    pub resume: Option<PathBuf>,
     #[command(flatten)]
     pub jobs: JobsArgument,
-    /// Run each drill with this many seeds [default: 3, 8 if those differ, or 20 for a rollout, within a limit on work]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u64).range(1..=1_000))]
-    pub seeds: Option<u64>,
     /// The failing shard or the primary's pod, as --verbose numbers them [default: 0 for a scenario, and all for a table]
     #[arg(long, value_name = "N", requires = "drill")]
     pub position: Option<usize>,
-    /// Do not search for remedies
-    #[arg(long)]
-    pub no_advice: bool,
     /// Do not test whether the answers depend on the assumptions
     #[arg(long)]
     pub no_variations: bool,
     /// Write the pods' commands, hooks, mounted files and variables to this folder, for --scripts
     #[arg(long, value_name = "DIR")]
     pub export_scripts: Option<PathBuf>,
-    #[command(flatten)]
-    pub servers: RealServerArguments,
-    #[command(flatten)]
-    pub formats: CiArguments,
 }
 
-pub fn drill_parser() -> impl TypedValueParser<Value = DrillSelection> {
+/// Parses the name of one drill.
+pub fn drill_parser() -> impl TypedValueParser<Value = FailoverKind> {
+    let drills = FailoverKind::all_of(TrialCommand::Drill);
+    DrillParser(one_of(drills, |drill| drill.name().into()))
+}
+
+/// Parses the name of one drill, or `all`.
+pub(super) fn selection_parser() -> impl TypedValueParser<Value = DrillSelection> {
     let drills = FailoverKind::all_of(TrialCommand::Drill).map(DrillSelection::One);
-    let sets = [DrillSelection::All, DrillSelection::Extended];
-    DrillParser(one_of(drills.chain(sets), |selection| match selection {
-        DrillSelection::One(drill) => {
-            PossibleValue::new(drill.name()).aliases(drill.properties().released_drill_name)
-        }
-        DrillSelection::All => "all".into(),
-        DrillSelection::Extended => "extended".into(),
-    }))
+    DrillParser(one_of(
+        drills.chain([DrillSelection::All]),
+        |selection| match selection {
+            DrillSelection::One(drill) => drill.name().into(),
+            DrillSelection::All => "all".into(),
+        },
+    ))
 }
 
 /// Parses `--drill`, and points to `rebound test` for a failover that only that command has.
@@ -150,11 +137,15 @@ impl<P: TypedValueParser> TypedValueParser for DrillParser<P> {
 
 /// A repeated `rebound drill *` also names the folder that the first one created.
 fn is_output_folder(path: &Path) -> bool {
-    let folders = [DrillCommand::Drill, DrillCommand::Init].map(DrillCommand::folder);
-    folders.iter().any(|folder| path.ends_with(folder)) && path.is_dir()
+    path.ends_with(OUTPUT_FOLDER) && path.is_dir()
 }
 
-impl RehearsalArguments {
+fn find_server() -> Option<&'static Behaviour> {
+    let find = |name| RealServerArguments::installed(name).ok().flatten();
+    find("valkey-server").or_else(|| find("redis-server"))
+}
+
+impl DeploymentArguments {
     pub fn paths(&self) -> impl Iterator<Item = &Path> {
         self.files
             .iter()
@@ -173,16 +164,45 @@ impl RehearsalArguments {
         self.cli.iter().map(String::as_str).chain(urls)
     }
 
-    /// Returns whether an option needs the results of the drills, even of a single one.
-    pub fn wants_results(&self) -> bool {
-        self.limits().is_given() || self.formats.is_given() || self.resume.is_some()
+    /// Asks for `--force` before a scenario or a saved state is replaced, because users edit those.
+    pub fn check_outputs(&self, scenario_file: Option<&Path>) -> Result<(), Failure> {
+        if self.save.is_some() && self.commands().next().is_none() {
+            return Err(Failure::usage(
+                "--save keeps the replies of running servers: pass --cli or a URL",
+            ));
+        }
+
+        for path in scenario_file.into_iter().chain(self.save.as_deref()) {
+            let has_content = path
+                .metadata()
+                .is_ok_and(|file| file.is_file() && file.len() > 0);
+            if has_content && !self.force {
+                return Err(Failure::usage(format!(
+                    "{} exists: pass --force to replace it",
+                    path.display()
+                )));
+            }
+        }
+        Ok(())
     }
 
-    pub fn limits(&self) -> HarmLimits {
-        HarmLimits {
-            outage: self.max_outage,
-            lost_writes: self.max_lost_writes,
-            ..HarmLimits::default()
+    /// Returns the settings for the drills of `selection`, on the model and without limits.
+    pub fn settings(&self, selection: &[DrillSelection]) -> RehearsalSettings {
+        let pinned = match selection {
+            [DrillSelection::One(drill)] if self.position.is_some() => Some(*drill),
+            _ => None,
+        };
+
+        RehearsalSettings {
+            writes_scenario: false,
+            limits: HarmLimits::default(),
+            excuses_imposed_outage: selection.contains(&DrillSelection::All),
+            seeds: None,
+            threads: self.jobs.threads(),
+            servers: None,
+            pinned,
+            find_server,
+            is_interrupted: interrupted,
         }
     }
 
@@ -197,7 +217,7 @@ impl RehearsalArguments {
             platform: self.managed.platform,
             replicas: self.replicas,
             service: self.service.clone(),
-            has_scripts: self.export_scripts.is_some() || self.servers.scripts.folder.is_some(),
+            has_scripts: self.export_scripts.is_some(),
             overrides: self.overrides.parse()?,
             placement: self.placement,
             position: self.position.unwrap_or(0),

@@ -4,18 +4,19 @@ use std::hash::Hash;
 use std::sync::Arc;
 
 use itertools::{Itertools, chain};
+use rebound_batch::Error;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::fixes::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{DrillOutcome, PrintedDrillOutcome};
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::risk::DrillRisk;
-use rebound_drill::sensitivity::VariedAssumption;
-use rebound_drill::settings::{DrillCommand, RehearsalSettings};
+use rebound_drill::sensitivity::{self, VariedAssumption};
+use rebound_drill::settings::RehearsalSettings;
 use rebound_import::notes::ImportNotes;
 use rebound_import::report::InitInputFileEntry;
 use rebound_import::variation::Assumption;
-use rebound_sim::results::{MODEL, Verdict};
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{Plan, escape};
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
 use rebound_trial::judge::{AcceptedFailure, TrialResult};
@@ -28,11 +29,9 @@ use serde_json::Value;
 use super::opening;
 use crate::arguments::baseline::BaselineArguments;
 use crate::commands::replay_files;
+use crate::output::Output;
 use crate::render::text::format::count;
 use crate::render::text::trial;
-
-pub const ONLY_FLAGGED: &str = "The exit code is 1, because a drill has findings. With --max-outage or \
-    --max-lost-writes, only a limit that is exceeded gives that code.";
 
 pub const INTERRUPTED_SEARCH: &str = "The search for fixes was interrupted, so fixes may be missing. Any \
     earlier changes.md stays as it is.";
@@ -47,7 +46,7 @@ pub struct InitReport {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) model: Option<&'static str>,
     /// The file that was written, if any.
-    pub(super) file: Option<String>,
+    pub file: Option<String>,
     /// The inputs, in the order of the command line, and then the files that they mount.
     pub(super) inputs: Vec<InitInputFileEntry>,
     /// The reasons why a failover will go wrong or the drill may mislead, each with its fix.
@@ -55,8 +54,8 @@ pub struct InitReport {
     pub(super) warnings: Vec<String>,
     /// The facts that no input gave, as sentences.
     pub(super) assumptions: Vec<String>,
-    /// The scenario. For a whole set of drills, that of `primary-crash`.
-    pub(super) scenario: Value,
+    /// The scenario. For a whole set of drills, that of `crash`.
+    pub scenario: Value,
     /// The managed service that the drills imitate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) platform: Option<PlatformReport>,
@@ -121,7 +120,7 @@ fn serialize_drills<S: Serializer>(
 
 impl InitReport {
     /// Returns the report before any drill has run.
-    pub(super) fn new(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> InitReport {
+    pub fn new(rehearsal: &Rehearsal<'_>, prepared: &DrillPreparation) -> InitReport {
         let notes = &prepared.notes;
         let unknowns = notes.unknowns.iter().map(|unknown| &unknown.text);
         let problems = notes.problems.iter().map(|problem| &problem.warning);
@@ -129,7 +128,7 @@ impl InitReport {
 
         InitReport {
             schema: "rebound.init/1",
-            model: (rehearsal.settings.command == DrillCommand::Drill).then_some(MODEL),
+            model: None,
             file: None,
             inputs: notes.inputs.clone(),
             warnings: warnings.unique().cloned().collect(),
@@ -152,13 +151,26 @@ impl InitReport {
             plan: Arc::clone(&prepared.plan),
             notes: notes.clone(),
             main_assumptions: opening::main_assumptions(rehearsal, prepared),
-            guesses_library: prepared.guessed_library.is_some(),
+            guesses_library: prepared.guesses_library,
             settings: rehearsal.settings,
             accepted: Vec::new(),
             since: BaselineArguments::default(),
             worked_without_fault: false,
             script_instructions: None,
         }
+    }
+
+    /// Adds the answers of the drills at the extremes of their assumptions.
+    pub fn vary_assumptions(
+        &mut self,
+        rehearsal: &Rehearsal<'_>,
+        prepared: &DrillPreparation,
+        out: &mut Output,
+    ) -> Result<(), Error> {
+        self.varied = out.with_spinner("varying the assumptions", || {
+            sensitivity::vary_all(rehearsal, &prepared.drills)
+        })?;
+        Ok(())
     }
 
     /// Returns the colour of the headline. A risk within the limits is not green.
@@ -177,17 +189,6 @@ impl InitReport {
             .filter(|text| !self.notes.leading.contains(text))
             .unique()
             .collect()
-    }
-
-    /// Returns whether the exit code is 1 although no drill has failed.
-    pub(super) fn is_only_flagged(&self) -> bool {
-        self.settings.command == DrillCommand::Init
-            && self.verdict() == Verdict::Flagged
-            && self.standing_failure().is_none()
-            && self
-                .drills
-                .iter()
-                .all(|drill| drill.result() != Some(TrialResult::Failed))
     }
 
     /// Saves the scenarios that the rows' replay commands name.
@@ -306,10 +307,6 @@ impl InitReport {
         sentences.extend(self.unused_accepts_note());
         sentences.extend(self.harmless_changes());
 
-        let counts_findings = self.settings.command == DrillCommand::Init && !limits.is_given();
-        if counts_findings && self.verdict() == Verdict::Flagged && self.risks.is_empty() {
-            sentences.push(ONLY_FLAGGED.to_owned());
-        }
         if self.is_search_interrupted {
             sentences.push(INTERRUPTED_SEARCH.to_owned());
         }

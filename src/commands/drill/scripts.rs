@@ -5,18 +5,36 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use rebound_drill::preparation::DrillPreparation;
 use rebound_host::script_folder::IMAGE_DIRECTORY;
 use rebound_sim::scenario::{shell_path, shell_word};
 
-use super::RehearsalArguments;
+use super::{DeploymentArguments, InitReport};
 use crate::exit::Failure;
 
+impl InitReport {
+    /// Writes the scripts of the drills, if `--export-scripts` asks for them.
+    pub fn export_scripts(
+        &mut self,
+        prepared: &DrillPreparation,
+        arguments: &DeploymentArguments,
+    ) -> Result<(), Failure> {
+        if let Some(folder) = &arguments.export_scripts
+            && let Some(files) = &prepared.script_files
+        {
+            let scenario_file = self.file.as_deref().map(Path::new);
+            self.script_instructions = Some(write_folder(folder, files, scenario_file, arguments)?);
+        }
+        Ok(())
+    }
+}
+
 /// Writes `files` below `folder`, and returns the text that tells the user how to go on.
-pub(super) fn write_folder(
+fn write_folder(
     folder: &Path,
     files: &BTreeMap<PathBuf, String>,
     scenario_file: Option<&Path>,
-    arguments: &RehearsalArguments,
+    arguments: &DeploymentArguments,
 ) -> Result<String, Failure> {
     let failed = |error| {
         Failure::usage(format!(

@@ -209,7 +209,7 @@ impl InitReport {
 
     /// Returns the origin of the scenario. With `--quiet`, it has only the caveats and the settings
     /// that are left out.
-    pub(super) fn scenario_text(&self, out: &Output) -> String {
+    pub fn scenario_text(&self, out: &Output) -> String {
         let mut text = self
             .warnings
             .iter()

@@ -1,6 +1,6 @@
 //! The option `--failover`.
 
-use clap::builder::{PossibleValue, TypedValueParser};
+use clap::builder::TypedValueParser;
 use itertools::Itertools;
 use rebound_batch::program_test::TestDeployment;
 use rebound_trial::catalogue::{FailoverKind, TrialCommand::Test};
@@ -30,9 +30,7 @@ pub fn parser() -> impl TypedValueParser<Value = FailoverSelection> {
         .chain([FailoverSelection::All]);
 
     one_of(values, |selection| match selection {
-        FailoverSelection::One(kind) => {
-            PossibleValue::new(kind.name()).aliases(kind.alias_in(Test))
-        }
+        FailoverSelection::One(kind) => kind.name().into(),
         FailoverSelection::All => "all".into(),
     })
 }

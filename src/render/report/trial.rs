@@ -1,4 +1,4 @@
-//! The parts that the pages of `test`, `init` and the benchmark share.
+//! The parts that the pages of `test`, `drill` and the benchmark share.
 
 use std::cmp::Reverse;
 

@@ -125,7 +125,7 @@ pub fn between_verdicts(verdict: &str, body: &str) -> String {
 pub fn left_out_note(left_out: &[FailoverKind], command: TrialCommand) -> Option<String> {
     let option = match command {
         TrialCommand::Test => "--failover all",
-        TrialCommand::Drill => "--drill extended",
+        TrialCommand::Drill => "--drill all",
     };
 
     let mut parts = Vec::new();

@@ -91,6 +91,6 @@ fn the_model_does_not_pass_a_cluster_that_moves_as_a_whole() {
 
 #[test]
 fn sentinels_that_resolve_a_containers_name_get_a_warning() {
-    let report = init(&lab(), "container-name.yml --drill primary-crash");
+    let report = init(&lab(), "container-name.yml --drill crash");
     assert!(warnings(&report).contains("store stops resolving"));
 }

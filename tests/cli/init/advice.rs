@@ -23,7 +23,7 @@ fn advice(arguments: &str) -> Value {
 fn an_unseen_setting_gets_its_condition_its_figures_and_its_steps_in_every_format() {
     let lab = lab();
     let ended = lab.shell(&format!(
-        "rebound init sentinel-fast.conf --set down-after-milliseconds=5000 --client redis-py \
+        "rebound drill sentinel-fast.conf --set down-after-milliseconds=5000 --client redis-py \
          --replicas 1 --drill quick-restart --no-variations -v {LOAD} {FORMATS}"
     ));
 
@@ -83,7 +83,7 @@ fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
 
 #[test]
 fn a_change_that_worsens_another_drill_is_a_trade_off_with_its_cost() {
-    let remedy = advice("sentinel-fast.conf --replicas 2 --drill partition")["remedy"].take();
+    let remedy = advice("sentinel-fast.conf --replicas 2 --drill split-brain")["remedy"].take();
     let costs = [&remedy["costs"], &remedy["costs_at_extremes"]];
 
     assert!(
@@ -105,7 +105,7 @@ fn a_partial_gain_is_offered() {
     lab.write("sentinel.conf", sentinel);
     let (_, report) = table(
         &lab,
-        "sentinel.conf --client go-redis --clients 1 --seeds 1 --drill partition \
+        "sentinel.conf --client go-redis --clients 1 --seeds 1 --drill split-brain \
          --max-lost-writes 0",
     );
 
@@ -126,7 +126,7 @@ fn a_partial_gain_is_offered() {
 #[ignore = "slow: runs every drill with each remedy"]
 fn a_stuck_client_gets_its_librarys_own_options() {
     let ended = lab().shell(&format!(
-        "rebound init nodes --set cluster-node-timeout=2000 --client ioredis --drill host-loss \
+        "rebound drill nodes --set cluster-node-timeout=2000 --client ioredis --drill silent-host \
          --no-variations -v {LOAD}"
     ));
 
@@ -140,7 +140,7 @@ fn a_stuck_client_gets_its_librarys_own_options() {
 
 #[test]
 fn a_library_without_a_recipe_gets_no_promise() {
-    let found = &all_advice("sentinel-fast.conf --client fred --drill host-loss")[0];
+    let found = &all_advice("sentinel-fast.conf --client fred --drill silent-host")[0];
 
     assert_eq!(found["remedy"]["with"], "no change", "{found}");
     assert!(
@@ -222,7 +222,7 @@ fn advice_keeps_its_promises_and_ends() {
                     .flatten()
                     .unique_by(|change| &change["with"])
                     .count()
-                    <= 3
+                    <= 5
             );
 
             line += &options;

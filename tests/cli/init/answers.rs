@@ -17,8 +17,8 @@ fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
     for (drill, more) in one_in(
         2,
         [
-            ("primary-crash", ""),
-            ("host-loss", " and the processes on separate hosts"),
+            ("crash", ""),
+            ("silent-host", " and the processes on separate hosts"),
         ],
     ) {
         let (code, report) = answer(
@@ -40,7 +40,7 @@ fn an_outage_that_only_the_drill_ends_gets_a_structural_remedy() {
 }
 
 /// A primary without persistence restarts before its Sentinels react.
-const LOSING_RESTART: &str = "boot-time.yaml --drill primary-crash --max-lost-writes 0";
+const LOSING_RESTART: &str = "boot-time.yaml --drill crash --max-lost-writes 0";
 
 #[test]
 fn limits_set_the_exit_code_unless_something_is_unknown() {
@@ -131,10 +131,10 @@ fn a_rollout_proceeds_by_readiness() {
 fn a_proxy_follows_a_failover_after_its_checks_have_passed() {
     let lab = lab();
     for (drill, options, seconds) in [
-        ("primary-crash", "inter 1s", 3..8),
-        ("primary-crash", "inter 1s rise 10", 11..16),
+        ("crash", "inter 1s", 3..8),
+        ("crash", "inter 1s rise 10", 11..16),
         (
-            "host-loss",
+            "silent-host",
             "inter 1s on-marked-down shutdown-sessions",
             3..14,
         ),

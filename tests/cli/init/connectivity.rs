@@ -91,7 +91,7 @@ fn a_known_problem_makes_every_drill_inconclusive_and_names_the_fix() {
     for command in [
         "run drill.json",
         "sweep drill.json --seeds 0..2",
-        &format!("init {inputs} --drill all"),
+        &format!("drill {inputs}"),
     ] {
         let ended = lab.shell(&format!("rebound {command}"));
         assert_eq!(ended.code, 3, "{command}: {}", ended.stderr);

@@ -266,10 +266,10 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
         "sentinel monitor main 10.0.0.1 6379 2\nsentinel down-after-milliseconds main 5000\n",
     )];
 
-    let (code, text) = drill(&files, "partition");
+    let (code, text) = drill(&files, "split-brain");
     assert_eq!(code, 1, "{text}");
 
-    let (code, text) = drill(&files, "partition --accept split-brain:lost-write");
+    let (code, text) = drill(&files, "split-brain --accept split-brain:lost-write");
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("risk 1; accepted"), "{text}");
 
@@ -277,7 +277,7 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
         ("quick-restart --accept quick-restart:lost-write", 1),
         ("quick-restart --accept quick-restart", 0),
         (
-            "partition --max-lost-writes 0 --accept partition:lost-write",
+            "split-brain --max-lost-writes 0 --accept split-brain:lost-write",
             1,
         ),
         (
@@ -294,7 +294,7 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
             0,
         ),
         (
-            "partition --max-lost-writes 0 --accept partition:max-lost-writes",
+            "split-brain --max-lost-writes 0 --accept split-brain:max-lost-writes",
             0,
         ),
     ] {
@@ -351,7 +351,7 @@ fn a_node_that_would_be_writable_as_a_replica_is_seen_to_have_been_the_primary()
     let sentinel = "sentinel monitor main 10.0.0.1 6379 2\n";
 
     let files = [("valkey.conf", server), ("sentinel.conf", sentinel)];
-    let (_, text) = drill(&files, "partition");
+    let (_, text) = drill(&files, "split-brain");
     assert!(text.contains("The old primary still accepts"), "{text}");
 }
 
@@ -359,7 +359,9 @@ fn a_node_that_would_be_writable_as_a_replica_is_seen_to_have_been_the_primary()
 fn a_closed_row_of_the_page_leaves_the_cause_to_its_risk() {
     let lab = Lab::empty();
     lab.write("sentinel.conf", "sentinel monitor main 10.0.0.1 6379 2\n");
-    lab.shell(&format!("{DRILL} partition sentinel.conf --html page.html"));
+    lab.shell(&format!(
+        "{DRILL} split-brain sentinel.conf --html page.html"
+    ));
 
     let page = lab.read("page.html");
     assert!(page.contains("The old primary still accepts writes"));

@@ -1,8 +1,8 @@
-//! The drills that only `--drill extended` includes, and the names that `test` has for a drill.
+//! The drills that run by default, and their names.
 
 use serde_json::{Value, json};
 
-use super::{LIGHT_LOAD, init, lab, table};
+use super::{LIGHT_LOAD, lab, refusal, table};
 
 fn names(report: &Value) -> Vec<&str> {
     let drills = report["drills"].as_array().unwrap().iter();
@@ -10,39 +10,24 @@ fn names(report: &Value) -> Vec<&str> {
 }
 
 #[test]
-#[ignore = "large: runs every drill twice"]
-fn all_drills_keep_their_set_and_name_the_rest() {
-    let lab = lab();
-    let line = format!("sentinel-fast.conf {LIGHT_LOAD} --seeds 1 --no-advice --drill");
-    let (_, all) = table(&lab, &format!("{line} all"));
-    let (_, extended) = table(&lab, &format!("{line} extended"));
+#[ignore = "large: runs every drill"]
+fn all_drills_run_by_default_except_the_one_that_no_setting_passes() {
+    let line = format!("sentinel-fast.conf {LIGHT_LOAD} --seeds 1 --no-advice");
+    let (_, report) = table(&lab(), &line);
 
-    let mut added = names(&extended);
-    added.retain(|name| !names(&all).contains(name));
-    assert_eq!(added, ["client-partition", "failback", "lost-majority"]);
-    assert_eq!(
-        all["left_out"],
-        json!([
-            "lagging-replica",
-            "client-partition",
-            "failback",
-            "lost-majority"
-        ])
-    );
-    assert_eq!(extended["left_out"], json!(["lagging-replica"]));
+    assert!(names(&report).contains(&"lost-majority"));
+    assert_eq!(report["left_out"], json!(["lagging-replica"]));
 }
 
 #[test]
-fn a_drill_has_the_name_of_its_failover_too() {
+fn a_drill_has_one_name() {
     let lab = lab();
-    let timeline = |drill: &str| {
-        init(&lab, &format!("sentinel-fast.conf --drill {drill}"))["scenario"]["timeline"].take()
-    };
+    let line = format!("sentinel-fast.conf {LIGHT_LOAD} --seeds 1 --no-advice --drill split-brain");
+    let (_, report) = table(&lab, &line);
 
-    assert_eq!(timeline("crash"), timeline("primary-crash"));
-    assert_eq!(timeline("silent-host"), timeline("host-loss"));
-    assert_eq!(timeline("split-brain"), timeline("partition"));
-    assert_ne!(timeline("crash"), timeline("silent-host"));
+    assert_eq!(names(&report), ["split-brain"]);
+    assert_eq!(report["risks"][0]["drills"], json!(["split-brain"]));
+    assert!(refusal(&lab, "--drill partition").contains("is not a drill"));
 }
 
 #[test]

@@ -17,7 +17,7 @@ fn lab_with_shared_host() -> Lab {
 #[test]
 fn a_guessed_library_fails_no_drill_that_the_servers_pass() {
     let lab = lab_with_shared_host();
-    let drill = format!("shared {ONE_RUN} --drill host-loss");
+    let drill = format!("shared {ONE_RUN} --drill silent-host");
 
     for (options, expected) in [
         ("--max-outage 20s --client valkey-go", 1),
@@ -34,7 +34,7 @@ fn a_guessed_library_fails_no_drill_that_the_servers_pass() {
 
     let text = lab
         .shell(&format!(
-            "rebound init {drill} --no-variations --max-outage 20s"
+            "rebound drill {drill} --no-variations --max-outage 20s"
         ))
         .stdout;
     let (first_lines, table) = text.split_once("lost writes").unwrap();
@@ -46,7 +46,7 @@ fn a_guessed_library_fails_no_drill_that_the_servers_pass() {
 fn a_guessed_library_meets_no_limit_that_another_exceeds() {
     let lab = lab_with_shared_host();
     let drill =
-        format!("shared {ONE_RUN} --drill host-loss --placement separate-hosts --max-outage 40s");
+        format!("shared {ONE_RUN} --drill silent-host --placement separate-hosts --max-outage 40s");
 
     for (options, expected) in [("--client valkey-go", 0), ("--client ioredis", 1), ("", 3)] {
         assert_eq!(
@@ -86,7 +86,7 @@ esac"#;
     }
 
     let ended = lab.shell(&format!(
-        "rebound init state {ONE_RUN} --no-variations --drill quick-restart --max-outage 1m"
+        "rebound drill state {ONE_RUN} --no-variations --drill quick-restart --max-outage 1m"
     ));
     assert_eq!(ended.code, 3);
     assert!(ended.stdout.lines().nth(1).unwrap().contains("no proxy"));
@@ -171,7 +171,7 @@ fn only_known_acl_rules_or_a_mismatch_need_real_servers() {
         ("one", 0),
         ("one other", 3),
     ] {
-        let options = "--drill primary-crash --max-outage 1m --seeds 1 --no-advice";
+        let options = "--drill crash --max-outage 1m --seeds 1 --no-advice";
         let (code, report) = table(&lab, &format!("{inputs} {LIGHT_LOAD} {options}"));
         assert_eq!(
             code, expected,
@@ -221,7 +221,7 @@ fn missing_inputs_are_named_in_the_brief_report() {
     );
 
     let ended = lab.shell(&format!(
-        "rebound drill shared refused {ONE_RUN} --drill primary-crash"
+        "rebound drill shared refused {ONE_RUN} --drill crash"
     ));
     let text = ended
         .stdout

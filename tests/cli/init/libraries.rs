@@ -26,13 +26,13 @@ fn the_reported_version_decides_the_verdict() {
                 "redis-py",
                 "5.2.1",
                 "8.2.1",
-                "nodes --drill host-loss --max-outage 40s",
+                "nodes --drill silent-host --max-outage 40s",
             ),
             (
                 "Lettuce",
                 "6.6.0.RELEASE/643bd47",
                 "7.7.0.RELEASE/1",
-                "nodes --drill primary-crash --max-outage 45s --set unsent_timeout=2s",
+                "nodes --drill crash --max-outage 45s --set unsent_timeout=2s",
             ),
             (
                 "SE.Redis",

@@ -37,7 +37,7 @@ fn elasticache_is_recognised_and_gets_only_advice_that_a_customer_can_follow() {
 
     let (_, report) = table(&lab, &format!("state --drill all {LOAD}"));
     assert_eq!(report["platform"]["name"], "elasticache");
-    assert!((15..=36).contains(&outage(&report, "primary-crash")));
+    assert!((15..=36).contains(&outage(&report, "crash")));
     assert!(outage(&report, "planned-failover") >= 12, "the TTL counts");
     assert_eq!(row(&report, "planned-readonly")["result"], "failed");
     assert_eq!(row(&report, "rolling-restart")["summary"], "skipped");
@@ -45,7 +45,7 @@ fn elasticache_is_recognised_and_gets_only_advice_that_a_customer_can_follow() {
     // Plain servers get Sentinels and an append-only file for this loss.
     let (_, single) = table(
         &lab,
-        &format!("state --replicas 0 --drill primary-crash --max-lost-writes 0 {LOAD}"),
+        &format!("state --replicas 0 --drill crash --max-lost-writes 0 {LOAD}"),
     );
     assert!(
         single["advice"].to_string().contains("a replica"),
@@ -72,11 +72,7 @@ fn a_server_without_config_gets_a_question_and_no_verdict() {
     assert!(warnings(&report).contains("pass --platform"));
 
     let (_, report) = table(&lab, &format!("{command} --platform memorystore"));
-    for (drill, seconds) in [
-        ("planned-failover", 15),
-        ("primary-crash", 30),
-        ("host-loss", 30),
-    ] {
+    for (drill, seconds) in [("planned-failover", 15), ("crash", 30), ("silent-host", 30)] {
         // The library waits for up to 5 s between attempts.
         assert!(
             (seconds..=seconds + 5).contains(&outage(&report, drill)),
@@ -103,14 +99,14 @@ fn a_service_replaces_the_primary_of_a_cluster_without_a_majority() {
     let lab = lab();
     for shards in 1..=3 {
         lab.write("nodes", &cluster_nodes(shards));
-        let options = "--client redis-py --drill primary-crash --max-outage 30s --no-advice";
+        let options = "--client redis-py --drill crash --max-outage 30s --no-advice";
         let (code, report) = table(
             &lab,
             &format!("nodes --platform elasticache {options} {LOAD}"),
         );
 
         assert_eq!(code, 0, "{shards} shards: {}", report["drills"]);
-        assert!(outage(&report, "primary-crash") >= 15);
+        assert!(outage(&report, "crash") >= 15);
         assert!(!warnings(&report).contains("Add shards"));
     }
 }
@@ -160,7 +156,7 @@ fn a_service_that_is_not_imitated_gets_no_verdict() {
     for limit in ["1s", "5m"] {
         let (code, report) = table(
             &lab,
-            &format!("prompt --drill primary-crash --max-outage {limit} {LOAD}"),
+            &format!("prompt --drill crash --max-outage {limit} {LOAD}"),
         );
         assert_eq!(code, 3, "{report}");
         assert!(report.to_string().contains("ElastiCache Serverless"));

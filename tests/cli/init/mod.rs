@@ -1,4 +1,5 @@
-//! `rebound init`: its input formats, its treatment of settings and passwords, and its drills.
+//! `rebound init` and `rebound drill`: their input formats, their treatment of settings and
+//! passwords, and the drills.
 
 mod addresses;
 mod advice;
@@ -109,7 +110,7 @@ fn init(lab: &Lab, arguments: &str) -> Value {
 /// Returns the exit code and the report of a command that runs its drills, without a real server.
 fn table(lab: &Lab, arguments: &str) -> (i32, Value) {
     let ended = lab.shell(&format!(
-        "PATH=${{PATH%%:*}} rebound init --no-variations --format json {arguments}"
+        "PATH=${{PATH%%:*}} rebound drill --format json {arguments}"
     ));
     (
         ended.code,
@@ -300,9 +301,9 @@ fn run_every_drill_with(inputs: &str, options: &[&str]) {
     let lab = lab();
     for drill in [
         "planned-failover",
-        "primary-crash",
-        "host-loss",
-        "partition",
+        "crash",
+        "silent-host",
+        "split-brain",
         "rolling-restart",
         "rolling-upgrade",
         "all-pods-restart",
@@ -337,6 +338,23 @@ fn every_drill_completes_with_sentinels() {
 #[ignore = "large: runs every drill on six nodes"]
 fn every_drill_completes_in_a_cluster() {
     run_every_drill_with("nodes", &["--no-advice"]);
+}
+
+#[test]
+fn init_runs_no_drill() {
+    let lab = lab();
+    let report = init(&lab, "sentinel --drill quick-restart");
+    assert_eq!(report["scenario"]["name"], "quick-restart");
+    assert!(report["drills"].is_null(), "{report}");
+
+    for option in [
+        "--drill all",
+        "--max-outage 1s",
+        "--junit j.xml",
+        "--seeds 1",
+    ] {
+        refusal(&lab, &format!("sentinel {option}"));
+    }
 }
 
 #[test]

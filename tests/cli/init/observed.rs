@@ -86,7 +86,7 @@ fn observed_values_outrank_declared_ones_and_resolve_their_unknowns() {
     assert!(warnings(&init(&lab, "opaque-sentinel.yaml config")).contains("--cli"));
     let scenario = &init(
         &lab,
-        "config opaque-sentinel.yaml masters --drill host-loss",
+        "config opaque-sentinel.yaml masters --drill silent-host",
     )["scenario"];
     assert_eq!(scenario["sentinel"]["down_after"], "4000ms");
     assert_eq!(scenario["config"]["appendonly"], false);
@@ -145,7 +145,7 @@ fn a_setting_that_no_reply_shows_is_unknown_where_it_matters() {
             .take()
     };
     assert!(scenario("quick-restart")["unknowns"].is_array());
-    assert!(scenario("host-loss")["unknowns"].is_null());
+    assert!(scenario("silent-host")["unknowns"].is_null());
     let known = scenario("quick-restart file");
     assert!(
         known["unknowns"].is_null() && known["sentinel"]["instances"].is_null(),
@@ -217,12 +217,12 @@ fn a_sentinel_at_the_address_of_a_server_shares_its_machine() {
     let own = "sentinel monitor m 10.0.0.1 6379 2\nsentinel announce-ip 10.0.0.1";
     for input in [file, own, replies.as_str()] {
         lab.write("input", input);
-        let scenario = &init(&lab, "input --drill host-loss")["scenario"];
+        let scenario = &init(&lab, "input --drill silent-host")["scenario"];
         assert_eq!(scenario["nodes"][0]["machine"], "10.0.0.1");
         assert_eq!(scenario["sentinel"]["instances"][0]["machine"], "10.0.0.1");
     }
     lab.write("input", &replies.replace("10.0.0.", "db"));
-    let scenario = &init(&lab, "input --drill host-loss")["scenario"];
+    let scenario = &init(&lab, "input --drill silent-host")["scenario"];
     assert_eq!(scenario["sentinel"]["instances"][0]["machine"], "db1");
 }
 

@@ -18,14 +18,14 @@ fn rehearse(file: &str, drill: &str) -> (Value, Value) {
 
 #[test]
 fn a_restart_policy_brings_an_empty_primary_back_before_the_failover() {
-    assert!(rehearse("restart-always.yml", "primary-crash").1["writes"]["lost"].as_u64() > Some(0));
+    assert!(rehearse("restart-always.yml", "crash").1["writes"]["lost"].as_u64() > Some(0));
     assert!(rehearse("sentinel-fast.conf", "quick-restart").1["writes"]["lost"].as_u64() > Some(0));
 }
 
 #[test]
 fn processes_on_one_machine_fail_together() {
     for file in ["same-host-nodes.txt", "sidecar-two-pods.yaml"] {
-        for drill in ["host-loss", "zone-loss"] {
+        for drill in ["silent-host", "zone-loss"] {
             let (report, run) = rehearse(file, drill);
             let outage = run["groups"][0]["writes"]["longest_outage_ns"].as_u64();
             assert!(outage > Some(20_000_000_000), "{file} {drill}: {outage:?}");
@@ -40,7 +40,7 @@ fn only_a_drill_that_would_trigger_a_hook_is_inconclusive() {
         rehearse("prestop.yaml", "rolling-restart").1["verdict"],
         "inconclusive"
     );
-    assert!(rehearse("prestop.yaml", "host-loss").0["scenario"]["unknowns"].is_null());
+    assert!(rehearse("prestop.yaml", "silent-host").0["scenario"]["unknowns"].is_null());
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn an_unknown_field_is_named_first_and_prevents_a_clean_run() {
         lab.write("compose", &text);
         let report = init(
             &lab,
-            &format!("compose --drill partition {LIGHT_LOAD} --out s.json --force"),
+            &format!("compose --drill split-brain {LIGHT_LOAD} --out s.json --force"),
         );
         assert_eq!(warnings(&report).starts_with("\"compose:1: "), code == 3);
         let ended = lab.run(&["run", "s.json"]);
@@ -135,7 +135,7 @@ fn a_script_can_calculate_hash_and_start_two_processes() {
         "default on >password-1 ~* &* +@all"
     );
 
-    let mut report = init(&lab, "two-processes.yml --drill primary-crash");
+    let mut report = init(&lab, "two-processes.yml --drill crash");
     assert!(
         warnings(&report)
             .lines()
@@ -162,7 +162,7 @@ fn a_crashed_primary_returns_when_its_policy_says() {
             &lab.read("restart-always.yml")
                 .replace("restart: always", policy),
         );
-        let step = &init(&lab, "compose --drill primary-crash")["scenario"]["timeline"][0];
+        let step = &init(&lab, "compose --drill crash")["scenario"]["timeline"][0];
         assert_eq!(step["do"]["crash"]["restart_after"], delay, "{policy}");
     }
 }
@@ -253,7 +253,7 @@ fn a_compose_override_can_remove_settings() {
     let lab = lab();
     lab.write("empty", "services: {a: {command: [], environment: {VALKEY_EXTRA_FLAGS: !reset null}, restart: Always}}");
     for (file, is_invalid) in [("reset.yaml", false), ("empty", true)] {
-        let report = init(&lab, &format!("guarded.yaml {file} --drill primary-crash"));
+        let report = init(&lab, &format!("guarded.yaml {file} --drill crash"));
         assert!(
             report["scenario"]["nodes"][0]["config"].is_null(),
             "{report}"

@@ -8,7 +8,7 @@ use crate::sampling::each_in_ci;
 fn scenario(old: &str, new: &str) -> Value {
     let lab = lab();
     lab.write("proxy", &lab.read("balancer.cfg").replacen(old, new, 1));
-    init(&lab, "proxy --drill host-loss")["scenario"].take()
+    init(&lab, "proxy --drill silent-host")["scenario"].take()
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn each_address_must_lead_to_a_container_that_listens() {
 /// Plain HAProxy 2.6 closes new connections for 30 s after such a promotion.
 #[test]
 fn a_high_rise_is_the_cause_of_its_outage() {
-    for drill in ["primary-crash", "planned-failover"] {
+    for drill in ["crash", "planned-failover"] {
         let arguments = format!(
             "slow-rise.cfg --mode sentinel --set down-after-milliseconds=5000 --client ioredis \
              --clients 1 --seeds 1 --drill {drill} --max-outage 5s --no-advice"

@@ -51,7 +51,7 @@ fn every_format_opens_with_the_worst_harm_and_only_the_terminal_omits_the_eviden
     let (code, text) = drill(
         &lab,
         &format!(
-            "prod --drill partition,quick-restart --seeds 1 --no-advice --no-variations {FORMATS}"
+            "prod --drill split-brain,quick-restart --seeds 1 --no-advice --no-variations {FORMATS}"
         ),
     );
     assert_eq!(code, 1);
@@ -86,18 +86,18 @@ fn the_exit_code_follows_the_harm_or_else_the_limits() {
     for (arguments, expected) in each_in_ci(
         4,
         [
-            ("prod --drill primary-crash,client-partition", 0),
+            ("prod --drill crash,client-partition", 0),
             ("prod --drill quick-restart", 1),
             ("prod aof --drill quick-restart", 0),
             ("prod --drill quick-restart --max-outage 20s", 0),
-            ("prod --drill primary-crash --max-outage 2s", 1),
+            ("prod --drill crash --max-outage 2s", 1),
             ("prod --drill client-partition --max-outage 20s", 1),
-            ("prod --drill host-loss --client ioredis", 1),
-            ("prod --drill host-loss", 0),
+            ("prod --drill silent-host --client ioredis", 1),
+            ("prod --drill silent-host", 0),
             // The assumed client meets this limit, but a common library does not.
-            ("prod --drill host-loss --max-outage 20s", 3),
+            ("prod --drill silent-host --max-outage 20s", 3),
             (
-                "never-fails-over.yaml --drill partition --max-outage 20s",
+                "never-fails-over.yaml --drill split-brain --max-outage 20s",
                 3,
             ),
         ],
@@ -128,7 +128,7 @@ fn the_time_of_a_loss_is_its_count_divided_by_the_rate_of_writes() {
         let report = report(
             &lab(),
             &format!(
-                "prod --client go-redis --clients {clients} --set pace.closed.think=50ms --drill partition --seeds 1 --no-advice"
+                "prod --client go-redis --clients {clients} --set pace.closed.think=50ms --drill split-brain --seeds 1 --no-advice"
             ),
         );
         assert_valid(&lab(), "drill", &report);
@@ -170,7 +170,7 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
     ] {
         let (code, text) = drill(
             &lab,
-            &format!("{inputs} --drill primary-crash,partition,failback --seeds 1"),
+            &format!("{inputs} --drill crash,split-brain,failback --seeds 1"),
         );
         assert_eq!(code, 1);
         assert_in_order(
@@ -189,7 +189,7 @@ fn a_deployment_that_cannot_fail_over_has_one_risk_with_its_cause() {
 fn a_single_failure_outranks_a_lost_majority_and_a_guessed_library_fails_nothing() {
     let (_, text) = drill(
         &lab(),
-        "cluster --clients 3 --drill partition,client-partition,lost-majority --seeds 1 --no-advice",
+        "cluster --clients 3 --drill split-brain,client-partition,lost-majority --seeds 1 --no-advice",
     );
 
     assert_in_order(
@@ -227,7 +227,7 @@ fn a_replica_of_any_age_is_offered_with_its_price() {
 #[ignore = "large: measures the costs of a remedy in every drill"]
 fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
     let lab = lab();
-    let (_, text) = drill(&lab, "prod aof --drill partition --seeds 1");
+    let (_, text) = drill(&lab, "prod aof --drill split-brain --seeds 1");
     assert_in_order(
         &text,
         &[
@@ -249,7 +249,7 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
         ],
     );
 
-    drill(&lab, "prod aof --drill primary-crash --seeds 1");
+    drill(&lab, "prod aof --drill crash --seeds 1");
     assert!(!lab.read("rebound-drill/changes.md").contains("CONFIG"));
 }
 
@@ -257,7 +257,7 @@ fn a_required_replica_is_offered_with_its_costs_and_a_stale_file_is_emptied() {
 #[ignore = "large: checks three remedies in every drill of a cluster"]
 fn a_trade_off_comes_after_the_plain_fixes_of_lesser_risks() {
     let lab = lab();
-    let drills = "--drill partition,primary-crash,lost-majority --seeds 1";
+    let drills = "--drill split-brain,crash,lost-majority --seeds 1";
     let (_, text) = drill(&lab, &format!("cluster {drills}"));
 
     assert_in_order(
@@ -291,7 +291,7 @@ fn an_interrupted_search_keeps_the_earlier_changes_and_says_so() {
     lab.write("rebound-drill/changes.md", earlier);
 
     lab.shell(
-        "rebound drill prod --drill quick-restart,partition --seeds 1 --jobs 1 \
+        "rebound drill prod --drill quick-restart,split-brain --seeds 1 --jobs 1 \
          --summary r.md --junit r.xml --html r.html > r.txt & \
          until grep -q '^1\\. ' r.txt || ! kill -0 $!; do sleep 0.01; done; kill -INT $!; wait",
     );
@@ -319,7 +319,7 @@ fn the_steps_are_printed_in_place_of_replacing_the_users_file() {
 #[ignore = "large: checks two remedies in every drill"]
 fn a_later_change_promises_its_figure_on_top_of_the_earlier_ones() {
     let lab = lab();
-    let line = "prod --client ioredis --drill host-loss,quick-restart --seeds 1";
+    let line = "prod --client ioredis --drill silent-host,quick-restart --seeds 1";
     let first = report(&lab, line);
     let remedy = &first["advice"][1]["remedy"];
     assert_eq!(remedy["changes"][0]["number"], 2, "{remedy}");
@@ -366,7 +366,7 @@ fn a_slow_health_check_is_the_cause_of_its_outage() {
     );
     let (_, text) = drill(
         &lab,
-        "proxy aof --mode sentinel --set down-after-milliseconds=5000 --client ioredis --drill primary-crash --seeds 1",
+        "proxy aof --mode sentinel --set down-after-milliseconds=5000 --client ioredis --drill crash --seeds 1",
     );
 
     assert_in_order(
@@ -381,7 +381,7 @@ fn repeated_failovers_are_a_risk_with_their_setting() {
     let (_, text) = drill(
         &lab(),
         "prod aof --set down-after-milliseconds=500 --set failover-timeout=1000 --from redis-6.2 \
-         --client go-redis --clients 1 --drill primary-crash --seeds 12",
+         --client go-redis --clients 1 --drill crash --seeds 12",
     );
 
     assert_in_order(
@@ -399,7 +399,7 @@ fn repeated_failovers_are_a_risk_with_their_setting() {
 fn a_managed_service_has_its_caveat_once_above_the_table_and_a_range_for_its_dns_cache() {
     let (_, text) = drill(
         &lab(),
-        "--platform elasticache --drill primary-crash --seeds 1 --no-advice",
+        "--platform elasticache --drill crash --seeds 1 --no-advice",
     );
 
     assert_in_order(
@@ -418,11 +418,11 @@ fn a_managed_service_has_its_caveat_once_above_the_table_and_a_range_for_its_dns
 fn a_variation_gives_a_drill_no_second_figure() {
     let (_, text) = drill(
         &lab(),
-        "prod aof --set min-replicas-to-write=1 --client go-redis --drill host-loss --no-advice -v",
+        "prod aof --set min-replicas-to-write=1 --client go-redis --drill silent-host --no-advice -v",
     );
 
     assert_in_order(&text, &["The answer depends on"]);
-    assert!(!text.contains("assumed, host-loss"), "{text}");
+    assert!(!text.contains("assumed, silent-host"), "{text}");
 }
 
 #[test]
@@ -450,7 +450,7 @@ fn the_longest_drill_has_a_sparse_load() {
 fn servers_at_a_loopback_address_are_lost_together() {
     let lab = lab();
     lab.write("local", &lab.read("prod").replace("10.0.0.1", "127.0.0.1"));
-    let line = "local aof --drill host-loss --seeds 1 --no-advice";
+    let line = "local aof --drill silent-host --seeds 1 --no-advice";
 
     let (code, text) = drill(&lab, line);
     assert_eq!(code, 1, "{text}");
@@ -478,7 +478,7 @@ fn a_proxy_before_two_primaries_is_the_first_risk() {
         );
         let report = report(
             &lab,
-            "pair.yml proxy.cfg --drill primary-crash --seeds 1 --no-advice",
+            "pair.yml proxy.cfg --drill crash --seeds 1 --no-advice",
         );
 
         let cause = report["risks"][0]["why"].to_string();
@@ -512,13 +512,13 @@ fn a_missing_volume_is_a_risk_without_a_real_server_but_never_a_pass() {
 fn a_change_gets_no_credit_for_a_drill_that_it_does_not_alter() {
     let report = report(
         &lab(),
-        "prod aof --placement one-host --drill host-loss,planned-failover --seeds 1",
+        "prod aof --placement one-host --drill silent-host,planned-failover --seeds 1",
     );
 
     let advice = report["advice"].as_array().unwrap();
     let of_loss = advice
         .iter()
-        .find(|advice| advice["drill"] == "host-loss" && advice["worst"] == "loss");
+        .find(|advice| advice["drill"] == "silent-host" && advice["worst"] == "loss");
     assert_eq!(
         of_loss.unwrap()["remedy"]["with"],
         "the processes on separate hosts"

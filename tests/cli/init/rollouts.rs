@@ -81,7 +81,7 @@ fn workloads_and_their_policies_decide_what_happens_together() {
                 .to_string()
                 .contains("trategy")
         );
-        assert!(scenario(kind, field, "primary-crash")["unknowns"].is_null());
+        assert!(scenario(kind, field, "crash")["unknowns"].is_null());
     }
 }
 
@@ -115,7 +115,7 @@ fn a_failed_replica_is_no_unknown_and_its_shard_is_the_worst() {
     let (code, report) = table(
         &lab(),
         &format!(
-            "failed-node.txt {LIGHT_LOAD} --drill primary-crash --max-outage 1m --seeds 1 --no-advice"
+            "failed-node.txt {LIGHT_LOAD} --drill crash --max-outage 1m --seeds 1 --no-advice"
         ),
     );
     let row = &report["drills"][0];

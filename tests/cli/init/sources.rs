@@ -220,10 +220,10 @@ fn the_diff_of_a_compose_file_gives_the_promised_figures() {
 #[ignore = "slow: searches for the remedies of four deployments"]
 fn the_diffs_of_files_manifests_and_proxies_give_the_promised_figures() {
     for arguments in [
-        "sentinel-slow.conf --drill primary-crash --max-outage 10s",
-        "after-failover.yaml --drill partition --max-lost-writes 0",
+        "sentinel-slow.conf --drill crash --max-outage 10s",
+        "after-failover.yaml --drill split-brain --max-lost-writes 0",
         "slow-rise.cfg --mode sentinel --set down-after-milliseconds=5000 --set appendonly=yes \
-         --drill primary-crash --max-outage 20s",
+         --drill crash --max-outage 20s",
         "redis-image.yaml --set snapshot-save=45s --set snapshot-load=30s --set boot=30s \
          --drill rolling-restart --max-outage 20s",
     ] {
@@ -256,7 +256,7 @@ fn a_hasty_sentinel_and_a_cluster_with_one_voter_get_their_warnings() {
 
     let (_, report) = table(
         &lab,
-        &format!("slotless-nodes.txt --drill primary-crash --max-outage 20s {LOAD}"),
+        &format!("slotless-nodes.txt --drill crash --max-outage 20s {LOAD}"),
     );
     assert!(
         report["warnings"][0]

@@ -5,9 +5,9 @@ use serde_json::Value;
 use super::{LIGHT_LOAD, lab, table};
 
 fn figures(arguments: &str) -> (i32, Value) {
-    let line = format!("init --no-variations --no-advice --seeds 1 {arguments}");
+    let line = format!("drill --no-advice --seeds 1 {arguments}");
     let (code, mut report) = lab().json(&Vec::from_iter(line.split(' ')));
-    (code, report["drills"][0]["figures"].take())
+    (code, report["drills"][0]["figures"]["measured"].take())
 }
 
 #[test]
@@ -28,16 +28,9 @@ fn a_probe_adds_to_no_loss() {
 
 #[test]
 fn a_wait_for_a_read_is_no_think_time() {
-    let options = "--clients 1 --drill zone-loss --max-outage 1m --no-advice --seeds 1";
-    let (_, report) = table(&lab(), options);
-    let found = &report["drills"][0]["library_dependence"]["guessed_harm"];
+    let (_, found) = figures("--client valkey-go --clients 1 --drill zone-loss --max-outage 1m");
     for outage in ["write_outage", "read_outage"] {
-        assert_eq!(found["measured"][outage], "until-restarted");
-        // The probes recover, so the released field has a length, which covers the fault's 50 s.
-        assert!(
-            found[outage]["ns"].as_u64() > Some(50_000_000_000),
-            "{found}"
-        );
+        assert_eq!(found[outage], "until-restarted", "{found}");
     }
 }
 
@@ -52,10 +45,10 @@ fn think_time_is_no_outage() {
 #[test]
 fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let lab = lab();
-    let init = |more| {
-        lab.shell(&format!("rebound init --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --no-advice --seeds 1 --resume state.json {more}"))
+    let drill = |more| {
+        lab.shell(&format!("rebound drill --mode standalone --replicas 0 {LIGHT_LOAD} --no-variations --no-advice --seeds 1 --resume state.json {more}"))
     };
-    let first = init("--max-outage 30s -j 2 --junit j.xml --summary s.md");
+    let first = drill("--max-outage 30s -j 2 --junit j.xml --summary s.md");
     assert_eq!(first.code, 1, "{}", first.stderr);
     assert!(
         first.stdout.matches("over the limit").count() == 2,
@@ -65,12 +58,12 @@ fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
     let cases = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
     assert_eq!((cases.tests, cases.failures), (9, 2));
     assert!(lab.read("s.md").contains("until repaired"));
-    assert_eq!(init("--max-outage 30s -j 1").stdout, first.stdout);
+    assert_eq!(drill("--max-outage 30s -j 1").stdout, first.stdout);
     for (other, input) in [
         ("--max-outage 1s", "limits"),
         ("--max-outage 30s --set hz=20", "deployment"),
     ] {
-        let refused = init(other);
+        let refused = drill(other);
         assert!(
             refused.code == 2 && refused.stderr.contains(input),
             "{}",
@@ -82,7 +75,7 @@ fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
 #[test]
 fn a_ci_format_repeats_no_password() {
     let lab = lab();
-    let ended = lab.shell("rebound init app:hunter22@db:6379 --junit j.xml --annotations");
+    let ended = lab.shell("rebound drill app:hunter22@db:6379 --junit j.xml --annotations");
     let text = ended.stderr + &lab.read("j.xml");
     assert!(ended.code == 2 && !text.contains("hunter22"), "{text}");
 }
@@ -91,11 +84,11 @@ fn a_ci_format_repeats_no_password() {
 fn the_load_outlasts_the_timeout_of_the_clients() {
     let (code, report) = super::table(
         &super::lab(),
-        "nodes --client lettuce --clients 1 --drill primary-crash --max-outage 70s --seeds 1 \
+        "nodes --client lettuce --clients 1 --drill crash --max-outage 70s --seeds 1 \
          --no-advice",
     );
 
-    let figures = &report["drills"][0]["figures"];
+    let figures = &report["drills"][0]["figures"]["measured"];
     assert_eq!(code, 0, "{figures}");
     assert!(
         figures["outage_ns"].as_u64() >= Some(60_000_000_000),

@@ -15,10 +15,10 @@ fn assert_only_unknown(lab: &Lab, text: &str, name: &str) {
     lab.write("input", text);
     let drill = match name {
         "stop_signal" => "rolling-restart",
-        "podAffinity" | "agent" => "host-loss",
-        _ => "primary-crash",
+        "podAffinity" | "agent" => "silent-host",
+        _ => "crash",
     };
-    assert_eq!(unknowns(lab, "input") == "null", drill != "primary-crash");
+    assert_eq!(unknowns(lab, "input") == "null", drill != "crash");
     let found = unknowns(lab, &format!("input --drill {drill}"));
     assert!(
         found.contains("input:") && found.contains(&format!("--ignore {name}")),

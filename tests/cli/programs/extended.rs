@@ -1,4 +1,4 @@
-//! The failovers that `--failover all` adds, and the names that `test` shares with `init`.
+//! The failovers that `--failover all` adds.
 
 use super::advice::lab;
 use super::{assert_in_order, output, report};
@@ -89,13 +89,4 @@ fn a_correct_client_survives_the_added_failovers_in_each_mode() {
     for mode in each_in_ci(4, ["standalone", "dns", "sentinel", "cluster"]) {
         check_correct_client("--version 9.1", mode);
     }
-}
-
-#[test]
-fn test_accepts_the_names_of_drills_for_the_same_fault() {
-    let command =
-        "test --version 9.1 --max-time 0 --failover primary-crash,host-loss --accept host-loss";
-    let text = output(&lab(), &format!("{command} -- python3 -S patient.py"), 0);
-
-    assert_in_order(&text, &[" crash ", " silent-host ", "accepted"]);
 }

@@ -221,7 +221,7 @@ fn a_drill_keeps_its_platform_and_contradictions_are_refused() {
     let lab = lab();
     output(
         &lab,
-        "init --platform azure --drill primary-crash --no-variations -o d.json",
+        "init --platform azure --drill crash --no-variations -o d.json",
         0,
     );
     for failover in each_in_ci(2, ["drill", "crash"]) {
@@ -283,11 +283,7 @@ fn a_drill_stays_on_its_platform_with_another_domain_or_with_only_its_domain() {
     let lab = lab();
     lab.write("writer.py", include_str!("writer.py"));
     let init = "init --client go-redis --clients 1 --no-variations --platform elasticache";
-    output(
-        &lab,
-        &format!("{init} --drill primary-crash --out e.json"),
-        0,
-    );
+    output(&lab, &format!("{init} --drill crash --out e.json"), 0);
     let written: Value = serde_json::from_str(&lab.read("e.json")).unwrap();
 
     let seconds_without_service = |drill: &Value| {

@@ -1,4 +1,4 @@
-//! The results of `rebound test`, and their agreement with `rebound init` and with a referee.
+//! The results of `rebound test`, and their agreement with `rebound drill` and with a referee.
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
@@ -113,7 +113,7 @@ fn a_drill_runs_its_own_fault_beside_that_of_the_same_name() {
     let lab = lab();
     output(
         &lab,
-        "init --mode sentinel --set down-after-milliseconds=2000 --drill partition --no-variations --no-advice -o d.json",
+        "init --mode sentinel --set down-after-milliseconds=2000 --drill split-brain --no-variations -o d.json",
         0,
     );
     let command = format!(

@@ -1,4 +1,4 @@
-//! The drills of `rebound init` end as they do on plain servers with the same files.
+//! The drills of a deployment end as they do on plain servers with the same files.
 
 use std::process::Command;
 
@@ -30,7 +30,7 @@ fn the_files_decide_whether_and_when_a_crashed_primary_is_replaced() {
                 env!("CARGO_MANIFEST_DIR"),
                 "/tests/cli/init/inputs"
             ))
-            .args(format!("init {files} {LOAD} --drill primary-crash").split(' '))
+            .args(format!("init {files} {LOAD} --drill crash").split(' '))
             .output();
         workspace.write(
             "drill.json",
@@ -59,14 +59,14 @@ fn pods_without_volumes_lose_their_data_when_all_restart() {
             .replace("metadata: {name: data}", "{}"),
     );
     let report = workspace.json(
-        &format!("init chart.yaml {LOAD} --drill all-pods-restart --position 0 --max-lost-writes 0 --seeds 1 --no-advice"),
+        &format!("drill chart.yaml {LOAD} --drill all-pods-restart --position 0 --max-lost-writes 0 --seeds 1 --no-advice"),
         &server("9.1.0"),
     );
     let restart = &report["drills"][0];
     assert_eq!(restart["drill"], "all-pods-restart");
     assert!(restart["reason"].is_null(), "{restart}");
     assert!(
-        restart["figures"]["lost_writes"].as_u64() > Some(0),
+        restart["figures"]["measured"]["lost_writes"].as_u64() > Some(0),
         "{restart}"
     );
 }
@@ -99,7 +99,7 @@ fn a_replica_that_keeps_reconnecting_stops_the_run() {
 #[ignore = "needs REBOUND_SERVERS"]
 fn a_drill_with_accounts_uses_the_server_in_the_path() {
     let arguments = format!(
-        "init acl-state.txt acl-list.txt {LOAD} --drill primary-crash --max-outage 15s --seeds 1 --no-advice -v"
+        "drill acl-state.txt acl-list.txt {LOAD} --drill crash --max-outage 15s --seeds 1 --no-advice -v"
     );
     let ended = Command::new(crate::program::binary())
         .current_dir(concat!(

@@ -13,13 +13,16 @@ fn a_cluster_stays_down_only_if_its_pods_get_new_addresses() {
     let workspace = Workspace::new();
     workspace.write("pods", include_str!("../init/inputs/cluster-pods.yaml"));
     let line = format!(
-        "init pods {ONE_RUN} --no-variations --drill all-pods-restart --position 0 --max-outage 30s"
+        "drill pods {ONE_RUN} --no-variations --drill all-pods-restart --position 0 --max-outage 30s"
     );
 
     for (options, stays_down) in [("", true), (" --ignore pod-addresses", false)] {
         let report = workspace.json(&format!("{line}{options}"), &server("9.1.0"));
         let row = &report["drills"][0];
-        assert_eq!(row["figures"]["write_outage"] == "never-ends", stays_down);
+        assert_eq!(
+            row["figures"]["measured"]["write_outage"] == "never-ends",
+            stays_down
+        );
         assert_eq!(row["result"] == "failed", stays_down, "{}", row["summary"]);
     }
 }
@@ -30,7 +33,7 @@ fn a_slow_lookup_of_a_stopped_container_prevents_the_failover() {
     let workspace = Workspace::new();
     workspace.write("compose", include_str!("../init/inputs/container-name.yml"));
     let line = format!(
-        "init compose {ONE_RUN} --set down-after-milliseconds=2000 --drill primary-crash --max-outage 30s"
+        "drill compose {ONE_RUN} --set down-after-milliseconds=2000 --drill crash --max-outage 30s -v"
     );
 
     let report = workspace.json(&line, &server("9.1.0"));
@@ -52,7 +55,7 @@ fn only_a_service_with_a_cluster_ip_resolves_without_ready_pods() {
         let workspace = Workspace::new();
         workspace.write("manifest", &manifest.replace("type: ClusterIP", field));
         let export = format!(
-            "init manifest {ONE_RUN} --set down-after-milliseconds=2000 --drill quick-restart -o d.json --export-scripts pods"
+            "init manifest --client go-redis --clients 1 --set pace.closed.think=1s --set down-after-milliseconds=2000 --drill quick-restart -o d.json --export-scripts pods"
         );
         let exported = Command::new(crate::program::binary())
             .current_dir(workspace.path())

@@ -1,4 +1,4 @@
-//! Each change that `init` can recommend is made on real servers under load, by its printed steps.
+//! Each change that `drill` can recommend is made on real servers under load, by its printed steps.
 //!
 //! The figures are the writer's own. The steps must lose nothing, and the drill must then do under
 //! half of the harm that it does without them.

@@ -278,7 +278,7 @@ fn compose_workspace() -> Workspace {
         "watch": {"image": "redis", "command": "sh /w.sh", "volumes": ["./watch.sh:/w.sh"]},
     });
     workspace.write("compose", &json!({"services": services}).to_string());
-    export(&workspace, "compose --drill primary-crash");
+    export(&workspace, "compose --drill crash");
     workspace
 }
 
@@ -361,7 +361,7 @@ fn pods_that_choose_themselves_are_explained_without_a_guess() {
 fn a_pod_that_loses_its_host_returns_without_its_empty_dir() {
     let workspace = Workspace::new();
     workspace.write("pods.yaml", include_str!("../init/inputs/lost-volume.yaml"));
-    export(&workspace, "pods.yaml --drill host-loss --no-variations");
+    export(&workspace, "pods.yaml --drill silent-host --no-variations");
     let log = workspace.text(
         "replay s.json --scripts pods --kind log --node db-0 --from 10s",
         &server("9.1.0"),

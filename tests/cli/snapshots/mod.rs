@@ -108,7 +108,7 @@ commands! {
     check_history: "rebound run s/small.json --history h.edn > log; rebound check-history h.edn",
     init: "echo 'sentinel monitor db 10.0.0.1 6379 2' | rebound init - --out drill.json",
     #[ignore = "large: three drills and the search for their remedies, in two formats"]
-    drills: "rebound drill --mode sentinel --set down-after-milliseconds=5000 --drill planned-failover,primary-crash,quick-restart --seeds 1",
+    drills: "rebound drill --mode sentinel --set down-after-milliseconds=5000 --drill planned-failover,crash,quick-restart --seeds 1",
 }
 
 /// Compares the part of a run's text that explains it.

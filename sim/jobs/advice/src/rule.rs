@@ -11,9 +11,6 @@ use rebound_trial::figures::{FailoverFigures, OutageLength};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-/// The most changes in one report. Each is work and risk for the reader.
-pub const MAX_CHANGES: usize = 3;
-
 /// A kind of harm.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
 #[serde(rename_all = "kebab-case")]

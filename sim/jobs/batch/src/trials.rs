@@ -165,18 +165,14 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
+        // No result of another judge is reused, and its release may have named the inputs differently.
+        if self.judge != expected.judge {
+            return Ok(());
+        }
+
         let stored = |name| self.inputs.get(name).map_or("", String::as_str);
-        // The hash of a managed service's deployment covers `platform`, which the releases without a
-        // judge's version lacked. None of their results is reused.
-        let is_comparable =
-            |name: &str| name != "deployment" || self.judge.is_some() || expected.judge.is_none();
-        file.agree(
-            expected
-                .inputs
-                .iter()
-                .filter(|(name, _)| is_comparable(name))
-                .map(|(name, value)| (&**name, stored(name), &**value)),
-        )
+        let inputs = expected.inputs.iter();
+        file.agree(inputs.map(|(name, value)| (&**name, stored(name), &**value)))
     }
 
     fn check_totals(&self, file: &CheckpointFile) -> Result<(), Error> {

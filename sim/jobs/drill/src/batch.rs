@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
-use crate::settings::{DrillCommand, RehearsalSettings};
+use crate::settings::{OUTPUT_FOLDER, RehearsalSettings};
 use crate::{estimate, guess, turns};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
@@ -82,9 +82,7 @@ fn run_drill(
 ) -> Result<DrillOutcome, Error> {
     let settings = &rehearsal.settings;
     let run = |trials: &[(usize, Trial)]| measure(drill, trials, installed, settings);
-    if settings.command == DrillCommand::Drill
-        && let Some(row) = estimate::loss_without_volume(positions, run)?
-    {
+    if let Some(row) = estimate::loss_without_volume(positions, run)? {
         return Ok(row);
     }
 
@@ -97,11 +95,7 @@ fn run_drill(
         return run(positions);
     }
 
-    let row = run(&runnable)?;
-    let mut row = match settings.command {
-        DrillCommand::Drill => guess::doubt_pass(row, rehearsal, run)?,
-        DrillCommand::Init => guess::discount(row, &runnable, rehearsal, run)?,
-    };
+    let mut row = guess::doubt_pass(run(&runnable)?, rehearsal, run)?;
     turns::add_deciding_primaries(&mut row, rehearsal);
 
     if let Some((_, trial)) = blocked.first()
@@ -133,10 +127,13 @@ fn empty_batch(
         ),
         (
             "--drill",
-            drills.iter().map(|(drill, _)| drill.drill_name()).join(","),
+            drills.iter().map(|(drill, _)| drill.name()).join(","),
         ),
         ("deployment", format!("{hash:032x}")),
-        ("limits", serde_json::json!(settings.limits).to_string()),
+        (
+            "limits",
+            serde_json::json!((settings.limits, settings.excuses_imposed_outage)).to_string(),
+        ),
         (
             "servers",
             settings
@@ -146,7 +143,7 @@ fn empty_batch(
                 .into(),
         ),
     ];
-    let mut batch = TrialBatch {
+    TrialBatch {
         outline: DrillOutline,
         inputs: inputs.map(|(name, value)| (name.to_owned(), value)).into(),
         // These ranges hold the indices of the drills, and not seeds.
@@ -154,19 +151,7 @@ fn empty_batch(
         own: Seeds(0..drills.len() as u64),
         judge: Some(JUDGE_VERSION),
         trials: Vec::new(),
-    };
-
-    // The released checkpoints of `init` lack this input, and so agree with an empty value.
-    let standard = match settings.command {
-        DrillCommand::Drill if settings.excuses_imposed_outage => "drill",
-        DrillCommand::Drill => "drill --drill",
-        DrillCommand::Init => "",
-    };
-    batch
-        .inputs
-        .insert("command".to_owned(), standard.to_owned());
-
-    batch
+    }
 }
 
 /// Returns a row for each drill, even after Ctrl-C, and any error that ended the batch.
@@ -223,11 +208,7 @@ pub fn run(
             continue;
         };
         for evidence in &mut row.evidence {
-            evidence.run = evidence.load(
-                settings.command.folder(),
-                row.failover.drill_name(),
-                trial.version,
-            );
+            evidence.run = evidence.load(OUTPUT_FOLDER, row.failover.name(), trial.version);
         }
     }
 

@@ -23,7 +23,6 @@ pub mod harm;
 pub mod outcome;
 pub mod preparation;
 pub mod rehearsal;
-mod released_names;
 pub mod risk;
 pub mod sample;
 pub mod sensitivity;

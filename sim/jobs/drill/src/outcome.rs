@@ -27,19 +27,10 @@ use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::harm::{DrillHarm, SECOND};
 use crate::sample::DrillSample;
-use crate::settings::{DrillCommand, RehearsalSettings};
+use crate::settings::RehearsalSettings;
 
-/// Returns the verdict of the worst result. For `init` without limits, any finding counts as well.
-pub fn verdict(drills: &[DrillOutcome], settings: &RehearsalSettings) -> Verdict {
-    let counts_findings = settings.command == DrillCommand::Init && !settings.limits.is_given();
-    if counts_findings
-        && drills
-            .iter()
-            .any(|drill| drill.verdict == Some(Verdict::Flagged))
-    {
-        return Verdict::Flagged;
-    }
-
+/// Returns the verdict of the worst result.
+pub fn verdict(drills: &[DrillOutcome]) -> Verdict {
     match drills.iter().map(DrillOutcome::result).max() {
         // If no drill fits, nothing was tested.
         Some(worst) => worst.unwrap_or(TrialResult::NotTested).verdict(),
@@ -78,13 +69,9 @@ impl<'a> From<&'a DrillOutcome> for PrintedDrillOutcome<'a> {
 /// The result of one drill.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillOutcome {
-    /// The value of `--drill` that writes its scenario.
-    #[serde(
-        serialize_with = "crate::released_names::write",
-        deserialize_with = "crate::released_names::read"
-    )]
+    /// The value of `--drill` that selects it.
     pub drill: String,
-    /// Its name in the catalogue, and in `rebound test` if that has it.
+    /// The same, as a failover of the catalogue.
     pub failover: FailoverKind,
     /// The fault, in a sentence or two. Null if it did not run.
     pub description: Option<String>,
@@ -107,8 +94,7 @@ pub struct DrillOutcome {
     /// The runs that decide the row, the most important first.
     #[serde(default)]
     pub evidence: Vec<DrillEvidence>,
-    /// Present if the answer depends on a guessed library. The figures and the runs are then those
-    /// of clients that retry promptly.
+    /// Present if the drill meets its limits, but exceeds one with a common library.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library_dependence: Option<LibraryDependence>,
     /// Its failures, compared with the results of `--since`.
@@ -126,10 +112,6 @@ pub struct LibraryDependence {
     pub library: String,
     /// That answer, in the words of `summary`.
     pub summary: String,
-    /// The answer with the guessed library.
-    pub guessed_harm: DrillHarm,
-    /// True if the drill fails with some clients and not with others, which makes it inconclusive.
-    pub decides_result: bool,
 }
 
 /// The effect of a drill on the application.
@@ -434,44 +416,22 @@ impl DrillOutcome {
         }
     }
 
-    /// Lists the checks that the guessed library failed, although they decide nothing in this row.
-    pub fn keep_client_findings(&mut self, guessed: &DrillOutcome) {
-        let client = Owner::Client.name();
-        if let Some((figures, guessed)) = self.figures.as_mut().zip(guessed.figures.as_ref())
-            && let Some(checks) = guessed.owners.get(client)
-        {
-            figures.owners.insert(client.to_owned(), checks.clone());
-            figures.findings = figures
-                .findings
-                .iter()
-                .chain(checks)
-                .unique()
-                .cloned()
-                .collect();
-        }
-    }
-
-    /// Marks a row that was measured with prompt clients in place of a guessed library.
+    /// Takes away the firm answer of a row that fails with another library.
     pub fn depend_on_library(&mut self, dependence: LibraryDependence) {
-        let LibraryDependence {
-            library, summary, ..
-        } = &dependence;
+        let LibraryDependence { library, summary } = &dependence;
         self.notes.push(format!(
             "If your library is {library}, the row is \"{summary}\"."
         ));
 
-        if dependence.decides_result {
-            if let Some(judgement) = &mut self.judgement {
-                judgement.depend_on_library();
-            }
-            self.reason.get_or_insert_with(|| {
-                "The result depends on the client library (--client).".to_owned()
-            });
-            if let Some(figures) = &mut self.figures {
-                figures.is_conclusive = false;
-                figures.is_firm_as_simulated = false;
-                figures.exceeds.clear();
-            }
+        if let Some(judgement) = &mut self.judgement {
+            judgement.depend_on_library();
+        }
+        self.reason.get_or_insert_with(|| {
+            "The result depends on the client library (--client).".to_owned()
+        });
+        if let Some(figures) = &mut self.figures {
+            figures.is_conclusive = false;
+            figures.is_firm_as_simulated = false;
         }
         self.library_dependence = Some(dependence);
     }
@@ -483,16 +443,7 @@ impl DrillOutcome {
     /// Returns the harm of a drill that ran to its end, as a basis for advice.
     pub fn whole_harm(&self) -> Option<DrillHarm> {
         let figures = self.figures.as_ref()?;
-        if !figures.is_complete {
-            return None;
-        }
-
-        // Changes are tried with the guessed library, and must not cure a harm that only it has.
-        match &self.library_dependence {
-            Some(dependence) if dependence.guessed_harm.differs_from(figures.harm) => None,
-            Some(dependence) => Some(dependence.guessed_harm),
-            None => Some(figures.harm),
-        }
+        figures.is_complete.then_some(figures.harm)
     }
 
     /// Returns whether the drill fits, but has no firm answer. That no replica takes over is one.
@@ -540,7 +491,7 @@ mod tests {
             ..HarmLimits::default()
         };
         let settings = RehearsalSettings {
-            command: DrillCommand::Drill,
+            writes_scenario: false,
             limits,
             excuses_imposed_outage: false,
             seeds: Some(1),
@@ -551,7 +502,7 @@ mod tests {
             is_interrupted: || false,
         };
         let outcome = DrillOutcome::measure(FailoverKind::Crash, &[(0, run)], &settings).unwrap();
-        (outcome.clone(), verdict(&[outcome], &settings))
+        (outcome.clone(), verdict(&[outcome]))
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_import::drill::{DrillError, guessed_library};
+use rebound_import::drill::{DrillError, guesses_library};
 use rebound_import::notes::ImportNotes;
 use rebound_import::variation::{AssumedRange, Assumption};
 use rebound_sim::scenario::Plan;
@@ -19,7 +19,6 @@ use crate::rehearsal::Rehearsal;
 pub enum DrillSelection {
     One(FailoverKind),
     All,
-    Extended,
 }
 
 impl DrillSelection {
@@ -27,8 +26,7 @@ impl DrillSelection {
         let is_offered = is_managed || !drill.needs_platform();
         match self {
             Self::One(named) => named == drill,
-            Self::All => is_offered && drill.is_default_in(TrialCommand::Drill),
-            Self::Extended => is_offered && drill.is_extended_in(TrialCommand::Drill),
+            Self::All => is_offered && drill.is_extended_in(TrialCommand::Drill),
         }
     }
 }
@@ -39,12 +37,12 @@ pub type PreparedDrill = (FailoverKind, Result<(Trial, Vec<AssumedRange>), Drill
 /// The selected drills, before any has run.
 pub struct DrillPreparation {
     pub drills: Vec<PreparedDrill>,
-    /// The scenario of the first named drill, or else that of `primary-crash`.
+    /// The scenario of the first named drill, or else that of `crash`.
     pub plan: Arc<Plan>,
     /// The notes of the inputs and of all drills.
     pub notes: ImportNotes,
-    /// The preset that the importer has given to clients whose library no input names.
-    pub guessed_library: Option<String>,
+    /// True if no input names the library of some clients.
+    pub guesses_library: bool,
     /// The drills that fit, but that a table of several drills does not have.
     pub left_out: Vec<FailoverKind>,
     pub script_files: Option<BTreeMap<PathBuf, String>>,
@@ -64,7 +62,7 @@ impl DrillPreparation {
             rehearsal,
             notes: rehearsal.notes.clone(),
             fixed_assumptions: Vec::new(),
-            guessed_library: None,
+            guesses_library: false,
             script_files: None,
         };
         let (first, _) = collector.prepare(required[0])?;
@@ -99,7 +97,7 @@ impl DrillPreparation {
             drills,
             plan: first.plan,
             notes,
-            guessed_library: collector.guessed_library,
+            guesses_library: collector.guesses_library,
             script_files: collector.script_files,
         })
     }
@@ -113,7 +111,7 @@ fn required_drills(rehearsal: &Rehearsal<'_>, selection: &[DrillSelection]) -> V
         .iter()
         .map(|part| match part {
             DrillSelection::One(drill) => *drill,
-            DrillSelection::All | DrillSelection::Extended => Crash,
+            DrillSelection::All => Crash,
         })
         .collect_vec();
     if rehearsal.options.to.is_some() {
@@ -137,14 +135,14 @@ struct DrillNoteCollector<'a> {
     notes: ImportNotes,
     /// The assumptions without a range of values, each with a drill that makes it.
     fixed_assumptions: Vec<(Assumption, FailoverKind)>,
-    guessed_library: Option<String>,
+    guesses_library: bool,
     script_files: Option<BTreeMap<PathBuf, String>>,
 }
 
 impl DrillNoteCollector<'_> {
     fn prepare(&mut self, drill: FailoverKind) -> Result<(Trial, Vec<AssumedRange>), DrillError> {
         let (mut built, mut notes) = self.rehearsal.build(drill, &[])?;
-        self.guessed_library = guessed_library(&built.plan.written).map(str::to_owned);
+        self.guesses_library = guesses_library(&built.plan.written);
         if self.rehearsal.options.has_scripts {
             let scripted = rebound_import::scripts::export(self.rehearsal.deployment, &built)?;
             built.plan = scripted.plan;

@@ -17,7 +17,7 @@ use rebound_trial::measure::{Trial, why_real_servers};
 use rebound_trial::observation::TrialObserver;
 
 use crate::harm::DrillHarm;
-use crate::settings::{DrillCommand, FIRST_SEED, RehearsalSettings};
+use crate::settings::{FIRST_SEED, RehearsalSettings};
 
 /// A deployment, and the user's choices for its drills.
 pub struct Rehearsal<'a> {
@@ -56,12 +56,10 @@ impl Rehearsal<'_> {
             intent: drill.intent,
             plan: Arc::new(drill.plan),
         };
-        match self.settings.command {
-            DrillCommand::Drill => {
-                thin_out(kind, drill::with_prompt_clients(&trial).unwrap_or(trial))
-            }
-            DrillCommand::Init => trial,
+        if self.settings.writes_scenario {
+            return trial;
         }
+        thin_out(kind, drill::with_prompt_clients(&trial).unwrap_or(trial))
     }
 
     /// Returns the servers of `--server`, or else the one in `PATH`.

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::harm::{DrillHarm, SECOND};
-use crate::settings::{DrillCommand, FIRST_SEED, RehearsalSettings};
+use crate::settings::{FIRST_SEED, RehearsalSettings};
 
 /// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
 /// which a few seeds can all miss, so it never ends early.
@@ -20,7 +20,7 @@ const ROLLOUT_SEEDS: u64 = 20;
 /// The events after which a drill starts no further seed. A limit in seconds would make the result
 /// depend on the machine.
 const MAX_EVENTS: u64 = 6_000_000;
-/// The events for each position after which `rebound drill` is content with its first few seeds.
+/// The events for each position after which a drill is content with its first few seeds.
 const BRIEF_EVENTS: u64 = 400_000;
 /// The events that take as long as one virtual second of one real process.
 const EVENTS_PER_REAL_SECOND: u64 = 4_000;
@@ -65,8 +65,7 @@ impl DrillSample {
         for done in 0..seeds.unwrap_or(default_seeds) {
             // Without `--seeds`, stop once the seed has proved irrelevant or the work is used up.
             let is_settled = done >= FEW_SEEDS && !drill.is_rolling() && !sample.depends_on_seed();
-            let is_brief = done >= FEW_SEEDS && settings.command == DrillCommand::Drill;
-            let budget = if is_brief {
+            let budget = if done >= FEW_SEEDS {
                 MAX_EVENTS.min(BRIEF_EVENTS * positions.len() as u64)
             } else {
                 MAX_EVENTS

@@ -31,10 +31,8 @@ pub struct VariedAssumption {
     /// Its entries in `assumptions`.
     pub assumptions: BTreeSet<String>,
     /// The drills that rest on it, but could not run with another value.
-    #[serde(serialize_with = "crate::released_names::write_all")]
     pub untried_drills: Vec<String>,
     /// The drills that ran with another value.
-    #[serde(serialize_with = "crate::released_names::write_all")]
     pub tried_drills: Vec<String>,
     /// The answers that change. Empty if none does.
     pub changes: Vec<ChangedAnswer>,
@@ -45,7 +43,6 @@ pub struct VariedAssumption {
 #[serde(deny_unknown_fields)]
 pub struct ChangedAnswer {
     /// The drill's name.
-    #[serde(serialize_with = "crate::released_names::write")]
     drill: String,
     /// The extreme, usually as options of `init`.
     with: String,

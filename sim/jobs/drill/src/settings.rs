@@ -1,6 +1,5 @@
-//! The way in which a command runs and judges its drills.
+//! The way in which the drills are run and judged.
 
-use rebound_advice::rule::MAX_CHANGES;
 use rebound_batch::Error;
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverKind;
@@ -10,45 +9,14 @@ use rebound_trial::limits::HarmLimits;
 /// The seed of a drill's first run, which is also the default of `rebound run`.
 pub(crate) const FIRST_SEED: u64 = 1;
 
-/// A command that runs drills.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub enum DrillCommand {
-    /// It judges harm, and replaces a guessed library with clients that retry promptly.
-    Drill,
-    /// It runs the scenarios that it would write, and also judges their clients.
-    Init,
-}
-
-impl DrillCommand {
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Drill => "rebound drill",
-            Self::Init => "rebound init",
-        }
-    }
-
-    /// Returns the most changes in one report.
-    pub(crate) fn max_changes(self) -> usize {
-        match self {
-            // It runs more drills, and a deployment with default settings has this many risks.
-            Self::Drill => 5,
-            Self::Init => MAX_CHANGES,
-        }
-    }
-
-    /// Returns the folder for the steps of the changes, and for the scenarios of replay commands.
-    pub fn folder(self) -> &'static str {
-        match self {
-            Self::Drill => "rebound-drill",
-            Self::Init => "rebound-init",
-        }
-    }
-}
+/// The folder for the steps of the changes, and for the scenarios of replay commands.
+pub const OUTPUT_FOLDER: &str = "rebound-drill";
 
 /// The options that do not shape a scenario, and the services of the calling program.
 #[derive(Copy, Clone)]
 pub struct RehearsalSettings {
-    pub command: DrillCommand,
+    /// True if the scenario is for a file, and so keeps its guessed library and its whole load.
+    pub writes_scenario: bool,
     pub limits: HarmLimits,
     /// True if the limit on an outage begins after the time that the fault imposes. Drills that the
     /// user has not asked for would otherwise exceed any useful limit.
@@ -81,10 +49,6 @@ impl RehearsalSettings {
         {
             limit.0 = limit.0.saturating_add(drill.properties().imposed_outage.0);
         }
-
-        match self.command {
-            DrillCommand::Drill => TrialPolicy::drill(limits),
-            DrillCommand::Init => TrialPolicy::init(limits),
-        }
+        TrialPolicy::drill(limits)
     }
 }

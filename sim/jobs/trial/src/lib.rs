@@ -1,6 +1,6 @@
 //! The failover trial: a deployment, a failover and some clients give figures.
 //!
-//! `rebound test` varies the program, and `rebound init` the settings. Both take these stages:
+//! `rebound test` varies the program, and `rebound drill` the settings. Both take these stages:
 //!
 //! 1. `catalogue` gives the steps of a failover at a `site`, which may be on a managed `platform`.
 //! 2. `measure` has the scenario executed, and `observation` collects what the run shows. If an

@@ -1,4 +1,4 @@
-//! The facts of a trial whose failover has a whole run to itself, as in `test` and `init`.
+//! The facts of a trial whose failover has a whole run to itself, as in `test` and `drill`.
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::service::REACTION_TIME;

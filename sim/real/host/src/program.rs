@@ -42,10 +42,10 @@ pub(crate) fn find(given: &Path) -> Result<PathBuf, String> {
 /// The end of a sentence about the program. For an unknown name, it says how to install a server.
 pub fn find_server(given: &Path) -> Result<PathBuf, String> {
     find(given).map_err(|why| {
-        if let Some(arguments) = given.to_str().and_then(init_arguments) {
+        if let Some(arguments) = given.to_str().and_then(drill_arguments) {
             return format!(
                 "must be a binary, not an address: Rebound starts its own servers. To rehearse \
-                 failovers of a running deployment, use `rebound init {arguments}`"
+                 failovers of a running deployment, use `rebound drill {arguments}`"
             );
         }
         if given.parent() != Some(Path::new("")) || given.exists() {
@@ -63,8 +63,8 @@ pub fn find_server(given: &Path) -> Result<PathBuf, String> {
     })
 }
 
-/// Returns the arguments with which `init` reads the server at `address`, if that is an address.
-fn init_arguments(address: &str) -> Option<String> {
+/// Returns the arguments with which `drill` reads the server at `address`, if that is an address.
+fn drill_arguments(address: &str) -> Option<String> {
     // A URL may hold a password, so it is not repeated.
     if address.contains("://") {
         return Some("URL".to_owned());

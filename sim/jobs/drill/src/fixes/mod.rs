@@ -36,7 +36,6 @@ pub struct DrillAdvice {
     /// The kind of harm.
     worst: HarmKind,
     /// The drill that does it.
-    #[serde(serialize_with = "crate::released_names::write")]
     pub drill: String,
     /// Its answer.
     harm: DrillHarm,
@@ -96,7 +95,6 @@ pub struct DrillRemedy {
     /// The same under a light load, such as at the extremes of assumptions, as sentences.
     costs_at_extremes: Vec<String>,
     /// The drills that cannot show its cost, because they have no firm answer.
-    #[serde(serialize_with = "crate::released_names::write_all")]
     untried_drills: Vec<&'static str>,
     /// The assumptions with an extreme at which it could not be tried.
     untried_assumptions: Vec<&'static str>,
@@ -133,7 +131,6 @@ fn serialize_with_losses<S: Serializer>(
 #[derive(Clone, Serialize, JsonSchema)]
 struct RemedyCost {
     /// The drill's name.
-    #[serde(serialize_with = "crate::released_names::write")]
     drill: &'static str,
     /// Present if only this position gets worse, and the drill's worst case does not.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -36,7 +36,6 @@ pub struct ChangeProcedure {
 /// The answers of a drill without and with all plain fixes.
 #[derive(Clone, Serialize, JsonSchema)]
 pub struct FixedDrill {
-    #[serde(serialize_with = "crate::released_names::write")]
     pub drill: String,
     /// Null if the drill did not run.
     pub before: Option<DrillHarm>,

@@ -30,6 +30,9 @@ pub(super) enum SearchStage {
     TradeOffs,
 }
 
+/// The most changes in one report. A deployment with default settings has this many risks.
+const MAX_CHANGES: usize = 5;
+
 /// The changes that have been chosen, and the runs that choose the next.
 pub(super) struct RemedySearch<'a> {
     pub runs: AdviceRuns<'a>,
@@ -76,14 +79,11 @@ impl<'a> RemedySearch<'a> {
             general_remedy: None,
         };
 
-        // Advice needs a drill that ran to its end, and whose harm is not due to a guessed library.
+        // Advice needs a drill that ran to its end.
         if target.row.whole_harm().is_some() {
             advice.remedy = self.find_remedy(target, stage, &mut advice)?;
         } else {
             advice.obstacle = Some(AdviceObstacle::NoFirmAnswer);
-            if target.row.library_dependence.is_some() {
-                advice.missing_inputs.push("--client");
-            }
         }
 
         // Without a server's file or a reply that shows `save`, the servers' settings are guesses.
@@ -259,9 +259,8 @@ impl<'a> RemedySearch<'a> {
 
     /// Returns the number of changes that the report can still take in `stage`.
     fn room(&self, stage: SearchStage) -> usize {
-        let limit = self.runs.rehearsal.settings.command.max_changes();
         let kept = usize::from(self.keeps_room && stage == SearchStage::PlainFixes);
-        limit.saturating_sub(self.runs.earlier.len() + kept)
+        MAX_CHANGES.saturating_sub(self.runs.earlier.len() + kept)
     }
 
     fn guesses_library(&self, target: AdviceTarget<'_>) -> bool {

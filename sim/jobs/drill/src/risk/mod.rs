@@ -61,7 +61,6 @@ pub struct DrillRisk {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub defect: Option<DefectKind>,
     /// The drills that show it. The sentences describe the first.
-    #[serde(serialize_with = "crate::released_names::write_all")]
     pub drills: Vec<String>,
     /// Present if it depends on which server is the primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]

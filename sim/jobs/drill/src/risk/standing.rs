@@ -15,7 +15,6 @@ pub struct ExplainedRisk {
     /// The harm.
     pub kind: RiskKind,
     /// The drills that show it.
-    #[serde(serialize_with = "crate::released_names::write_all")]
     pub drills: Vec<String>,
     /// The harm, as a sentence.
     pub title: String,

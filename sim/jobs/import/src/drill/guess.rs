@@ -16,11 +16,9 @@ fn guessed_group(scenario: &Value) -> Option<(usize, &Value)> {
     })
 }
 
-/// Returns the preset of the clients in a drill's `scenario` whose library no input names.
-pub fn guessed_library(scenario: &Value) -> Option<&str> {
-    let (index, _) = guessed_group(scenario)?;
-    let policy = &scenario["clients"][index]["policy"];
-    policy.get("preset").unwrap_or(policy).as_str()
+/// Returns whether a drill's `scenario` has clients whose library no input names.
+pub fn guesses_library(scenario: &Value) -> bool {
+    guessed_group(scenario).is_some()
 }
 
 /// Returns the drill in which those clients retry promptly, so that it shows the servers' own outage.

@@ -31,7 +31,7 @@ use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
 use crate::process::ContainerFacts;
 use crate::variation::{AssumedSubject, Variation};
 pub use error::DrillError;
-pub use guess::{guessed_library, with_prompt_clients};
+pub use guess::{guesses_library, with_prompt_clients};
 pub use screening::{approximate, with_light_load, with_sparse_load};
 use servers::{DrillServers, ServerSections};
 pub use servers::{ServerTraits, TraitDifference, TraitName};
@@ -116,9 +116,9 @@ pub fn build(
     };
 
     let mut scenario = sections.into_draft();
-    let name = escape(options.name.as_deref().unwrap_or(drill.drill_name()));
+    let name = escape(options.name.as_deref().unwrap_or(drill.name()));
     scenario.set_name(&truncate(&name, 90));
-    scenario.set_source(&format!("rebound init --drill {}", drill.drill_name()));
+    scenario.set_source(&format!("rebound init --drill {}", drill.name()));
     add_machine_times(&mut scenario, deployment, drill, options, notes);
     add_clients(&mut scenario, deployment, mode, proxy, options, notes)?;
     if let Some(platform) = deployment.platform {

@@ -1,4 +1,4 @@
-//! The scripts of the failovers that `--failover all` and `--drill extended` add.
+//! The scripts of the failovers that `--failover all` adds.
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{InSync, Primary, Ready, Replica};

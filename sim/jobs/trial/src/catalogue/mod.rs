@@ -93,11 +93,10 @@ pub enum FailoverKind {
     ScaleOut,
 }
 
-/// A command that runs trials. Each keeps the names with which it was released.
+/// A command that runs trials.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub enum TrialCommand {
     Test,
-    /// `rebound drill`, and `rebound init`.
     Drill,
 }
 
@@ -121,48 +120,18 @@ impl FailoverKind {
         }
     }
 
-    /// Returns its name in `command`, if that offers it.
-    pub fn name_in(self, command: TrialCommand) -> Option<&'static str> {
-        if self.offer_in(command) == FailoverOffer::Absent {
-            return None;
-        }
-        Some(match command {
-            TrialCommand::Test => self.name(),
-            TrialCommand::Drill => self.drill_name(),
-        })
-    }
-
-    /// Returns the other command's name for it, unless `command` has a failover of that name.
-    pub fn alias_in(self, command: TrialCommand) -> Option<&'static str> {
-        let alias = self.name_in(match command {
-            TrialCommand::Test => TrialCommand::Drill,
-            TrialCommand::Drill => TrialCommand::Test,
-        })?;
-
-        let is_taken = Self::all_of(command).any(|kind| kind.name_in(command) == Some(alias));
-        if is_taken { None } else { Some(alias) }
-    }
-
-    /// Returns whether `command` accepts `name` for it.
-    pub fn is_called(self, name: &str, command: TrialCommand) -> bool {
-        self.name_in(command) == Some(name) || self.alias_in(command) == Some(name)
-    }
-
-    pub fn drill_name(self) -> &'static str {
-        self.properties().released_drill_name.unwrap_or(self.name())
-    }
-
     /// Returns the failovers that `command` offers.
     pub fn all_of(command: TrialCommand) -> impl Iterator<Item = FailoverKind> + Clone {
-        (Self::VARIANTS.iter().copied()).filter(move |kind| kind.name_in(command).is_some())
+        (Self::VARIANTS.iter().copied())
+            .filter(move |kind| kind.offer_in(command) != FailoverOffer::Absent)
     }
 
-    /// Returns whether `test` runs it by default, or `init` for `--drill all`.
+    /// Returns whether `test` runs it by default, or `drill` tests every fix with it.
     pub fn is_default_in(self, command: TrialCommand) -> bool {
         self.offer_in(command) == FailoverOffer::Default
     }
 
-    /// Returns whether `--failover all` or `--drill extended` runs it. The others run only by name.
+    /// Returns whether `--failover all` or `--drill all` runs it. The others run only by name.
     pub fn is_extended_in(self, command: TrialCommand) -> bool {
         !matches!(
             self.offer_in(command),

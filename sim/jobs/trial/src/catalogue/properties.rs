@@ -10,8 +10,6 @@ pub struct FailoverProperties {
     pub subject: &'static str,
     pub in_test: FailoverOffer,
     pub in_drill: FailoverOffer,
-    /// The name with which `drill` released it, if that differs from its own.
-    pub released_drill_name: Option<&'static str>,
     /// True if a reader could take its name for another fault, so that tables must describe it.
     pub is_ambiguous: bool,
     /// True if a program can ask for it with `--on-request`.
@@ -66,9 +64,9 @@ pub enum FailoverOffer {
     /// `--failover all` shows it, but it changes the exit code only if it is named. Each new failover
     /// of `test` has this offer, so that no upgrade fails a command line that passed.
     Advisory,
-    /// `--failover all` or `--drill extended` runs it.
+    /// `--failover all` or `--drill all` runs it.
     Extended,
-    /// A plain `test` runs it, or `init` for `--drill all`. These sets never grow.
+    /// A plain `test` runs it. `drill` tests each fix with it, even if it is not selected.
     Default,
 }
 

@@ -58,7 +58,6 @@ const USUAL: FailoverProperties = FailoverProperties {
     subject: "A failover",
     in_test: FailoverOffer::Absent,
     in_drill: FailoverOffer::Absent,
-    released_drill_name: None,
     is_ambiguous: false,
     is_on_request: true,
     // A service has no Sentinels, fails over before it restarts a node, and decides how long a
@@ -137,7 +136,6 @@ const CRASH: FailoverProperties = FailoverProperties {
     subject: "A crash of the primary",
     in_test: FailoverOffer::Default,
     in_drill: FailoverOffer::Default,
-    released_drill_name: Some("primary-crash"),
     on_services: ServiceOffer::All,
     stages: &[AfterReply, BeforeReply, BeforeExecution],
     stops: StoppedProcesses::Primary,
@@ -148,7 +146,6 @@ const SILENT_HOST: FailoverProperties = FailoverProperties {
     subject: "Losing the primary's host",
     in_test: FailoverOffer::Default,
     in_drill: FailoverOffer::Default,
-    released_drill_name: Some("host-loss"),
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::Host,
     ..USUAL
@@ -183,7 +180,6 @@ const SPLIT_BRAIN: FailoverProperties = FailoverProperties {
     // Few libraries leave a primary that still answers, so the usual remedy is on the servers.
     in_test: FailoverOffer::ByName,
     in_drill: FailoverOffer::Default,
-    released_drill_name: Some("partition"),
     is_ambiguous: true,
     on_services: ServiceOffer::Clusters,
     needs_replica: true,

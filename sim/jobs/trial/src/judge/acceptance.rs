@@ -89,7 +89,7 @@ impl AcceptedFailure {
 
 fn failover_named(name: &str, command: TrialCommand) -> Result<FailoverKind, String> {
     let failovers = || FailoverKind::all_of(command);
-    let found = failovers().find(|kind| kind.is_called(name, command));
+    let found = failovers().find(|kind| kind.name() == name);
 
     found.ok_or_else(|| {
         let names: Vec<&str> = failovers().map(FailoverKind::name).collect();

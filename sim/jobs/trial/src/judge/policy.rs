@@ -60,19 +60,6 @@ impl TrialPolicy {
         }
     }
 
-    /// The clients of `init` are only models, so a user who sets limits asks only about those.
-    pub fn init(limits: HarmLimits) -> TrialPolicy {
-        if !limits.is_given() {
-            return TrialPolicy::test(limits);
-        }
-
-        TrialPolicy {
-            client_fault: Harm,
-            unknown_owner: Harm,
-            ..TrialPolicy::test(limits)
-        }
-    }
-
     /// With `--on-request`, the program's own assertions decide whether its clients are correct.
     pub fn on_request(limits: HarmLimits) -> TrialPolicy {
         TrialPolicy {

@@ -76,10 +76,8 @@ impl RowJudgement {
         self.add(ReasonKind::NOT_JUDGED, Inconclusive);
     }
 
-    /// Notes that the row fails with some client libraries and passes with others. No input names
-    /// the library, so none of its failures is certain.
+    /// Notes that the row passes, but fails with a library that the clients may have.
     pub fn depend_on_library(&mut self) {
-        self.remarks.retain(|remark| remark.result < Accepted);
         self.add(ReasonKind::Library, Inconclusive);
     }
 

@@ -99,7 +99,7 @@ impl FailoverController {
     pub(super) fn find(&self, name: &str) -> ControlResult<FailoverKind> {
         let replica = first_successor(&self.plan);
         let kind = offered()
-            .find(|kind| kind.is_called(name, TrialCommand::Test))
+            .find(|kind| kind.name() == name)
             .ok_or("is not available");
         kind.and_then(|kind| self.site(kind, replica).script(kind).and(Ok(kind)))
             .map_err(|why| self.misfit(name, why, replica))

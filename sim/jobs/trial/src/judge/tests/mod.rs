@@ -160,7 +160,7 @@ fn end_in_outage(facts: &mut TrialFacts, program: ProgramOutcome) {
     facts.program = program;
 }
 
-/// The results in `test`, in `init` with [`LIMITS`], on request, and in the benchmark.
+/// The results in `test`, in `drill` with [`LIMITS`], on request, and in the benchmark.
 #[rustfmt::skip]
 const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("no harm", |_| (), [Ok; 4]),
@@ -190,8 +190,8 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("a pause beyond the limit", |facts| neglect(facts, Paused(Duration::secs(21))), [Harm, Inconclusive, Harm, Harm]),
     ("a miss", |facts| facts.miss = Some(TrialMiss::Untouched), [NotTested; 4]),
     ("no disturbance", |facts| facts.servers = ServerOutcome::Undisturbed, [NotTested; 4]),
-    ("no promotion", |facts| facts.servers = ServerOutcome::NotPromoted, [NotTested, NotTested, NotTested, Harm]),
-    ("no primary", |facts| facts.servers = ServerOutcome::NoPrimary, [NotTested, NotTested, NotTested, Harm]),
+    ("no promotion", |facts| facts.servers = ServerOutcome::NotPromoted, [NotTested, Inconclusive, NotTested, Harm]),
+    ("no primary", |facts| facts.servers = ServerOutcome::NoPrimary, [NotTested, Inconclusive, NotTested, Harm]),
     ("two primaries", |facts| facts.servers = ServerOutcome::TwoPrimaries, [Inconclusive, Inconclusive, Inconclusive, Harm]),
     ("an unknown loss", |facts| facts.figures.lost_writes = None, [Inconclusive, Inconclusive, Inconclusive, Harm]),
     ("a check that is off", |facts| facts.checks_off.push(CheckId::Bounce), [Harm; 4]),
@@ -212,7 +212,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
 fn each_fact_has_its_result_in_each_command() {
     let policies = [
         TrialPolicy::test(HarmLimits::default()),
-        TrialPolicy::init(LIMITS),
+        TrialPolicy::drill(LIMITS),
         TrialPolicy::on_request(HarmLimits::default()),
         TrialPolicy::benchmark(),
     ];
@@ -249,7 +249,7 @@ fn a_tolerated_stuck_client_hides_no_unknown_figure() {
     };
 
     assert_eq!(
-        judge(&facts, &TrialPolicy::init(limits)).result(),
+        judge(&facts, &TrialPolicy::drill(limits)).result(),
         Inconclusive
     );
 

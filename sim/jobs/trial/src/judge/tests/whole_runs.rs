@@ -150,11 +150,11 @@ fn each_rule_gives_its_result() {
         ("a failure before the promotion", |run, _| _ = exit(lose(run, Scenario), 11), [Failed; 2]),
         ("a failure after the client's loss", |run, _| _ = exit(lose(run, Client), 20), [Failed; 2]),
         ("a failure without a recovery", |run, _| outage(exit(lose(run, Scenario), 13), 13, Scenario).ended = false, [Failed; 2]),
-        ("no promotion", |run, _| run.promoted_at = None, [NotTested; 2]),
+        ("no promotion", |run, _| run.promoted_at = None, [NotTested, Inconclusive]),
         ("a rejected step", |run, _| run.report.steps.push(StepReport::new(0, "".into(), StepOutcome::Rejected)), [NotTested; 2]),
         ("an exhausted budget", |run, _| run.report.stopped = Some(BudgetExhaustion::new(Time(1), Time(2), "", 1)), [NotTested; 2]),
     ];
-    let limited = TrialPolicy::init(HarmLimits {
+    let limited = TrialPolicy::drill(HarmLimits {
         outage: Some(Duration::secs(80)),
         failed_calls: None,
         lost_writes: Some(0),
