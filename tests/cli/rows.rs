@@ -86,7 +86,7 @@ fn a_resumed_drill_replays_its_worst_seed() {
     let report: Value =
         serde_json::from_str(&lab.shell(&format!("{drill} --format json")).stdout).unwrap();
     let runs = report["drills"][0]["sample"]["runs"].as_array().unwrap();
-    let outage = |run: &Value| run["harm"]["measured"]["outage_ns"].as_u64();
+    let outage = |run: &Value| run["harm"]["outage_ns"].as_u64();
     let worst = runs.iter().max_by_key(|run| outage(run)).unwrap();
     assert_ne!(worst["seed"], 1, "the default seed would prove nothing");
 

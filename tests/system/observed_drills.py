@@ -146,7 +146,7 @@ def predict(rebound: Path, case: Deployment, entry: int, nodes: list[PlainProces
         raise RuntimeError(report["drills"][0]["reason"])
     [fault] = report["scenario"]["timeline"][0]["do"].values()
     # A few real trials show the usual outage, whereas the figures have that of the worst seed.
-    outage = report["drills"][0]["sample"]["runs"][0]["harm"]["measured"]["write_outage"]
+    outage = report["drills"][0]["sample"]["runs"][0]["harm"]["write_outage"]
     seconds = outage["ns"] / 1e9 if isinstance(outage, dict) else math.inf
     downtime = parse_seconds(fault.get("lasts") or fault["restart_after"])
     return Harm(seconds, figures["measured"]["lost_writes"] > 0), downtime

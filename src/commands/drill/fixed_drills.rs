@@ -2,7 +2,7 @@
 
 use itertools::Itertools;
 use rebound_drill::fixes::FixedDrill;
-use rebound_drill::harm::DrillHarm;
+use rebound_trial::figures::FailoverFigures;
 
 use super::InitReport;
 use super::rows::{loss_cell, outage_cell};
@@ -91,18 +91,21 @@ fn cells(fixed: &FixedDrill, report: &InitReport) -> Vec<String> {
     let was_complete = figures.all(|figures| figures.is_complete);
 
     let unknown = || "unknown".to_owned();
-    let outage =
-        |harm: Option<DrillHarm>| harm.map_or_else(unknown, |harm| outage_cell(harm.outage()));
+    let outage = |harm: Option<&FailoverFigures>| {
+        harm.map_or_else(unknown, |harm| outage_cell(harm.outage()))
+    };
     let numbers = fixed.helped_by.iter();
     vec![
         fixed.drill.clone(),
-        outage(fixed.before),
-        outage(fixed.after),
+        outage(fixed.before.as_ref()),
+        outage(fixed.after.as_ref()),
         fixed
             .before
+            .as_ref()
             .map_or_else(unknown, |harm| loss_cell(harm, was_complete)),
         fixed
             .after
+            .as_ref()
             .map_or_else(unknown, |harm| loss_cell(harm, true)),
         numbers.map(|number| format!("change {number}")).join(", "),
     ]

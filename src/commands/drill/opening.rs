@@ -1,7 +1,6 @@
 //! The first lines of the report: the headline, and the caveats that could change every answer.
 
 use itertools::Itertools;
-use rebound_drill::harm::DrillHarm;
 use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
@@ -9,6 +8,7 @@ use rebound_import::options::HostPlacement;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::site::replicas_of;
 
 use super::InitReport;
@@ -81,7 +81,10 @@ impl InitReport {
 
         let limits = self.settings.limits;
         let mut rows = self.drills.iter().filter_map(DrillOutcome::harm);
-        if limits.is_given() && limits.lost_writes.is_none() && rows.any(DrillHarm::loses_writes) {
+        if limits.is_given()
+            && limits.lost_writes.is_none()
+            && rows.any(FailoverFigures::loses_writes)
+        {
             lines.push(
                 "Data is lost, but no limit covers that, so it does not change the exit code. Add \
                  --max-lost-writes."

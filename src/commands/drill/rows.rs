@@ -6,11 +6,10 @@ use rebound_batch::verify::RunSpec;
 use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
 use rebound_drill::fixes::DrillAdvice;
-use rebound_drill::harm::DrillHarm;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
 use rebound_drill::risk::{DrillRisk, RiskKind};
 use rebound_sim::results::{CheckId, Verdict};
-use rebound_trial::figures::OutageLength;
+use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::{ReasonKind, TrialResult};
 
 use super::{InitReport, gate};
@@ -61,9 +60,9 @@ impl InitReport {
 
         let cells = match &drill.figures {
             Some(figures) => {
-                let [_, reads] = figures.harm.measured.outages();
+                let [_, reads] = figures.measured.outages();
                 vec![
-                    outage_cell(figures.harm.outage()),
+                    outage_cell(figures.measured.outage()),
                     outage_cell(reads),
                     self.loss_cell(figures),
                 ]
@@ -71,7 +70,7 @@ impl InitReport {
             None => vec!["-".to_owned(); 3],
         };
         let (result, tone) = self.result_cell(drill);
-        let figures = drill.harm().map(|harm| harm.measured);
+        let figures = drill.harm();
 
         TrialRow {
             name: drill.drill.clone(),
@@ -89,18 +88,18 @@ impl InitReport {
 
     /// A count follows from the load, so it appears only if a limit is on it.
     fn loss_cell(&self, figures: &DrillFigures) -> String {
-        let harm = figures.harm;
-        let has_writes_at_risk = harm.measured.writes_at_risk > 0;
-        if figures.is_firm_as_simulated && harm.loss().is_none() && !has_writes_at_risk {
+        let measured = &figures.measured;
+        let has_writes_at_risk = measured.harm.writes_at_risk > 0;
+        if figures.is_firm_as_simulated && measured.loss().is_none() && !has_writes_at_risk {
             return "none".to_owned();
         }
 
-        let amount = loss_cell(harm, figures.is_complete);
-        if harm.loss().is_none_or(|lost| lost == 0) {
+        let amount = loss_cell(measured, figures.is_complete);
+        if measured.loss().is_none_or(|lost| lost == 0) {
             return amount;
         }
 
-        match harm.measured.settled_lost_writes() {
+        match measured.settled_lost_writes() {
             Some(lost) if self.settings.limits.lost_writes > Some(0) => {
                 format!("{amount} ({})", grouped(lost))
             }
@@ -140,7 +139,7 @@ impl InitReport {
 
         // The mistakes of a guessed library say nothing about the deployment.
         if !self.guesses_library {
-            if figures.harm.measured.duplicates > Some(0) {
+            if figures.measured.duplicates > Some(0) {
                 parts.push("repeats writes".to_owned());
             } else if parts.is_empty() && !figures.client_findings().is_empty() {
                 parts.push(format!("client: {}", figures.client_findings().join(", ")));
@@ -175,13 +174,13 @@ impl InitReport {
     }
 }
 
-pub(super) fn loss_cell(harm: DrillHarm, is_complete: bool) -> String {
-    match harm.loss() {
-        Some(0) if harm.measured.writes_at_risk > 0 => "at risk".to_owned(),
+pub(super) fn loss_cell(measured: &FailoverFigures, is_complete: bool) -> String {
+    match measured.loss() {
+        Some(0) if measured.harm.writes_at_risk > 0 => "at risk".to_owned(),
         Some(0) if is_complete => "none".to_owned(),
         Some(0) | None => "unknown".to_owned(),
-        Some(_) if harm.measured.loses_old_data => "old data".to_owned(),
-        Some(_) => match harm.lost_time() {
+        Some(_) if measured.loses_old_data => "old data".to_owned(),
+        Some(_) => match measured.lost_time() {
             Some(time) if is_complete => time,
             Some(_) | None => "some".to_owned(),
         },

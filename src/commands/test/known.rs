@@ -65,7 +65,7 @@ impl<'a> KnownFailures<'a> {
         // A baseline must not be the answer to a regression, or to a loss of old data.
         let is_past_help = |row: &FailoverResult| {
             !row.has_regressed()
-                && !row.worst.is_some_and(|worst| worst.loses_old_data)
+                && !row.worst.as_ref().is_some_and(|worst| worst.loses_old_data)
                 && row
                     .failures
                     .iter()

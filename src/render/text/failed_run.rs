@@ -248,6 +248,7 @@ impl<'a> FailedRun<'a> {
                 let waits_for_fault = self
                     .row
                     .worst
+                    .as_ref()
                     .is_some_and(|worst| worst.outage().ends_with_fault());
                 if waits_for_fault {
                     summary::describe_wait_for_fault(outage)

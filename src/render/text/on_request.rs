@@ -66,7 +66,7 @@ pub fn table(report: &OnRequestReport, verbose: bool) -> TrialTable {
                 .into_iter()
                 .chain(suite::platform_note(report.platform.as_ref()))
                 .collect(),
-            ..suite::row(label(row), row.figures, row.result, outcome(row))
+            ..suite::row(label(row), row.figures.as_ref(), row.result, outcome(row))
         }
     }))
 }

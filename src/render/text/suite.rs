@@ -42,7 +42,7 @@ pub(super) fn table_of(rows: impl Iterator<Item = TrialRow>) -> TrialTable {
 
 pub(super) fn row(
     name: String,
-    figures: Option<FailoverFigures>,
+    figures: Option<&FailoverFigures>,
     result: TrialResult,
     words: String,
 ) -> TrialRow {
@@ -57,7 +57,7 @@ pub(super) fn row(
     }
 }
 
-fn with_unanswered(mut words: String, figures: Option<FailoverFigures>) -> String {
+fn with_unanswered(mut words: String, figures: Option<&FailoverFigures>) -> String {
     if let Some(unanswered @ 1..) = figures.map(|figures| figures.unanswered_requests) {
         words += &format!("; {} never answered", count(unanswered, "request"));
     }
@@ -81,7 +81,7 @@ pub fn program_table(
             .iter()
             .map(|repeat| escape(&repeat.why));
         let name = escape(&row_name(report, program, result));
-        let figures = result.worst;
+        let figures = result.worst.as_ref();
         let own = row(name, figures, result.result(), outcome(result, true));
         TrialRow {
             tone: if result.has_regressed() {
@@ -91,7 +91,7 @@ pub fn program_table(
             },
             explanations,
             short_result: Some(with_unanswered(outcome(result, false), figures)),
-            severity: RowSeverity::new(Some(result.result()), headline_figures(result)),
+            severity: RowSeverity::new(Some(result.result()), headline_figures(result).as_ref()),
             is_accepted: result.result() == TrialResult::Accepted && !result.has_regressed(),
             new_output: result.new_output.clone(),
             notes: harm_changes_of(report, program, result)
@@ -156,7 +156,7 @@ fn blind_spot_note(program: &TestedProgram) -> Option<String> {
 /// Returns the figures by which a row competes for attention. They lack a loss that its failover
 /// causes on purpose, which every program has, unless that loss is of old data or exceeds a limit.
 fn headline_figures(row: &FailoverResult) -> Option<FailoverFigures> {
-    let mut figures = row.worst?;
+    let mut figures = row.worst.clone()?;
     let exceeds_limit = row
         .failures
         .iter()
@@ -164,14 +164,15 @@ fn headline_figures(row: &FailoverResult) -> Option<FailoverFigures> {
 
     let is_on_purpose = row.failover.properties().loses_writes_on_purpose;
     if is_on_purpose && !figures.loses_old_data && !exceeds_limit {
-        figures.lost_writes = None;
+        figures.harm.lost_writes = None;
     }
     Some(figures)
 }
 
 fn hides_loss(row: &FailoverResult) -> bool {
-    let has_loss = |figures: FailoverFigures| figures.lost_writes > Some(0);
-    row.worst.is_some_and(has_loss) && !headline_figures(row).is_some_and(has_loss)
+    let has_loss = |figures: &FailoverFigures| figures.harm.lost_writes > Some(0);
+    row.worst.as_ref().is_some_and(has_loss)
+        && !headline_figures(row).as_ref().is_some_and(has_loss)
 }
 
 pub fn worst_harm(report: &TestReport) -> Option<String> {
@@ -313,7 +314,7 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         )
 }
 
-fn figure_cells(figures: FailoverFigures) -> [String; 6] {
+fn figure_cells(figures: &FailoverFigures) -> [String; 6] {
     let known = |number: Option<u64>| number.map_or("?".to_owned(), grouped);
     let time = |nanos: u64| {
         format!(
@@ -329,10 +330,10 @@ fn figure_cells(figures: FailoverFigures) -> [String; 6] {
     [
         if figures.outage().needs_repair() {
             figures.outage().to_string()
-        } else if figures.outage_ns == 0 && !figures.outage().ends() {
+        } else if figures.harm.outage_ns == 0 && !figures.outage().ends() {
             "?".to_owned()
         } else {
-            time(figures.outage_ns)
+            time(figures.harm.outage_ns)
         },
         figures.client_outage_ns.map_or("?".to_owned(), time),
         known(figures.failed_calls),
@@ -377,7 +378,7 @@ fn program_cell(result: &FailoverResult) -> String {
     };
     let cell = match (
         result.result(),
-        result.worst.map(figure_cells),
+        result.worst.as_ref().map(figure_cells),
         result.failures.first(),
     ) {
         (_, _, Some(failure)) => format!("FAILED: {}", escape(&failure.check)),
@@ -467,7 +468,9 @@ fn unjudged_repeats(report: &TestReport, detail: ExplanationDetail) -> Vec<Strin
 /// Returns the sentences that say what the test has covered, and what it has not.
 pub fn notes(report: &TestReport) -> Vec<String> {
     let mut notes = coverage_notes(report);
-    let mut figures = report.results().filter_map(|(_, result)| result.worst);
+    let mut figures = report
+        .results()
+        .filter_map(|(_, result)| result.worst.as_ref());
     if figures.any(|worst| worst.failed_calls.is_none()) {
         notes.push("Failed calls are unknown unless the program writes REBOUND_CALLS.".to_owned());
     }
@@ -617,7 +620,9 @@ fn skipped_note(report: &TestReport) -> Option<String> {
 
 /// Says why errors or duplicates could not be counted.
 fn unknown_figure_notes(report: &TestReport) -> Vec<String> {
-    let mut figures = report.results().filter_map(|(_, result)| result.worst);
+    let mut figures = report
+        .results()
+        .filter_map(|(_, result)| result.worst.as_ref());
     let mut notes = Vec::new();
     for program in report
         .programs

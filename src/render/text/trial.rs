@@ -74,9 +74,9 @@ pub fn worst_harm(
     let losses = rows
         .iter()
         .rev()
-        .filter(|(_, figures)| figures.lost_writes > Some(0));
+        .filter(|(_, figures)| figures.harm.lost_writes > Some(0));
     if let Some((name, figures)) =
-        losses.max_by_key(|(_, figures)| (figures.loses_old_data, figures.lost_writes))
+        losses.max_by_key(|(_, figures)| (figures.loses_old_data, figures.harm.lost_writes))
     {
         // The count would not show why this is worse than a larger loss of recent writes.
         sentences.push(if figures.loses_old_data {
@@ -92,7 +92,7 @@ pub fn worst_harm(
     let outages = rows
         .iter()
         .rev()
-        .filter(|(_, figures)| figures.outage_ns > 0);
+        .filter(|(_, figures)| figures.harm.outage_ns > 0);
     if let Some((name, figures)) = outages.max_by_key(|(_, figures)| figures.outage().severity()) {
         let outage = figures.outage();
         sentences.push(if outage == OutageLength::NeverEnds {

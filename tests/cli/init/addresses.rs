@@ -67,7 +67,10 @@ fn a_pod_moves_if_the_sentinels_know_it_by_its_address() {
     let options = "--drill all-pods-restart --position 0 --seeds 1 --no-advice --max-outage 5m";
     let (code, report) = table(&lab, &format!("pods {LIGHT_LOAD} {options}"));
     assert_eq!(code, 1);
-    assert_eq!(report["drills"][0]["figures"]["write_outage"], "never-ends");
+    assert_eq!(
+        report["drills"][0]["figures"]["measured"]["write_outage"],
+        "never-ends"
+    );
 }
 
 #[test]

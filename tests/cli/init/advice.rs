@@ -78,7 +78,7 @@ fn a_proxy_closes_its_sessions_and_no_pause_is_left_to_expire() {
         found[1]["remedy"]["with"],
         "the procedure \"pause, fail over, then demote\""
     );
-    assert_eq!(found[1]["remedy"]["harm"]["can_lose_writes"], false);
+    assert_eq!(found[1]["remedy"]["harm"]["lost_writes"], 0);
 }
 
 #[test]
@@ -177,13 +177,6 @@ fn options_of(remedy: &Value) -> Option<String> {
     )
 }
 
-/// A row omits the flags of its figures that are false, whereas advice writes some of them.
-fn without_unset_flags(figures: &Value) -> Value {
-    let mut fields = figures.as_object().unwrap().clone();
-    fields.retain(|_, value| *value != false);
-    fields.into()
-}
-
 #[test]
 #[ignore = "slow: runs every drill with each remedy"]
 fn advice_keeps_its_promises_and_ends() {
@@ -230,17 +223,11 @@ fn advice_keeps_its_promises_and_ends() {
             let figures = |drill: &Value| {
                 let mut rows = next["drills"].as_array().unwrap().iter();
                 let row = rows.find(|row| row["drill"] == *drill).unwrap();
-                without_unset_flags(&row["figures"]["measured"])
+                row["figures"]["measured"].clone()
             };
-            prop_assert_eq!(
-                figures(&advice["drill"]),
-                without_unset_flags(&advice["remedy"]["harm"]["measured"])
-            );
+            prop_assert_eq!(figures(&advice["drill"]), advice["remedy"]["harm"].clone());
             for cost in advice["remedy"]["costs"].as_array().unwrap() {
-                prop_assert_eq!(
-                    figures(&cost["drill"]),
-                    without_unset_flags(&cost["after"]["measured"])
-                );
+                prop_assert_eq!(figures(&cost["drill"]), cost["after"].clone());
             }
             prop_assert!(
                 warnings(&next)

@@ -25,7 +25,7 @@ fn outage(report: &Value, drill: &str) -> u64 {
     let figures = &row(report, drill)["figures"];
     assert_eq!(figures["is_conclusive"], true, "{}", row(report, drill));
     assert_eq!(figures["measured"]["recovered"], true, "{figures}");
-    (figures["outage_ns"].as_f64().unwrap() / 1e9).round() as u64
+    (figures["measured"]["outage_ns"].as_f64().unwrap() / 1e9).round() as u64
 }
 
 #[test]

@@ -13,6 +13,7 @@ mod export;
 mod extended;
 mod formats;
 mod guesses;
+mod harm;
 mod libraries;
 mod managed;
 mod mistakes;

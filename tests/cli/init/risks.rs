@@ -134,7 +134,7 @@ fn the_time_of_a_loss_is_its_count_divided_by_the_rate_of_writes() {
         assert_valid(&lab(), "drill", &report);
 
         // Half of each client's 20 commands a second are writes.
-        let figures = &report["drills"][0]["figures"];
+        let figures = &report["drills"][0]["figures"]["measured"];
         let expected = figures["lost_writes"].as_u64().unwrap() * SECOND / (clients * 10);
         let time = figures["lost_span_ns"].as_u64().unwrap();
         assert!(time.abs_diff(expected) < expected / 5, "{figures}");
@@ -332,10 +332,10 @@ fn a_later_change_promises_its_figure_on_top_of_the_earlier_ones() {
         .join(" ");
     let next = report(&lab, &format!("{line} --no-advice {settings}"));
     assert_eq!(
-        next["drills"][0]["figures"]["write_outage"],
+        next["drills"][0]["figures"]["measured"]["write_outage"],
         remedy["harm"]["write_outage"]
     );
-    assert_eq!(next["drills"][1]["figures"]["can_lose_writes"], false);
+    assert_eq!(next["drills"][1]["figures"]["measured"]["lost_writes"], 0);
 }
 
 #[test]
@@ -352,7 +352,7 @@ fn a_procedure_behind_a_proxy_is_measured_with_the_sessions_closed() {
         "{}",
         report["risks"]
     );
-    assert_eq!(loss["harm"]["can_lose_writes"], false, "{loss}");
+    assert_eq!(loss["harm"]["lost_writes"], 0, "{loss}");
     assert!(loss["harm"]["write_outage"]["ns"].is_u64(), "{loss}");
 }
 
@@ -443,7 +443,7 @@ fn the_longest_drill_has_a_sparse_load() {
     );
 
     assert_eq!(report["scenario"]["clients"][0]["count"], 1);
-    assert!(report["drills"][0]["figures"]["outage_ns"].as_u64() > Some(200 * SECOND));
+    assert!(report["drills"][0]["figures"]["measured"]["outage_ns"].as_u64() > Some(200 * SECOND));
 }
 
 #[test]

@@ -120,7 +120,10 @@ fn a_failed_replica_is_no_unknown_and_its_shard_is_the_worst() {
     );
     let row = &report["drills"][0];
     assert_eq!((code, &row["figures"]["is_conclusive"]), (1, &json!(true)));
-    assert_eq!(row["figures"]["write_outage"], "until-restarted");
+    assert_eq!(
+        row["figures"]["measured"]["write_outage"],
+        "until-restarted"
+    );
     assert_eq!(names(&report["scenario"])[0], "10.0.0.3:6379");
     assert_eq!(row["sample"]["runs"].as_array().unwrap().len(), 2);
 }

@@ -15,7 +15,7 @@ fn outage_seconds(lab: &Lab, arguments: &str) -> u64 {
     );
     let figures = &report["drills"][0]["figures"];
     assert_eq!(figures["measured"]["recovered"], true, "{report}");
-    figures["outage_ns"].as_u64().unwrap() / 1_000_000_000
+    figures["measured"]["outage_ns"].as_u64().unwrap() / 1_000_000_000
 }
 
 #[test]
@@ -193,7 +193,7 @@ fn check_promises(lab: &Lab, arguments: &str) {
         for advice in all {
             if changes_of(advice).iter().filter_map(number).max() == number(&change) {
                 for figure in ["outage_ns", "lost_writes", "recovered"] {
-                    let promised = &advice["remedy"]["harm"]["measured"][figure];
+                    let promised = &advice["remedy"]["harm"][figure];
                     assert!(!promised.is_null(), "{advice}");
                     assert_eq!(
                         &after["drills"][0]["figures"]["measured"][figure], promised,

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{LIGHT_LOAD, lab, table};
+use super::{LIGHT_LOAD, lab};
 
 fn figures(arguments: &str) -> (i32, Value) {
     let line = format!("drill --no-advice --seeds 1 {arguments}");

@@ -214,13 +214,13 @@ mod tests {
     #[test]
     fn every_change_has_a_sentence_with_both_figures_and_the_worst_comes_first() {
         let stored = RunHarm {
-            lost_writes: 3,
+            lost_writes: Some(3),
             outage_ns: Duration::secs(36).0,
             repeated_redirects: 65,
             ..RunHarm::default()
         };
         let current = RunHarm {
-            lost_writes: 2_000,
+            lost_writes: Some(2_000),
             writes_at_risk: 12,
             wrong_data: 1,
             outage_ns: 3_004_000_000,

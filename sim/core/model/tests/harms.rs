@@ -34,14 +34,17 @@ fn run(parts: &[&str]) -> (RunReport, RunHarm) {
 fn the_writes_of_a_replaced_primary_are_at_risk_until_they_are_lost() {
     let failover = "timeline: [{at: 2s, do: {sentinel: {failover: classic}}}]\n";
     let (report, early) = run(&[PAIR, SENTINELS, failover]);
-    assert_eq!((early.lost_writes, early.worst), (0, Some(Harm::LostData)));
+    assert_eq!(
+        (early.lost_writes, early.worst),
+        (Some(0), Some(Harm::LostData))
+    );
     assert!(early.writes_at_risk > 0);
     assert_eq!(report.findings[0].check, CheckId::TwoPrimaries);
 
     let longer = "phases: {faults_until: 5s, load_until: 25s}";
     let (_, late) = run(&[PAIR, SENTINELS, failover, longer]);
     assert_eq!(late.writes_at_risk, 0);
-    assert!(late.lost_writes >= early.writes_at_risk);
+    assert!(late.lost_writes >= Some(early.writes_at_risk));
 }
 
 #[test]

@@ -22,12 +22,6 @@ pub enum HarmKind {
     Outage,
 }
 
-/// Returns the lost writes, unless they are unknown. A probe's loss counts as one.
-pub fn loss(figures: FailoverFigures) -> Option<u64> {
-    let of_probes = figures.probe_lost_writes.then_some(1);
-    figures.lost_writes.max(of_probes)
-}
-
 /// Returns whether under half of a figure remains.
 pub fn removes_most(before: u64, after: u64) -> bool {
     after < before.div_ceil(2)
@@ -109,14 +103,14 @@ impl HarmAmounts {
 
 /// The figures of the same runs without and with a change.
 #[derive(Copy, Clone)]
-pub struct ChangedFigures {
-    pub before: FailoverFigures,
-    pub after: FailoverFigures,
+pub struct ChangedFigures<'a> {
+    pub before: &'a FailoverFigures,
+    pub after: &'a FailoverFigures,
     /// True if there is no automatic failover without the change.
     pub enables_failover: bool,
 }
 
-impl ChangedFigures {
+impl ChangedFigures<'_> {
     /// Returns whether a worse result is what any automatic failover costs: recent writes, and a
     /// limited outage. A deployment that cannot fail over would otherwise never be told so.
     pub fn is_price_of_failover(self) -> bool {
@@ -136,7 +130,7 @@ impl ChangedFigures {
 
     /// A server that refuses every write loses none, so no saved write excuses such an outage.
     fn stops_service(self) -> bool {
-        let never_ends = |figures: FailoverFigures| figures.outage() == OutageLength::NeverEnds;
+        let never_ends = |figures: &FailoverFigures| figures.outage() == OutageLength::NeverEnds;
         never_ends(self.after) && !never_ends(self.before)
     }
 
@@ -243,15 +237,15 @@ impl ChangeAssessment {
 
 impl HarmKind {
     /// Returns whether there is enough of this harm to look for a remedy.
-    pub fn shows_in(self, figures: FailoverFigures) -> bool {
+    pub fn shows_in(self, figures: &FailoverFigures) -> bool {
         match self {
-            HarmKind::Loss => loss(figures) > Some(0),
+            HarmKind::Loss => figures.loss() > Some(0),
             HarmKind::Outage => figures.outage().severity().0 > Margin::OUTAGE_NOISE.0,
         }
     }
 
     /// Returns whether this harm is so grave that a longer outage which ends is no real price.
-    pub fn is_disaster(self, figures: FailoverFigures) -> bool {
+    pub fn is_disaster(self, figures: &FailoverFigures) -> bool {
         match self {
             HarmKind::Loss => figures.loses_old_data,
             HarmKind::Outage => figures.outage().needs_repair(),
@@ -259,11 +253,11 @@ impl HarmKind {
     }
 
     /// Returns the amounts of this harm. An unknown amount is no gain.
-    pub fn amounts(self, before: FailoverFigures, after: FailoverFigures) -> HarmAmounts {
+    pub fn amounts(self, before: &FailoverFigures, after: &FailoverFigures) -> HarmAmounts {
         match self {
             HarmKind::Loss => {
-                let old = loss(before).unwrap_or(0);
-                let new = match loss(after) {
+                let old = before.loss().unwrap_or(0);
+                let new = match after.loss() {
                     None => old,
                     Some(_) if after.loses_old_data => old,
                     // To keep the old data is a gain, however many recent writes are lost.
@@ -289,13 +283,13 @@ impl HarmKind {
     }
 
     /// Returns whether most of this harm is known to be gone.
-    pub fn is_cured(self, before: FailoverFigures, after: FailoverFigures) -> bool {
+    pub fn is_cured(self, before: &FailoverFigures, after: &FailoverFigures) -> bool {
         self.amounts(before, after).effect() >= ChangeEffect::Most
     }
 }
 
 /// Returns whether a change makes a drill worse.
-pub fn worsens(before: FailoverFigures, after: FailoverFigures) -> bool {
+pub fn worsens(before: &FailoverFigures, after: &FailoverFigures) -> bool {
     // A primary can keep writes safe only by delaying or refusing them, in a partition until that
     // heals. The reverse trade is never made, so later advice cannot undo this one.
     let is_bounded = after.outage().ends() || after.outage() == OutageLength::UntilHealed;
@@ -307,17 +301,17 @@ pub fn worsens(before: FailoverFigures, after: FailoverFigures) -> bool {
 }
 
 /// Returns whether a worse result loses no more writes, and still recovers by itself.
-pub fn only_delays(before: FailoverFigures, after: FailoverFigures) -> bool {
+pub fn only_delays(before: &FailoverFigures, after: &FailoverFigures) -> bool {
     after.outage().ends() && !loses_more(before, after)
 }
 
-fn loses_more(before: FailoverFigures, after: FailoverFigures) -> bool {
+fn loses_more(before: &FailoverFigures, after: &FailoverFigures) -> bool {
     // The count of a lost dataset only measures how long the drill had been writing.
     if before.loses_old_data || after.loses_old_data {
         return !before.loses_old_data;
     }
 
-    match (loss(before), loss(after)) {
+    match (before.loss(), after.loss()) {
         (Some(old), Some(new)) => Margin::COUNT_OF_CHANGE.is_worse(new, old),
         (Some(_), None) => true,
         (None, new) => new > Some(1),
@@ -335,6 +329,7 @@ fn lasts_longer(before: OutageLength, after: OutageLength) -> bool {
 #[cfg(test)]
 mod tests {
     use rebound_engine::Duration;
+    use rebound_sim::results::RunHarm;
 
     use super::HarmKind::{Loss, Outage};
     use super::OutageLength::{AtLeastNs, NeverEnds, UntilHealed, UntilRestarted};
@@ -346,7 +341,10 @@ mod tests {
 
     fn harm(lost: impl Into<Option<u64>>, outage: OutageLength) -> FailoverFigures {
         FailoverFigures {
-            lost_writes: lost.into(),
+            harm: RunHarm {
+                lost_writes: lost.into(),
+                ..RunHarm::default()
+            },
             write_outage: Some(outage),
             read_outage: Some(outage),
             ..FailoverFigures::default()
@@ -374,27 +372,27 @@ mod tests {
 
     #[test]
     fn only_a_disaster_justifies_a_delay() {
-        assert!(Loss.is_disaster(wiped(1)));
-        assert!(!Loss.is_disaster(harm(500, secs(1))));
-        assert!(Outage.is_disaster(harm(0, NeverEnds)));
-        assert!(!Outage.is_disaster(harm(0, secs(60))));
+        assert!(Loss.is_disaster(&wiped(1)));
+        assert!(!Loss.is_disaster(&harm(500, secs(1))));
+        assert!(Outage.is_disaster(&harm(0, NeverEnds)));
+        assert!(!Outage.is_disaster(&harm(0, secs(60))));
 
         let before = harm(0, secs(1));
-        assert!(only_delays(before, harm(0, secs(9))));
-        assert!(!only_delays(before, harm(50, secs(9))));
-        assert!(!only_delays(before, harm(0, NeverEnds)));
+        assert!(only_delays(&before, &harm(0, secs(9))));
+        assert!(!only_delays(&before, &harm(50, secs(9))));
+        assert!(!only_delays(&before, &harm(0, NeverEnds)));
     }
 
     #[test]
     fn a_cure_is_known_to_remove_over_half_of_the_harm() {
-        assert!(Loss.is_cured(wiped(503), harm(0, secs(1))));
-        assert!(!Loss.is_cured(wiped(503), harm(386, secs(1))));
-        assert!(!Loss.is_cured(wiped(503), wiped(5)));
-        assert!(!Loss.is_cured(wiped(503), harm(None, secs(1))));
+        assert!(Loss.is_cured(&wiped(503), &harm(0, secs(1))));
+        assert!(!Loss.is_cured(&wiped(503), &harm(386, secs(1))));
+        assert!(!Loss.is_cured(&wiped(503), &wiped(5)));
+        assert!(!Loss.is_cured(&wiped(503), &harm(None, secs(1))));
 
-        assert!(Outage.is_cured(harm(0, NeverEnds), harm(0, secs(40))));
-        assert!(!Outage.is_cured(harm(0, secs(12)), harm(0, secs(6))));
-        assert!(!Outage.is_cured(harm(0, NeverEnds), harm(0, AtLeastNs(1))));
+        assert!(Outage.is_cured(&harm(0, NeverEnds), &harm(0, secs(40))));
+        assert!(!Outage.is_cured(&harm(0, secs(12)), &harm(0, secs(6))));
+        assert!(!Outage.is_cured(&harm(0, NeverEnds), &harm(0, AtLeastNs(1))));
     }
 
     #[test]
@@ -409,26 +407,30 @@ mod tests {
             (harm(90, secs(0)), harm(0, NeverEnds), true),
             (harm(0, UntilRestarted), harm(0, NeverEnds), true),
         ] {
-            assert_eq!(worsens(before, after), is_worse, "{before:?} {after:?}");
+            assert_eq!(worsens(&before, &after), is_worse, "{before:?} {after:?}");
         }
     }
 
     #[test]
     fn a_first_failover_may_cost_recent_writes_but_not_the_data_or_the_service() {
-        let is_price = |after| {
+        let is_price = |after: &FailoverFigures| {
             let figures = ChangedFigures {
-                before: harm(0, secs(0)),
+                before: &harm(0, secs(0)),
                 after,
                 enables_failover: true,
             };
             figures.is_price_of_failover()
         };
-        assert!(is_price(harm(90, secs(5))));
-        assert!(!is_price(wiped(90)));
-        assert!(!is_price(harm(0, NeverEnds)));
+        assert!(is_price(&harm(90, secs(5))));
+        assert!(!is_price(&wiped(90)));
+        assert!(!is_price(&harm(0, NeverEnds)));
     }
 
-    fn assess(kind: HarmKind, before: FailoverFigures, after: FailoverFigures) -> ChangeAssessment {
+    fn assess(
+        kind: HarmKind,
+        before: &FailoverFigures,
+        after: &FailoverFigures,
+    ) -> ChangeAssessment {
         let figures = ChangedFigures {
             before,
             after,
@@ -452,7 +454,7 @@ mod tests {
             (Outage, harm(600, secs(1)), LosesMore, true),
             (Outage, harm(None, secs(1)), LosesMore, true),
         ] {
-            let found = assess(kind, harm(353, secs(10)), after);
+            let found = assess(kind, &harm(353, secs(10)), &after);
             assert_eq!(
                 (found.effect, found.has_price),
                 (effect, has_price),
@@ -463,7 +465,7 @@ mod tests {
 
     #[test]
     fn an_outage_that_never_ended_anyway_withholds_nothing() {
-        assert!(assess(Loss, harm(100, NeverEnds), harm(0, NeverEnds)).is_accepted());
+        assert!(assess(Loss, &harm(100, NeverEnds), &harm(0, NeverEnds)).is_accepted());
     }
 
     #[test]
@@ -478,13 +480,13 @@ mod tests {
 
     #[test]
     fn a_larger_change_must_be_clearly_better() {
-        let leaves = |lost| assess(Loss, harm(100, secs(1)), harm(lost, secs(1)));
+        let leaves = |lost| assess(Loss, &harm(100, secs(1)), &harm(lost, secs(1)));
         assert!(leaves(10).beats(leaves(40)));
         assert!(!leaves(30).beats(leaves(40)));
         assert!(leaves(45).beats(leaves(55)));
         assert!(!leaves(100).beats(leaves(100)));
 
-        let costly = assess(Loss, harm(100, secs(1)), harm(0, UntilRestarted));
+        let costly = assess(Loss, &harm(100, secs(1)), &harm(0, UntilRestarted));
         assert!(leaves(10).beats(costly) && costly.beats(leaves(70)));
 
         let lucky = ChangeAssessment {

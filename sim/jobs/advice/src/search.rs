@@ -315,8 +315,8 @@ mod tests {
             after.write_outage = Some(OutageLength::NeverEnds);
         }
         let figures = ChangedFigures {
-            before: FailoverFigures::default(),
-            after,
+            before: &FailoverFigures::default(),
+            after: &after,
             enables_failover: false,
         };
         figures.assess(HarmAmounts {

@@ -13,7 +13,6 @@ use rebound_trial::judge::{ReasonKind, TrialResult};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
 use crate::settings::FIRST_SEED;
@@ -135,15 +134,15 @@ impl DrillOutcome {
         let mut ended = Ok(());
         if has_same_model
             && let Some(last) = earlier_rows.last()
-            && let Some(before) = last.harm()
+            && let Some(before) = &last.sample.worst()
             && let Some(now) = self.harm()
         {
             let stored = StoredHarm {
-                worst: before.measured,
+                worst: before,
                 seeds: last.sample.by_seed().len() as u64,
             };
             let knows_library = rehearsal.possible_libraries(self.failover).is_empty();
-            let mut changes = stored.changes_in(now.measured);
+            let mut changes = stored.changes_in(now);
             changes.retain(|change| is_of_deployment(change, before, now, knows_library));
 
             let mut by_seed = Vec::new();
@@ -182,7 +181,7 @@ impl DrillOutcome {
                 rehearsal.settings.check_interrupt()?;
                 figures.push(trials::measure(trial, seed)?.figures);
             }
-            by_seed.push(figures.into_iter().reduce(FailoverFigures::worst));
+            by_seed.push(FailoverFigures::worst_of(&figures));
         }
         Ok(by_seed)
     }
@@ -237,8 +236,8 @@ impl DrillOutcome {
 /// Returns false for a change that only the modelled clients or their load can have caused.
 fn is_of_deployment(
     change: &HarmChange,
-    before: DrillHarm,
-    now: DrillHarm,
+    before: &FailoverFigures,
+    now: &FailoverFigures,
     knows_library: bool,
 ) -> bool {
     match change.harm {

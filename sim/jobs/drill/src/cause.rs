@@ -20,7 +20,7 @@ use rebound_trial::site::replicas_of;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::harm::{DrillHarm, SECOND};
+use crate::settings::SECOND;
 
 /// The last part of an outage without a recovery. Its obstacle is the one that would have stayed.
 const FINAL_PART_NS: u64 = 10 * SECOND;
@@ -181,12 +181,8 @@ impl DrillCauses {
 
         // `rev` makes `max_by_key` pick the first among equals.
         let all = || trials.iter().rev();
-        let worst_loss = all().max_by_key(|trial| {
-            (
-                trial.figures.loses_old_data,
-                DrillHarm::of_trial(trial).lost_span_ns,
-            )
-        });
+        let worst_loss =
+            all().max_by_key(|trial| (trial.figures.loses_old_data, trial.figures.lost_span_ns));
         let worst_outage = all().max_by_key(|trial| trial.figures.outage().severity());
 
         DrillCauses {

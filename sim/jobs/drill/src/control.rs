@@ -13,10 +13,9 @@ use rebound_trial::catalogue::FailoverIntent;
 use rebound_trial::measure::{MeasuredTrial, Trial};
 
 use crate::cause::{RiskCause, main_phase};
-use crate::harm::{DrillHarm, SECOND};
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
-use crate::settings::FIRST_SEED;
+use crate::settings::{FIRST_SEED, SECOND};
 
 /// A harm that the clients suffer without any fault.
 pub struct StandingHarm {
@@ -126,7 +125,7 @@ impl StandingHarm {
 
         let has_failover = !run.extent.promotions.is_empty();
         let loses_writes =
-            DrillHarm::of_trial(measured).loses_writes() || measured.figures.writes_at_risk > 0;
+            measured.figures.loses_writes() || measured.figures.harm.writes_at_risk > 0;
 
         let symptom = if lasting.is_some() {
             StandingSymptom::LastingOutage

@@ -33,7 +33,7 @@ pub(crate) fn loss_without_volume(
         return Ok(None);
     };
     *source = RestartSource::NoVolume;
-    if !row.harm().is_some_and(|harm| harm.measured.loses_old_data) {
+    if !row.harm().is_some_and(|harm| harm.loses_old_data) {
         return Ok(None);
     }
 

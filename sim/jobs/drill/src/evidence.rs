@@ -7,17 +7,16 @@ use std::sync::Arc;
 use itertools::Itertools;
 use rebound_batch::explain::ExplainedOutage;
 use rebound_batch::verify::RunSpec;
-use rebound_sim::results::CheckId;
+use rebound_sim::results::{CheckId, RunHarm};
 use rebound_sim::scenario::parse;
 use rebound_sim::valkey::Behaviour;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::judge::{ReasonKind, TrialJudgement, TrialRemark, TrialResult};
 use rebound_trial::measure::MeasuredTrial;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
-
-use crate::harm::DrillHarm;
 
 /// A run that shows a part of a drill's result.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
@@ -26,6 +25,9 @@ pub struct DrillEvidence {
     pub reasons: Vec<DrillReason>,
     /// The longest outage, with its phases.
     pub outage: Option<ExplainedOutage>,
+    /// The record of the run, without the lost writes of the probes.
+    #[serde(default)]
+    pub harm: Option<RunHarm>,
     /// The seed, as a decimal string.
     seed: String,
     /// True if its fault lasts longer than the drill's description says.
@@ -75,7 +77,7 @@ fn best_example<'a>(
         .filter(|other| other.reason.kind() == first.reason.kind() && other.result == first.result);
     let example = alike.find(|other| {
         let mut outages = measured.runs[other.reason.run()].outages.iter();
-        outages.any(|outage| outage.length_ns() == measured.figures.outage_ns)
+        outages.any(|outage| outage.length_ns() == measured.figures.harm.outage_ns)
     });
     example.unwrap_or(first)
 }
@@ -122,6 +124,7 @@ impl DrillEvidence {
                     .iter()
                     .max_by_key(|outage| outage.length_ns())
                     .cloned(),
+                harm: Some(run.harm()),
                 seed: run.report.seed.clone(),
                 // The runs after the first repeat the drill with a longer fault.
                 is_prolonged: index > 0,
@@ -134,10 +137,10 @@ impl DrillEvidence {
 
     /// Chooses among the trials of all seeds and positions. A row has the worst value of each figure,
     /// so the trial with the worst result may need others beside it.
-    pub fn decisive(trials: &[(&[DrillEvidence], DrillHarm)]) -> Vec<DrillEvidence> {
+    pub fn decisive(trials: &[(&[DrillEvidence], &FailoverFigures)]) -> Vec<DrillEvidence> {
         let result = |evidence: &[DrillEvidence]| Some(evidence.first()?.reasons.first()?.result);
-        let loss = |harm: &DrillHarm| (harm.measured.loses_old_data, harm.loss());
-        let outage = |harm: &DrillHarm| harm.outage().severity();
+        let loss = |harm: &FailoverFigures| (harm.loses_old_data, harm.loss());
+        let outage = |harm: &FailoverFigures| harm.outage().severity();
         // Of equal trials, the first counts.
         let all = || trials.iter().rev();
 
@@ -153,7 +156,7 @@ impl DrillEvidence {
         if let Some(trial @ (_, worst)) = all().max_by_key(|(_, harm)| outage(harm))
             && chosen
                 .iter()
-                .all(|(_, harm)| harm.recovers_clearly_before(*worst))
+                .all(|(_, harm)| harm.recovers_clearly_before(worst))
         {
             chosen.push(trial);
         }

@@ -2,7 +2,7 @@
 //! This crate is internal to Rebound, and has no stable API.
 //!
 //! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
-//! 2. `batch` runs a `sample` of each. Its `outcome` has the `harm`, the `cause` and the `evidence`.
+//! 2. `batch` runs a `sample` of each. Its `outcome` has the figures, the `cause` and the `evidence`.
 //!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
 //! 3. `risk` joins the drills that have one cause, and ranks them by harm.
 //! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
@@ -19,7 +19,6 @@ pub mod evidence;
 pub mod exceeded_limit;
 pub mod fixes;
 mod guess;
-pub mod harm;
 pub mod outcome;
 pub mod preparation;
 pub mod rehearsal;

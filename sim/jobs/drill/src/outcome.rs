@@ -25,9 +25,8 @@ use serde::{Deserialize, Serialize};
 use crate::cause::{DrillCauses, lacks_failover, lacks_second_failover};
 use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
-use crate::harm::{DrillHarm, SECOND};
 use crate::sample::DrillSample;
-use crate::settings::RehearsalSettings;
+use crate::settings::{RehearsalSettings, SECOND};
 
 /// Returns the verdict of the worst result.
 pub fn verdict(drills: &[DrillOutcome]) -> Verdict {
@@ -50,8 +49,9 @@ pub struct PrintedDrillOutcome<'a> {
     summary: String,
     /// The same with only its first check, and without the harm that has a column.
     short_summary: String,
-    /// Its figures as a record of harm, in which an unknown figure is zero. Null if it did not run.
-    harm: Option<RunHarm>,
+    /// The record of the first run in `evidence`, as `rebound run` gives it, but without the lost
+    /// writes of the probes. Null if it did not run.
+    harm: Option<&'a RunHarm>,
 }
 
 impl<'a> From<&'a DrillOutcome> for PrintedDrillOutcome<'a> {
@@ -61,7 +61,7 @@ impl<'a> From<&'a DrillOutcome> for PrintedDrillOutcome<'a> {
             result: outcome.result(),
             summary: outcome.summary(),
             short_summary: outcome.summarize(RowJudgement::short_summary),
-            harm: outcome.harm().map(|harm| harm.measured.record()),
+            harm: outcome.evidence.first().and_then(|run| run.harm.as_ref()),
         }
     }
 }
@@ -117,20 +117,16 @@ pub struct LibraryDependence {
 /// The effect of a drill on the application.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillFigures {
-    /// The longest time for which a client was not served, in nanoseconds.
-    outage_ns: u64,
-    /// The nanoseconds from the drill's start until that outage ended. Null if it never did.
+    /// The nanoseconds from the drill's start until its longest outage ended. Null if it never did.
     recovery_ns: Option<u64>,
-    #[serde(flatten)]
-    pub harm: DrillHarm,
+    /// The worst value of each figure in any run.
+    pub measured: FailoverFigures,
     /// The checks that have findings.
     findings: Vec<String>,
     /// The same by the findings' owners. Those of `client` can concern a guessed library.
     owners: BTreeMap<String, Vec<String>>,
     /// False if the run stopped early or missed a step. The figures are then lower bounds.
     pub is_complete: bool,
-    /// False if a count of zero lost writes would only mean that they were not judged.
-    knows_lost_writes: bool,
     /// False if its scenario has unknowns.
     pub is_understood: bool,
     /// True if only those unknowns keep it from a firm answer, so that its figures are whole for the
@@ -159,7 +155,7 @@ impl DrillFigures {
     fn new(measured: &MeasuredTrial, judgement: &TrialJudgement) -> DrillFigures {
         // The first run is the drill itself. Any others repeat it with a longer fault.
         let run = &measured.runs[0];
-        let figures = measured.figures;
+        let figures = &measured.figures;
 
         let mut owners = BTreeMap::<String, Vec<String>>::new();
         let owned_checks = run
@@ -176,7 +172,7 @@ impl DrillFigures {
         // Recovery is counted from the start of the drill to the end of the longest outage.
         let recovery_ns = figures.recovered.then(|| {
             let mut outages = measured.runs.iter().flat_map(|run| &run.outages);
-            let longest = outages.find(|outage| outage.length_ns() == figures.outage_ns);
+            let longest = outages.find(|outage| outage.length_ns() == figures.harm.outage_ns);
             longest.map_or(0, |outage| outage.until_ns.saturating_sub(START * SECOND))
         });
 
@@ -199,9 +195,8 @@ impl DrillFigures {
         let is_understood = !causes.any(|causes| causes.contains_key(Cause::UnknownInput.name()));
 
         DrillFigures {
-            outage_ns: figures.outage_ns,
             recovery_ns,
-            harm: DrillHarm::of_trial(measured),
+            measured: figures.clone(),
             findings: run.report.found().map(str::to_owned).collect(),
             owners,
             is_complete: run.is_complete(),
@@ -209,7 +204,6 @@ impl DrillFigures {
             is_firm_as_simulated: !is_understood
                 && run.is_complete()
                 && doubts(judgement).all(|doubt| follows_from_unknown(doubt, &run.report)),
-            knows_lost_writes: figures.lost_writes.is_some(),
             is_conclusive,
             exceeds,
         }
@@ -278,7 +272,7 @@ impl DrillOutcome {
 
         let trials = runs
             .iter()
-            .map(|(row, run)| (&row.evidence[..], run.figures.into()));
+            .map(|(row, run)| (&row.evidence[..], &run.figures));
         let evidence = DrillEvidence::decisive(&trials.collect_vec());
         let causes = DrillCauses::find(drill, &runs.iter().map(|(_, run)| run).collect_vec());
 
@@ -286,18 +280,15 @@ impl DrillOutcome {
         let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
             (
                 row.result(),
-                DrillHarm::from(run.figures).loss(),
+                run.figures.loss(),
                 run.figures.outage().severity(),
             )
         });
         let ((_, worst), harm) = worst
             .zip(sample.worst())
             .expect("a drill that fits has a position");
-        worst.figures = harm.measured;
+        worst.figures = harm;
         let mut row = Self::of_run(drill, worst, settings);
-        if let Some(figures) = &mut row.figures {
-            figures.harm = harm;
-        }
 
         // The row is flagged, incomplete or inconclusive if any run is.
         for (other, _) in runs {
@@ -311,7 +302,7 @@ impl DrillOutcome {
                 merged.is_complete &= figures.is_complete;
                 merged.is_conclusive &= figures.is_conclusive;
                 merged.is_firm_as_simulated &= figures.is_firm_as_simulated;
-                if figures.outage_ns == merged.outage_ns {
+                if figures.measured.harm.outage_ns == merged.measured.harm.outage_ns {
                     merged.recovery_ns = merged.recovery_ns.and(figures.recovery_ns);
                 }
             }
@@ -384,9 +375,9 @@ impl DrillOutcome {
         self.summarize(RowJudgement::summary)
     }
 
-    fn summarize(&self, describe: fn(&RowJudgement, FailoverFigures) -> String) -> String {
+    fn summarize(&self, describe: fn(&RowJudgement, &FailoverFigures) -> String) -> String {
         match (&self.judgement, self.harm()) {
-            (Some(judgement), Some(harm)) => describe(judgement, harm.measured),
+            (Some(judgement), Some(harm)) => describe(judgement, harm),
             (Some(judgement), None) => judgement.result().word().to_owned(),
             (None, _) => "skipped".to_owned(),
         }
@@ -436,14 +427,14 @@ impl DrillOutcome {
         self.library_dependence = Some(dependence);
     }
 
-    pub fn harm(&self) -> Option<DrillHarm> {
-        self.figures.as_ref().map(|figures| figures.harm)
+    pub fn harm(&self) -> Option<&FailoverFigures> {
+        self.figures.as_ref().map(|figures| &figures.measured)
     }
 
     /// Returns the harm of a drill that ran to its end, as a basis for advice.
-    pub fn whole_harm(&self) -> Option<DrillHarm> {
+    pub fn whole_harm(&self) -> Option<&FailoverFigures> {
         let figures = self.figures.as_ref()?;
-        figures.is_complete.then_some(figures.harm)
+        figures.is_complete.then_some(&figures.measured)
     }
 
     /// Returns whether the drill fits, but has no firm answer. That no replica takes over is one.
@@ -529,7 +520,7 @@ mod tests {
 
         assert_eq!(outcome.summary(), "not tested; down for at least 11.9s");
         assert_eq!(
-            outcome.harm().unwrap().measured.read_outage,
+            outcome.harm().unwrap().read_outage,
             Some(OutageLength::AtLeastNs(0))
         );
         assert!(outcome.whole_harm().is_none());

@@ -13,10 +13,10 @@ use rebound_import::scripts;
 use rebound_import::variation::{AssumedRange, AssumedSubject, Variation};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::StoppedProcesses;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::{Trial, why_real_servers};
 use rebound_trial::observation::TrialObserver;
 
-use crate::harm::DrillHarm;
 use crate::settings::{FIRST_SEED, RehearsalSettings};
 
 /// A deployment, and the user's choices for its drills.
@@ -142,7 +142,11 @@ impl Rehearsal<'_> {
 
     /// Returns the answer with the seed that is `offset` after the default one, unless the drill cannot
     /// run, or did not finish and so did less harm.
-    pub(crate) fn answer(&self, trial: &Trial, offset: u64) -> Result<Option<DrillHarm>, Error> {
+    pub(crate) fn answer(
+        &self,
+        trial: &Trial,
+        offset: u64,
+    ) -> Result<Option<FailoverFigures>, Error> {
         self.settings.check_interrupt()?;
         if trial.obstacle().is_some() {
             return Ok(None);
@@ -155,9 +159,7 @@ impl Rehearsal<'_> {
             let report = run.run(&mut observer)?;
             Ok(observer.finish_unexplained(report))
         })?;
-        Ok(measured.runs[0]
-            .is_complete()
-            .then(|| DrillHarm::of_trial(&measured)))
+        Ok(measured.runs[0].is_complete().then_some(measured.figures))
     }
 }
 

@@ -9,8 +9,7 @@ use rebound_view::count;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::harm::{DrillHarm, SECOND};
-use crate::settings::{FIRST_SEED, RehearsalSettings};
+use crate::settings::{FIRST_SEED, RehearsalSettings, SECOND};
 
 /// The seeds after which a drill ends if they agree. The pods of a rollout race with the failover,
 /// which a few seeds can all miss, so it never ends early.
@@ -26,14 +25,14 @@ const BRIEF_EVENTS: u64 = 400_000;
 const EVENTS_PER_REAL_SECOND: u64 = 4_000;
 
 /// One run of a drill.
-#[derive(Copy, Clone, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillRun {
     /// The value of `--position` that writes its scenario.
     pub position: usize,
     /// The value of `rebound run --seed`.
     pub seed: u64,
     /// Its answer.
-    pub harm: DrillHarm,
+    pub harm: FailoverFigures,
 }
 
 /// The runs of a drill.
@@ -91,7 +90,7 @@ impl DrillSample {
                     events += run.report.events + run.report.virtual_ns / SECOND * rate;
                 }
 
-                let harm = DrillHarm::of_trial(&measured);
+                let harm = measured.figures.clone();
                 sample.runs.push(DrillRun {
                     position,
                     seed,
@@ -105,30 +104,25 @@ impl DrillSample {
 
     fn depends_on_seed(&self) -> bool {
         let mut pairs = self.runs.iter().tuple_combinations();
-        pairs
-            .any(|(run, other)| run.position == other.position && run.harm.differs_from(other.harm))
+        pairs.any(|(run, other)| {
+            run.position == other.position && run.harm.differs_from(&other.harm)
+        })
     }
 
-    pub fn worst(&self) -> Option<DrillHarm> {
-        self.runs
-            .iter()
-            .map(|run| run.harm)
-            .reduce(DrillHarm::worst)
+    pub fn worst(&self) -> Option<FailoverFigures> {
+        FailoverFigures::worst_of(self.runs.iter().map(|run| &run.harm))
     }
 
     /// Returns the worst figures of each seed, in the order of the seeds.
     pub(crate) fn by_seed(&self) -> Vec<FailoverFigures> {
         let seeds = self.runs.chunk_by(|run, next| run.seed == next.seed);
-        let worst = |runs: &[DrillRun]| {
-            let figures = runs.iter().map(|run| run.harm.measured);
-            figures.reduce(FailoverFigures::worst)
-        };
+        let worst = |runs: &[DrillRun]| FailoverFigures::worst_of(runs.iter().map(|run| &run.harm));
         seeds.filter_map(worst).collect()
     }
 
-    pub(crate) fn worst_in(&self, position: usize) -> Option<DrillHarm> {
+    pub(crate) fn worst_in(&self, position: usize) -> Option<FailoverFigures> {
         let runs = self.runs.iter().filter(|run| run.position == position);
-        runs.map(|run| run.harm).reduce(DrillHarm::worst)
+        FailoverFigures::worst_of(runs.map(|run| &run.harm))
     }
 
     /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.
@@ -156,7 +150,7 @@ impl DrillSample {
             add_frequency("Writes are lost", hits.count(), worst);
         }
         if let Some(worst) = runs().max_by_key(|run| run.harm.outage().severity()) {
-            let hits = runs().filter(|run| !run.harm.recovers_clearly_before(worst.harm));
+            let hits = runs().filter(|run| !run.harm.recovers_clearly_before(&worst.harm));
             add_frequency("The outage is about that long", hits.count(), worst);
         }
 

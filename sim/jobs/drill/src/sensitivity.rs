@@ -8,11 +8,11 @@ use rebound_batch::pool::{Pool, ResultOrder};
 use rebound_import::drill::{approximate, with_light_load};
 use rebound_import::options::FailoverKind;
 use rebound_import::variation::{AssumedRange, AssumedSubject, Variation};
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::{Trial, why_real_servers};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::harm::DrillHarm;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 
@@ -47,9 +47,9 @@ pub struct ChangedAnswer {
     /// The extreme, usually as options of `init`.
     with: String,
     /// The answer at the assumed value.
-    assumed: DrillHarm,
+    assumed: FailoverFigures,
     /// The answer at the extreme.
-    varied: DrillHarm,
+    varied: FailoverFigures,
 }
 
 impl VariedAssumption {
@@ -58,10 +58,10 @@ impl VariedAssumption {
     pub fn describe(&self, has_table: bool) -> Option<String> {
         let worst = self.changes.iter().rev().max_by_key(|change| {
             (
-                !change.varied.agrees_on_loss(change.assumed),
+                !change.varied.agrees_on_loss(&change.assumed),
                 // An assumption that causes a loss in the table matters most to its reader.
-                change.assumed.measured.loses_old_data,
-                change.varied.measured.loses_old_data,
+                change.assumed.loses_old_data,
+                change.varied.loses_old_data,
                 change
                     .varied
                     .outage()
@@ -157,7 +157,7 @@ fn vary(
             };
             // The drill counts as tried once any extreme could be compared.
             entry.tried_drills.append(&mut entry.untried_drills);
-            if varied.differs_from(assumed) {
+            if varied.differs_from(&assumed) {
                 entry.changes.push(ChangedAnswer {
                     drill: name.to_owned(),
                     with: extreme.to_string(),
@@ -172,14 +172,14 @@ fn vary(
 }
 
 /// The answers as assumed and at an extreme, or `None` if either drill could not run.
-type AnswerPair = Option<(DrillHarm, DrillHarm)>;
+type AnswerPair = Option<(FailoverFigures, FailoverFigures)>;
 
 /// Runs one drill at the extremes of its assumptions.
 struct VariationRunner<'a> {
     rehearsal: &'a Rehearsal<'a>,
     drill: FailoverKind,
     /// The model's answers so far, by the scenario's hash and the seed's offset.
-    answers: BTreeMap<(u128, u64), Option<DrillHarm>>,
+    answers: BTreeMap<(u128, u64), Option<FailoverFigures>>,
 }
 
 impl VariationRunner<'_> {
@@ -219,11 +219,8 @@ impl VariationRunner<'_> {
             };
 
             usual_answers.push(usual);
-            if let Some(alike) = usual_answers
-                .iter()
-                .find(|usual| !harm.differs_from(**usual))
-            {
-                return Ok(Some((*alike, harm)));
+            if let Some(alike) = usual_answers.iter().find(|usual| !harm.differs_from(usual)) {
+                return Ok(Some((alike.clone(), harm)));
             }
         }
 
@@ -253,10 +250,10 @@ impl VariationRunner<'_> {
         Ok(run(assumed)?.zip(run(varied)?))
     }
 
-    fn on_model(&mut self, trial: &Trial, offset: u64) -> Result<Option<DrillHarm>, Error> {
+    fn on_model(&mut self, trial: &Trial, offset: u64) -> Result<Option<FailoverFigures>, Error> {
         let key = (trial.plan.hash, offset);
         if let Some(known) = self.answers.get(&key) {
-            return Ok(*known);
+            return Ok(known.clone());
         }
 
         let version = trial.plan.version;
@@ -267,7 +264,7 @@ impl VariationRunner<'_> {
             },
             offset,
         )?;
-        self.answers.insert(key, harm);
+        self.answers.insert(key, harm.clone());
         Ok(harm)
     }
 }

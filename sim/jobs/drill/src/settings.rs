@@ -9,6 +9,8 @@ use rebound_trial::limits::HarmLimits;
 /// The seed of a drill's first run, which is also the default of `rebound run`.
 pub(crate) const FIRST_SEED: u64 = 1;
 
+pub(crate) const SECOND: u64 = 1_000_000_000;
+
 /// The folder for the steps of the changes, and for the scenarios of replay commands.
 pub const OUTPUT_FOLDER: &str = "rebound-drill";
 

@@ -4,9 +4,9 @@ use itertools::Itertools;
 use rebound_import::drill::{ServerTraits, TraitDifference, TraitName};
 use rebound_import::variation::Variation;
 use rebound_sim::results::Margin;
+use rebound_trial::figures::FailoverFigures;
 
 use crate::cause::{DecidingPrimary, RiskCause};
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
 use crate::sample::DrillSample;
@@ -36,9 +36,9 @@ pub(crate) fn add_deciding_primaries(row: &mut DrillOutcome, rehearsal: &Rehears
     row.causes.primary_of_outage = of_outage;
 }
 
-fn loses_clearly_more(harm: DrillHarm, other: DrillHarm) -> bool {
-    if harm.measured.loses_old_data || other.measured.loses_old_data {
-        return !other.measured.loses_old_data;
+fn loses_clearly_more(harm: &FailoverFigures, other: &FailoverFigures) -> bool {
+    if harm.loses_old_data || other.loses_old_data {
+        return !other.loses_old_data;
     }
 
     // A crash loses its last few writes by chance, whichever server it strikes.
@@ -46,27 +46,27 @@ fn loses_clearly_more(harm: DrillHarm, other: DrillHarm) -> bool {
     Margin::OUTAGE_OF_DRILLS.is_worse(span, other_span)
 }
 
-fn recovers_clearly_later(harm: DrillHarm, other: DrillHarm) -> bool {
+fn recovers_clearly_later(harm: &FailoverFigures, other: &FailoverFigures) -> bool {
     other.recovers_clearly_before(harm)
 }
 
 /// Returns a position that no other is worse than, and one that is clearly better with every seed.
 fn contrasting_positions(
     sample: &DrillSample,
-    is_worse: fn(DrillHarm, DrillHarm) -> bool,
+    is_worse: fn(&FailoverFigures, &FailoverFigures) -> bool,
 ) -> Option<(usize, usize)> {
     let positions = sample.runs.iter().map(|run| run.position).unique();
     let worst = positions.filter_map(|position| Some((position, sample.worst_in(position)?)));
     let worst = worst.collect_vec();
 
     for (position, harm) in &worst {
-        if worst.iter().any(|(_, other)| is_worse(*other, *harm)) {
+        if worst.iter().any(|(_, other)| is_worse(other, harm)) {
             continue;
         }
 
         let runs = || sample.runs.iter().filter(|run| run.position == *position);
         let mut others = worst.iter();
-        let better = others.find(|(_, other)| runs().all(|run| is_worse(run.harm, *other)));
+        let better = others.find(|(_, other)| runs().all(|run| is_worse(&run.harm, other)));
         if let Some((better, _)) = better {
             return Some((*position, *better));
         }
@@ -155,11 +155,11 @@ fn describe(differences: &[TraitDifference], server: &str, other: &str) -> Strin
 
 #[cfg(test)]
 mod tests {
-    use rebound_trial::figures::{FailoverFigures, OutageLength};
+    use rebound_trial::figures::OutageLength;
 
     use super::*;
-    use crate::harm::SECOND;
     use crate::sample::DrillRun;
+    use crate::settings::SECOND;
 
     /// Each entry is a position and the seconds of its outage.
     fn contrast(runs: &[(usize, u64)]) -> Option<(usize, usize)> {
@@ -174,7 +174,7 @@ mod tests {
             sample.runs.push(DrillRun {
                 position,
                 seed: 1,
-                harm: figures.into(),
+                harm: figures,
             });
         }
         contrasting_positions(&sample, recovers_clearly_later)

@@ -177,7 +177,7 @@ pub enum TrialMiss {
 impl From<HarmTally> for RunFacts {
     fn from(tally: HarmTally) -> RunFacts {
         RunFacts {
-            lost_writes: tally.figures().lost_writes,
+            lost_writes: tally.harm_without_probes().lost_writes,
             outages: tally.outages,
         }
     }
@@ -302,7 +302,7 @@ impl TrialFacts {
     /// Returns the figures that a row shows. A regular request that never resumes has an outage to
     /// the end, although the program's other requests are served again.
     pub fn reported_figures(&self) -> FailoverFigures {
-        let mut figures = self.figures;
+        let mut figures = self.figures.clone();
         // A supervisor restarts a program that cannot start.
         if self.is_at_start || self.neglected_work().is_empty() {
             return figures;

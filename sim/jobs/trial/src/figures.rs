@@ -3,8 +3,10 @@
 use std::fmt;
 
 use rebound_diagnosis::words::short_span;
+use rebound_scenario::results::{Harm, RunHarm, larger_count};
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use serde_json::Value;
 
 /// The longest time without service.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -85,12 +87,16 @@ impl fmt::Display for OutageLength {
     }
 }
 
-/// The harm of a failover to the user's clients, whoever caused it.
-#[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+/// The harm of a failover to the user's clients: the record of its run, and the figures that only a
+/// trial knows.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(remote = "Self")]
+#[schemars(!remote)]
 pub struct FailoverFigures {
-    /// The longest outage. It is a lower bound unless `write_outage` and `read_outage` are lengths.
-    pub outage_ns: u64,
+    /// Its lost writes leave out those of the probes. Its outage is a lower bound unless
+    /// `write_outage` and `read_outage` are lengths.
+    #[serde(flatten)]
+    pub harm: RunHarm,
     /// The longest part of an outage in which a correct client would have been served. Null if a
     /// longer part has an unknown owner.
     pub client_outage_ns: Option<u64>,
@@ -98,12 +104,10 @@ pub struct FailoverFigures {
     pub recovered: bool,
     /// Failed calls. Null, which means unknown, unless the program writes `REBOUND_CALLS`.
     pub failed_calls: Option<u64>,
-    /// Acknowledged writes that were lost. Null if the run could not be judged for that.
-    pub lost_writes: Option<u64>,
-    /// Further acknowledged writes that may be lost once the roles settle, so that `lost_writes` is
-    /// not final. Missing if there are none.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    pub writes_at_risk: u64,
+    /// The length of the periods in which the lost writes were acknowledged, in nanoseconds. Unlike
+    /// their number, it hardly depends on the load. Missing if it is zero or unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lost_span_ns: Option<u64>,
     /// Published messages that a subscriber did not receive. Missing if none was seen to be lost.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub lost_messages: u64,
@@ -137,52 +141,95 @@ fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 
+impl Serialize for FailoverFigures {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        FailoverFigures::serialize(self, serializer)
+    }
+}
+
+/// Five kinds of file have figures, so they are migrated here and not by each reader.
+impl<'de> Deserialize<'de> for FailoverFigures {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let mut stored = Value::deserialize(deserializer)?;
+        rebound_stored::migrations::figures::migrate(&mut stored);
+
+        let mut figures = FailoverFigures::deserialize(stored).map_err(de::Error::custom)?;
+        figures.update_worst();
+        Ok(figures)
+    }
+}
+
 impl FailoverFigures {
     /// Returns the outages of writes and of reads.
-    pub fn outages(self) -> [OutageLength; 2] {
-        let longest = OutageLength::observed(self.outage_ns, self.recovered);
+    pub fn outages(&self) -> [OutageLength; 2] {
+        let longest = OutageLength::observed(self.harm.outage_ns, self.recovered);
         [self.write_outage, self.read_outage].map(|outage| outage.unwrap_or(longest))
     }
 
-    pub fn outage(self) -> OutageLength {
+    pub fn outage(&self) -> OutageLength {
         let [writes, reads] = self.outages();
         writes.worst(reads)
     }
 
     /// Returns whether a client was still unserved at the end. An outage also stays open if one of a
     /// program's processes exits in it, but that process no longer waits.
-    pub fn is_unserved_at_end(self) -> bool {
+    pub fn is_unserved_at_end(&self) -> bool {
         !self.recovered && self.outage().needs_repair()
     }
 
     /// Returns the lost writes to print. A zero is unknown while writes are at risk.
-    pub fn settled_lost_writes(self) -> Option<u64> {
-        self.lost_writes
-            .filter(|lost| *lost > 0 || self.writes_at_risk == 0)
+    pub fn settled_lost_writes(&self) -> Option<u64> {
+        let is_settled = |lost: &u64| *lost > 0 || self.harm.writes_at_risk == 0;
+        self.harm.lost_writes.filter(is_settled)
+    }
+
+    /// Returns the lost writes for a ranking, unless they are unknown. A probe's loss counts as one.
+    pub fn loss(&self) -> Option<u64> {
+        let of_probes = self.probe_lost_writes.then_some(1);
+        self.harm.lost_writes.max(of_probes)
+    }
+
+    pub fn loses_writes(&self) -> bool {
+        self.loss() > Some(0)
+    }
+
+    /// Derives the worst kind of harm. A probe's loss is one, as it is in the run.
+    pub(crate) fn update_worst(&mut self) {
+        self.harm.update_worst();
+        if self.probe_lost_writes {
+            self.harm.worst = Some(Harm::LostData);
+        }
     }
 
     /// Returns the worse value of each figure.
-    pub fn worst(self, other: FailoverFigures) -> FailoverFigures {
-        // Zero in one run says nothing about a run whose figure is unknown.
-        let larger =
-            |own: Option<u64>, other| own.max(other).filter(|most| *most > 0 || own == other);
+    pub fn worst(mut self, other: &FailoverFigures) -> FailoverFigures {
         let longer = |own: Option<OutageLength>, other: Option<_>| Some(own?.worst(other?));
-        FailoverFigures {
-            outage_ns: self.outage_ns.max(other.outage_ns),
-            client_outage_ns: larger(self.client_outage_ns, other.client_outage_ns),
+        self.harm.merge(&other.harm);
+
+        let mut worst = FailoverFigures {
+            harm: self.harm,
+            client_outage_ns: larger_count(self.client_outage_ns, other.client_outage_ns),
             recovered: self.recovered && other.recovered,
-            failed_calls: larger(self.failed_calls, other.failed_calls),
-            lost_writes: larger(self.lost_writes, other.lost_writes),
-            writes_at_risk: self.writes_at_risk.max(other.writes_at_risk),
+            failed_calls: larger_count(self.failed_calls, other.failed_calls),
+            lost_span_ns: self.lost_span_ns.max(other.lost_span_ns),
             lost_messages: self.lost_messages.max(other.lost_messages),
             unanswered_requests: self.unanswered_requests.max(other.unanswered_requests),
-            duplicates: larger(self.duplicates, other.duplicates),
+            duplicates: larger_count(self.duplicates, other.duplicates),
             bounces: self.bounces.max(other.bounces),
             write_outage: longer(self.write_outage, other.write_outage),
             read_outage: longer(self.read_outage, other.read_outage),
             loses_old_data: self.loses_old_data || other.loses_old_data,
             probe_lost_writes: self.probe_lost_writes || other.probe_lost_writes,
             probe_needs_repair: self.probe_needs_repair || other.probe_needs_repair,
-        }
+        };
+        worst.update_worst();
+        worst
+    }
+
+    /// Returns the worst value of each figure, unless `all` is empty.
+    pub fn worst_of<'a>(all: impl IntoIterator<Item = &'a FailoverFigures>) -> Option<Self> {
+        let mut all = all.into_iter();
+        let first = all.next()?.clone();
+        Some(all.fold(first, FailoverFigures::worst))
     }
 }

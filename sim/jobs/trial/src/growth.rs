@@ -40,27 +40,30 @@ pub struct RowHarmChange {
 
 /// The harm that a baseline has for one row.
 #[derive(Copy, Clone, Debug)]
-pub struct StoredHarm {
+pub struct StoredHarm<'a> {
     /// The worst value of each figure.
-    pub worst: FailoverFigures,
+    pub worst: &'a FailoverFigures,
     /// The number of seeds behind those.
     pub seeds: u64,
 }
 
-impl StoredHarm {
+impl StoredHarm<'_> {
     /// Returns the clear changes in the figures that both sides know.
-    pub fn changes_in(self, current: FailoverFigures) -> Vec<HarmChange> {
+    pub fn changes_in(self, current: &FailoverFigures) -> Vec<HarmChange> {
         // A program that used to die in its outage has not got worse by living through it.
         let is_cut_short =
-            |figures: FailoverFigures| matches!(figures.outage(), OutageLength::AtLeastNs(_));
+            |figures: &FailoverFigures| matches!(figures.outage(), OutageLength::AtLeastNs(_));
         let stored = self.worst;
         if is_cut_short(stored) && !is_cut_short(current) {
             return Vec::new();
         }
 
-        let before = stored.without_unknowns_of(current).record();
-        let after = current.without_unknowns_of(stored).record();
-        let mut changes = HarmChange::between(&before, &after);
+        let mut changes = HarmChange::of_all(|harm| {
+            [
+                stored.amount_beside(current, harm),
+                current.amount_beside(stored, harm),
+            ]
+        });
 
         // The length of an outage until a repair is only that of the trial's fault.
         if stored.outage().needs_repair() || current.outage().needs_repair() {
@@ -78,7 +81,7 @@ impl StoredHarm {
     pub fn weigh(self, change: HarmChange, by_seed: &[Option<FailoverFigures>]) -> RowHarmChange {
         let by_seed = if change.is_regression() { by_seed } else { &[] };
         let shows_growth = |figures: &&FailoverFigures| {
-            let mut changes = self.changes_in(**figures).into_iter();
+            let mut changes = self.changes_in(figures).into_iter();
             changes.any(|other| other.harm == change.harm && other.is_regression())
         };
         let seeds = by_seed.len() as u64;
@@ -124,13 +127,27 @@ pub fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
 }
 
 impl FailoverFigures {
-    /// Drops the counts that `other` does not know, so that none is compared with a false zero.
-    fn without_unknowns_of(self, other: FailoverFigures) -> FailoverFigures {
-        FailoverFigures {
-            failed_calls: other.failed_calls.and(self.failed_calls),
-            lost_writes: other.lost_writes.and(self.lost_writes),
-            duplicates: other.duplicates.and(self.duplicates),
-            ..self
+    /// Returns the figure by which a row is compared with `other` in one kind of harm. It leaves out
+    /// the counts that `other` does not know, so that none is compared with a false zero.
+    pub fn amount_beside(&self, other: &FailoverFigures, harm: Harm) -> u64 {
+        let shared =
+            |count: fn(&FailoverFigures) -> Option<u64>| count(other).and(count(self)).unwrap_or(0);
+
+        match harm {
+            Harm::LostData => {
+                let lost = shared(|figures| figures.harm.lost_writes);
+                lost.max(self.probe_lost_writes.into()) + self.harm.writes_at_risk
+            }
+            // A client that only the end of the trial's fault releases has not recovered either.
+            Harm::NoRecovery => self.outage().needs_repair().into(),
+            Harm::WrongData => shared(|figures| figures.duplicates) + self.lost_messages,
+            // A command that a library retries does no harm, so only the failed calls count.
+            Harm::FailedCommands => shared(|figures| figures.failed_calls),
+            Harm::LongOutage
+            | Harm::Bounces
+            | Harm::ServerDefect
+            | Harm::Degradation
+            | Harm::Unnoticed => self.harm.amount(harm),
         }
     }
 }
@@ -138,14 +155,18 @@ impl FailoverFigures {
 #[cfg(test)]
 mod tests {
     use rebound_engine::Duration;
+    use rebound_scenario::results::RunHarm;
 
     use super::HarmChangeStatus::{Chance, Improved, Regressed, Unconfirmed};
     use super::*;
 
     fn figures(lost_writes: Option<u64>, outage: OutageLength) -> FailoverFigures {
         FailoverFigures {
-            lost_writes,
-            outage_ns: outage.known_ns().unwrap_or(Duration::secs(12).0),
+            harm: RunHarm {
+                lost_writes,
+                outage_ns: outage.known_ns().unwrap_or(Duration::secs(12).0),
+                ..RunHarm::default()
+            },
             write_outage: Some(outage),
             read_outage: Some(outage),
             ..FailoverFigures::default()
@@ -156,7 +177,7 @@ mod tests {
         figures(Some(writes), OutageLength::Ns(0))
     }
 
-    fn changed(worst: FailoverFigures, current: FailoverFigures) -> Vec<Harm> {
+    fn changed(worst: &FailoverFigures, current: &FailoverFigures) -> Vec<Harm> {
         let changes = StoredHarm { worst, seeds: 1 }.changes_in(current);
         changes.iter().map(|change| change.harm).collect()
     }
@@ -169,12 +190,12 @@ mod tests {
         let endless = figures(Some(0), OutageLength::UntilHealed);
         let cut_short = figures(Some(0), OutageLength::AtLeastNs(1));
 
-        assert_eq!(changed(brief, long), [Harm::LongOutage]);
-        assert_eq!(changed(brief, endless), [Harm::NoRecovery]);
-        assert_eq!(changed(cut_short, long), []);
-        assert_eq!(changed(long, cut_short), []);
+        assert_eq!(changed(&brief, &long), [Harm::LongOutage]);
+        assert_eq!(changed(&brief, &endless), [Harm::NoRecovery]);
+        assert_eq!(changed(&cut_short, &long), []);
+        assert_eq!(changed(&long, &cut_short), []);
         assert_eq!(
-            changed(figures(None, secs(2)), figures(Some(50), secs(2))),
+            changed(&figures(None, secs(2)), &figures(Some(50), secs(2))),
             []
         );
     }
@@ -183,14 +204,14 @@ mod tests {
     fn a_growth_needs_six_seeds_or_more_than_luck_explains() {
         let status = |stored_seeds, after, grown: usize, others: usize| {
             let stored = StoredHarm {
-                worst: losing(10),
+                worst: &losing(10),
                 seeds: stored_seeds,
             };
             let by_seed = [
                 vec![Some(losing(after)); grown],
                 vec![Some(losing(10)); others],
             ];
-            let change = stored.changes_in(losing(after))[0];
+            let change = stored.changes_in(&losing(after))[0];
             stored.weigh(change, &by_seed.concat()).status
         };
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_diagnosis::words::{count, short_span};
-use rebound_scenario::results::{Harm, Margin, RunHarm};
+use rebound_scenario::results::{Harm, Margin};
 
 use crate::figures::{FailoverFigures, OutageLength};
 
@@ -64,12 +64,12 @@ impl fmt::Display for FailoverHarm {
 
 impl FailoverFigures {
     /// Returns whether any figure keeps a trial from being "ok".
-    pub fn shows_harm(self) -> bool {
+    pub fn shows_harm(&self) -> bool {
         !self.harms().is_empty()
     }
 
     /// Returns each such figure, in the order of [`Harm`].
-    pub fn harms(self) -> Vec<FailoverHarm> {
+    pub fn harms(&self) -> Vec<FailoverHarm> {
         let mut harms = Vec::new();
         harms.extend(self.harm_of_loss());
         harms.extend(self.harm_of_outage());
@@ -91,34 +91,11 @@ impl FailoverFigures {
         harms
     }
 
-    /// Returns the figures as the record of harm that a run has. Like that, it counts what was seen,
-    /// and so does not tell an unknown figure from zero.
-    pub fn record(self) -> RunHarm {
-        let of_probes = u64::from(self.probe_lost_writes);
-        RunHarm {
-            // A row that is "ok" must have no worst harm, and a failover may take longer than a run's
-            // long outage.
-            worst: self.harms().first().map(|harm| harm.kind()),
-            lost_writes: self.lost_writes.unwrap_or(0).max(of_probes),
-            writes_at_risk: self.writes_at_risk,
-            // The figures are those of the worst client.
-            unrecovered_clients: u64::from(self.outage().needs_repair()),
-            wrong_data: self
-                .duplicates
-                .unwrap_or(0)
-                .saturating_add(self.lost_messages),
-            failed_commands: self.failed_calls.unwrap_or(0),
-            outage_ns: self.outage_ns,
-            repeated_redirects: self.bounces,
-            ..RunHarm::default()
-        }
-    }
-
     /// Returns the harm to acknowledged writes.
-    pub fn harm_of_loss(self) -> Option<FailoverHarm> {
-        let lost = self.lost_writes.filter(|lost| *lost > 0);
+    pub fn harm_of_loss(&self) -> Option<FailoverHarm> {
+        let lost = self.harm.lost_writes.filter(|lost| *lost > 0);
         if lost.is_none() && !self.probe_lost_writes {
-            (self.writes_at_risk > 0).then_some(FailoverHarm::WritesAtRisk)
+            (self.harm.writes_at_risk > 0).then_some(FailoverHarm::WritesAtRisk)
         } else if self.loses_old_data {
             Some(FailoverHarm::OldDataLost(lost))
         } else {
@@ -126,7 +103,7 @@ impl FailoverFigures {
         }
     }
 
-    fn harm_of_outage(self) -> Option<FailoverHarm> {
+    fn harm_of_outage(&self) -> Option<FailoverHarm> {
         let outage = self.outage();
         match outage.known_ns() {
             None => Some(FailoverHarm::NoRecovery(outage)),
@@ -141,32 +118,19 @@ impl FailoverFigures {
 
 #[cfg(test)]
 mod tests {
+    use rebound_scenario::results::RunHarm;
+
     use super::FailoverHarm::*;
     use super::*;
-
-    #[test]
-    fn the_record_of_a_row_that_is_ok_has_no_worst_harm() {
-        let worst = |outage_ns| {
-            let figures = FailoverFigures {
-                recovered: true,
-                outage_ns,
-                ..FailoverFigures::default()
-            };
-            figures.record().worst
-        };
-
-        assert_eq!(worst(Margin::LONG_OUTAGE_OF_FAILOVER.0), None);
-        assert_eq!(
-            worst(Margin::LONG_OUTAGE_OF_FAILOVER.0 + 1),
-            Some(Harm::LongOutage)
-        );
-    }
 
     #[test]
     fn harms_have_the_order_of_a_run() {
         let with_outage = |outage| FailoverFigures {
             recovered: true,
-            lost_writes: Some(3),
+            harm: RunHarm {
+                lost_writes: Some(3),
+                ..RunHarm::default()
+            },
             duplicates: Some(1),
             write_outage: Some(outage),
             ..FailoverFigures::default()

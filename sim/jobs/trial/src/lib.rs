@@ -16,6 +16,7 @@
 //!
 //! This crate executes nothing itself. It is internal to Rebound, and has no stable API.
 
+mod answer;
 pub mod benchmark;
 pub mod catalogue;
 pub mod chance;

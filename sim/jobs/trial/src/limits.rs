@@ -201,9 +201,9 @@ fn check_errors(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
 }
 
 fn check_lost_writes(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
-    let figures = facts.figures;
+    let harm = &facts.figures.harm;
     let excess = |lost: Option<u64>| lost.filter(|count| *count > limit);
-    if let Some(count) = excess(figures.lost_writes) {
+    if let Some(count) = excess(harm.lost_writes) {
         return Some(LimitEvidence::HighCount(count));
     }
 
@@ -214,14 +214,14 @@ fn check_lost_writes(limit: u64, facts: &TrialFacts) -> Option<LimitEvidence> {
         }
     }
 
-    let Some(lost) = figures.lost_writes else {
+    let Some(lost) = harm.lost_writes else {
         return Some(LimitEvidence::UnknownCount);
     };
     // A run that has not settled has no final count.
-    if lost + figures.writes_at_risk > limit {
-        return Some(LimitEvidence::WritesAtRisk(figures.writes_at_risk));
+    if lost + harm.writes_at_risk > limit {
+        return Some(LimitEvidence::WritesAtRisk(harm.writes_at_risk));
     }
 
     // A probe's writes do not count, but they refute the claim that none can be lost.
-    (limit == 0 && figures.probe_lost_writes).then_some(LimitEvidence::ProbeLoss)
+    (limit == 0 && facts.figures.probe_lost_writes).then_some(LimitEvidence::ProbeLoss)
 }

@@ -69,7 +69,7 @@ impl MeasuredTrial {
             Some((_, RequestSilence::Stopped(_))) => false,
             None => {
                 let is_longer =
-                    self.figures.outage_ns > shorter.figures.outage_ns + REACTION_TIME.0;
+                    self.figures.harm.outage_ns > shorter.figures.harm.outage_ns + REACTION_TIME.0;
                 self.figures.recovered && is_longer
             }
         }
@@ -165,11 +165,11 @@ impl Trial {
 
             // The counts of a fault that only the trial ends would measure its arbitrary length.
             if !figures.outage().ends_with_fault() {
-                figures = figures.worst(longer.tally().figures());
-            } else if figures.lost_writes == Some(0) {
+                figures = figures.worst(&longer.tally().figures());
+            } else if figures.harm.lost_writes == Some(0) {
                 // A loss that only the longer fault causes still refutes "none".
-                let lost_writes = longer.tally().figures().lost_writes;
-                figures.lost_writes = figures.lost_writes.max(lost_writes);
+                figures.harm.lost_writes = longer.harm().lost_writes.or(Some(0));
+                figures.update_worst();
             }
 
             // No client is to blame for giving up on servers that stayed down.
@@ -181,6 +181,7 @@ impl Trial {
             }
         }
 
+        figures.lost_span_ns = lost_span_ns(&runs, figures.outage());
         Ok(MeasuredTrial {
             runs,
             figures,
@@ -189,6 +190,18 @@ impl Trial {
             output: None,
             intent: self.intent,
         })
+    }
+}
+
+/// Returns the time that the lost writes cover. Like their count, it leaves out a longer run that only
+/// measures its own fault.
+fn lost_span_ns(runs: &[TrialRun], outage: OutageLength) -> Option<u64> {
+    let spans = runs.iter().map(|run| run.extent.lost_span.0);
+    let mut spans = spans.filter(|span| *span > 0);
+    if outage.ends_with_fault() {
+        spans.next()
+    } else {
+        spans.max()
     }
 }
 

@@ -3,7 +3,9 @@
 use rebound_diagnosis::events::ClientOutage;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, JudgedExtent, Owner, ReadOrWrite, RunReport};
+use rebound_scenario::results::{
+    Cause, CheckId, JudgedExtent, Owner, ReadOrWrite, RunHarm, RunReport,
+};
 use rebound_scenario::scenario::Plan;
 
 use crate::figures::{FailoverFigures, OutageLength};
@@ -101,6 +103,8 @@ impl ObservedCount {
 
 /// The harm that was counted for one failover.
 pub(crate) struct HarmTally {
+    /// The record of the run, or of the failover's period in it.
+    pub harm: RunHarm,
     pub began_at: Time,
     /// False if the clients saw only a part of the failover, and so only a part of its outage.
     pub is_complete: bool,
@@ -108,7 +112,6 @@ pub(crate) struct HarmTally {
     /// The lost writes of all clients, including the probes.
     pub lost_writes: ObservedCount,
     pub lost_by_probes: u64,
-    pub writes_at_risk: u64,
     /// The time at which the oldest lost write was acknowledged.
     pub oldest_loss: Option<Time>,
     pub lost_messages: u64,
@@ -129,6 +132,7 @@ impl HarmTally {
             .filter(|finding| finding.check == CheckId::LostWrite);
 
         HarmTally {
+            harm: report.harm.clone().unwrap_or_default(),
             began_at: Time::ZERO,
             is_complete: true,
             outages,
@@ -137,7 +141,6 @@ impl HarmTally {
                 is_exact: JudgedExtent::of_run(CheckId::LostWrite, report) == JudgedExtent::Whole,
             },
             lost_by_probes: 0,
-            writes_at_risk: 0,
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
             lost_messages: 0,
             duplicates: ObservedCount::of_duplicates(report, |cause| report.count_findings(cause)),
@@ -148,18 +151,25 @@ impl HarmTally {
         }
     }
 
+    /// Probes are clients that a drill adds to measure outages, so their writes are not the user's.
+    pub(crate) fn harm_without_probes(&self) -> RunHarm {
+        let lost_by_users = ObservedCount {
+            seen: self.lost_writes.seen.saturating_sub(self.lost_by_probes),
+            ..self.lost_writes
+        };
+        RunHarm {
+            lost_writes: lost_by_users.figure(),
+            groups: Vec::new(),
+            ..self.harm.clone()
+        }
+    }
+
     pub(crate) fn figures(&self) -> FailoverFigures {
         let longest =
             |part: fn(&MeasuredOutage) -> u64| self.outages.iter().map(part).max().unwrap_or(0);
         let client_ns = longest(|outage| outage.client_ns);
         let unexplained_ns = longest(|outage| outage.unexplained_ns);
 
-        // Probes are clients that a drill adds to measure outages, so their writes are not the
-        // user's.
-        let lost_by_users = ObservedCount {
-            seen: self.lost_writes.seen.saturating_sub(self.lost_by_probes),
-            ..self.lost_writes
-        };
         let duplicates = ObservedCount {
             is_exact: self.duplicates.is_exact && !self.has_unjudged_repeats,
             ..self.duplicates
@@ -168,13 +178,15 @@ impl HarmTally {
 
         let no_outage = Some(OutageLength::observed(0, self.is_complete));
         let mut figures = FailoverFigures {
-            outage_ns: 0,
+            harm: RunHarm {
+                outage_ns: 0,
+                ..self.harm_without_probes()
+            },
             // The client's part is unknown if a longer part has no known owner.
             client_outage_ns: (client_ns >= unexplained_ns).then_some(client_ns),
             recovered: true,
             failed_calls: self.failed_calls,
-            lost_writes: lost_by_users.figure(),
-            writes_at_risk: self.writes_at_risk,
+            lost_span_ns: None,
             lost_messages: self.lost_messages,
             duplicates: duplicates.figure(),
             unanswered_requests: self.unanswered_requests,
@@ -189,6 +201,7 @@ impl HarmTally {
         for outage in &self.outages {
             figures.include(outage);
         }
+        figures.update_worst();
         figures
     }
 }
@@ -204,8 +217,9 @@ impl FailoverFigures {
         *worst = Some(worst.map_or(length, |worst| worst.worst(length)));
 
         let nanos = length.known_ns().unwrap_or(outage.observed_ns);
-        self.outage_ns = self.outage_ns.max(nanos);
+        self.harm.outage_ns = self.harm.outage_ns.max(nanos);
         self.recovered &= outage.has_ended;
         self.probe_needs_repair |= outage.of_probe && length.needs_repair();
+        self.update_worst();
     }
 }

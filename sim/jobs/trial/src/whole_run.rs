@@ -3,7 +3,7 @@
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_diagnosis::state::service::REACTION_TIME;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, Owner, StepOutcome};
+use rebound_scenario::results::{Cause, CheckId, Finding, Owner, RunHarm, StepOutcome};
 
 use crate::facts::{
     ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts,
@@ -45,7 +45,7 @@ impl MeasuredTrial {
         }
 
         TrialFacts {
-            figures: self.figures,
+            figures: self.figures.clone(),
             runs: self.runs.iter().map(|run| run.tally().into()).collect(),
             findings: self.findings(habits),
             checks_off: first.report.checks_off.clone(),
@@ -86,7 +86,7 @@ impl MeasuredTrial {
             return true;
         }
 
-        let has_felt_fault = self.figures.outage_ns > 0 || first.exits_during_outage();
+        let has_felt_fault = self.figures.harm.outage_ns > 0 || first.exits_during_outage();
         has_felt_fault && (facts.has_stuck_client() || facts.has_unexcused_exit())
     }
 
@@ -179,7 +179,8 @@ impl MeasuredTrial {
 
         let left_at = last_contact(&run.plan);
         let has_succeeded = run.finding(CheckId::ProgramFailed).is_none();
-        let has_left_in_fault = self.figures.outage_ns > 0 && left_at < run.plan.limits.heal_at;
+        let has_left_in_fault =
+            self.figures.harm.outage_ns > 0 && left_at < run.plan.limits.heal_at;
 
         match habits.works_until {
             Some(until) if left_at < until && !habits.is_at_start => ProgramOutcome::Left(left_at),
@@ -190,19 +191,22 @@ impl MeasuredTrial {
 }
 
 impl TrialRun {
+    /// Returns the record that `rebound run` gives, without the lost writes of the probes.
+    pub fn harm(&self) -> RunHarm {
+        self.tally().harm_without_probes()
+    }
+
     /// Counts the harm of the whole run.
     pub(crate) fn tally(&self) -> HarmTally {
         let outages = self
             .outages
             .iter()
             .map(|outage| MeasuredOutage::new(outage, self.length_of(outage)));
-        let harm = self.report.harm.as_ref();
 
         HarmTally {
             began_at: self.began_at(),
             is_complete: self.is_complete() && !self.exits_during_outage(),
             lost_by_probes: self.lost_by_probes(),
-            writes_at_risk: harm.map_or(0, |harm| harm.writes_at_risk),
             lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
             unanswered_requests: self.unanswered_requests().len() as u64,
             has_unjudged_repeats: self.unjudged_repeats().next().is_some(),

@@ -76,13 +76,13 @@ pub struct RowSeverity {
 }
 
 impl RowSeverity {
-    pub fn new(result: Option<TrialResult>, figures: Option<FailoverFigures>) -> RowSeverity {
-        let figures = figures.unwrap_or_default();
+    pub fn new(result: Option<TrialResult>, figures: Option<&FailoverFigures>) -> RowSeverity {
+        let figures = figures.cloned().unwrap_or_default();
         RowSeverity {
             risk: None,
             loses_old_data: figures.loses_old_data,
             result,
-            lost_writes: figures.lost_writes.unwrap_or(0),
+            lost_writes: figures.harm.lost_writes.unwrap_or(0),
             outage: figures.outage().severity(),
         }
     }

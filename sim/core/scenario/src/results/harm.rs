@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Cause, CheckId, ClientGroupReport, Harm, JudgedExtent, ReadOrWrite, RunReport};
 
-/// The harm to the clients in one run, whoever caused it. Its counts are those that the run saw.
+/// The harm to the clients in one run, whoever caused it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RunHarm {
@@ -17,8 +17,9 @@ pub struct RunHarm {
     /// finding about that. Missing if the run is not flagged, or an earlier release wrote this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub of_main_finding: Option<Harm>,
-    /// The acknowledged writes that were gone at the end. It is final only if none is at risk.
-    pub lost_writes: u64,
+    /// The acknowledged writes that were gone at the end. It is final only if none is at risk. Null
+    /// if none was seen to be lost, but the run could not be judged for that.
+    pub lost_writes: Option<u64>,
     /// The acknowledged writes that a node lacks which may yet become the only primary of their
     /// shard, because the run ended before the roles had settled.
     pub writes_at_risk: u64,
@@ -29,8 +30,8 @@ pub struct RunHarm {
     pub unrecovered_clients: u64,
     /// The findings about wrong or repeated data.
     pub wrong_data: u64,
-    /// The commands that ended with an error.
-    pub failed_commands: u64,
+    /// The commands that ended with an error. Null if they were not counted.
+    pub failed_commands: Option<u64>,
     /// The longest outage of any client, in nanoseconds: from a request that failed or waited until
     /// one of its kind was served. It leaves out a final pause of over a second in which the client
     /// had nothing to send, once a primary could serve it.
@@ -84,8 +85,8 @@ impl RunHarm {
         let has_bounced = report.causes.contains_key(CheckId::Bounce.name());
 
         let mut harm = RunHarm {
-            lost_writes: report.writes.lost,
-            failed_commands: report.commands.failed,
+            lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report).known(report.writes.lost),
+            failed_commands: Some(report.commands.failed),
             outage_ns: report.outage_ns(),
             groups: vec![ClientGroupHarm::default(); report.groups.len()],
             ..RunHarm::default()
@@ -114,22 +115,47 @@ impl RunHarm {
         self.groups.iter().map(|group| group.outage_ns).collect()
     }
 
+    /// Raises each figure to that of `other`, if that is worse.
+    pub fn merge(&mut self, other: &RunHarm) {
+        let recovered_ns = |harm: &RunHarm| harm.recovered_outage_ns.unwrap_or(harm.outage_ns);
+        let longest_recovered_ns = recovered_ns(self).max(recovered_ns(other));
+        self.outage_ns = self.outage_ns.max(other.outage_ns);
+        self.recovered_outage_ns = Some(longest_recovered_ns).filter(|ns| *ns < self.outage_ns);
+
+        if other.writes_at_risk > self.writes_at_risk {
+            self.writes_at_risk = other.writes_at_risk;
+            self.risk.clone_from(&other.risk);
+        }
+
+        self.lost_writes = larger_count(self.lost_writes, other.lost_writes);
+        self.unrecovered_clients = self.unrecovered_clients.max(other.unrecovered_clients);
+        self.wrong_data = self.wrong_data.max(other.wrong_data);
+        self.failed_commands = larger_count(self.failed_commands, other.failed_commands);
+        self.repeated_redirects = self.repeated_redirects.max(other.repeated_redirects);
+        self.of_main_finding = self
+            .of_main_finding
+            .into_iter()
+            .chain(other.of_main_finding)
+            .min();
+        self.update_worst();
+    }
+
     /// Derives `worst` from the figures.
     pub fn update_worst(&mut self) {
         self.worst = Harm::OF_CLIENTS.into_iter().find(|kind| self.has(*kind));
     }
 
-    /// Returns the figure that measures one kind of harm, in its own unit.
+    /// Returns the figure that measures one kind of harm, in its own unit, as far as it was seen.
     pub fn amount(&self, kind: Harm) -> u64 {
         match kind {
-            Harm::LostData => self.lost_writes + self.writes_at_risk,
+            Harm::LostData => self.lost_writes.unwrap_or(0) + self.writes_at_risk,
             // A group that still has one such client has not recovered.
             Harm::NoRecovery => {
                 let groups = self.groups.iter().filter(|group| !group.has_recovered());
                 (groups.count() as u64).max(self.unrecovered_clients.min(1))
             }
             Harm::WrongData => self.wrong_data,
-            Harm::FailedCommands => self.failed_commands,
+            Harm::FailedCommands => self.failed_commands.unwrap_or(0),
             Harm::LongOutage => self.outage_ns,
             Harm::Bounces => self.repeated_redirects,
             Harm::ServerDefect | Harm::Degradation | Harm::Unnoticed => 0,
@@ -156,6 +182,11 @@ impl RunHarm {
             self.amount(kind) > 0
         }
     }
+}
+
+/// Returns the larger of two counts. Zero in one run says nothing about a run whose count is unknown.
+pub fn larger_count(one: Option<u64>, other: Option<u64>) -> Option<u64> {
+    one.max(other).filter(|most| *most > 0 || one == other)
 }
 
 impl RunReport {
@@ -209,7 +240,7 @@ mod tests {
         let additions: [(Harm, Addition); 6] = [
             (Harm::Bounces, |harm| harm.repeated_redirects = 9_000),
             (Harm::LongOutage, |harm| harm.outage_ns = 5_000_000_001),
-            (Harm::FailedCommands, |harm| harm.failed_commands = 1),
+            (Harm::FailedCommands, |harm| harm.failed_commands = Some(1)),
             (Harm::WrongData, |harm| harm.wrong_data = 1),
             (Harm::NoRecovery, |harm| harm.unrecovered_clients = 1),
             (Harm::LostData, |harm| harm.writes_at_risk = 1),

@@ -48,7 +48,7 @@ pub use detail::{
 pub use finding_data::CommandFate;
 pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use finding_detail::FindingDetail;
-pub use harm::{ClientGroupHarm, RunHarm};
+pub use harm::{ClientGroupHarm, RunHarm, larger_count};
 pub use identity::FindingIdentity;
 pub use judged::JudgedExtent;
 pub use latencies::{LatencyHistogram, LatencyReport};

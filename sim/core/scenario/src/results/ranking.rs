@@ -272,7 +272,7 @@ mod tests {
     fn a_bounce_is_behind_failed_commands_only_if_its_own_command_failed() {
         let harm = RunHarm {
             repeated_redirects: 1,
-            failed_commands: 1,
+            failed_commands: Some(1),
             ..RunHarm::default()
         };
         let bounce = |fate| RankedFacts {
@@ -295,7 +295,7 @@ mod tests {
     fn an_error_is_behind_a_lack_of_recovery_only_within_that_outage() {
         let harm = RunHarm {
             unrecovered_clients: 1,
-            failed_commands: 1,
+            failed_commands: Some(1),
             ..RunHarm::default()
         };
         let error = brief(Cause::Error("READONLY"));

@@ -13,6 +13,7 @@
 
 pub mod audit;
 pub mod checkpoint;
+pub mod figures;
 pub mod outage;
 pub mod reproducer;
 pub mod schedule;

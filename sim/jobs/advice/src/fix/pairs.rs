@@ -1,7 +1,7 @@
 //! The comparison of runs without and with a change, paired by their seed.
 
 use rebound_sim::results::{
-    CheckId, ClientGroupHarm, Harm, JudgedExtent, Margin, ReadOrWrite, RunReport,
+    CheckId, ClientGroupHarm, Harm, JudgedExtent, Margin, ReadOrWrite, RunHarm, RunReport,
 };
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
@@ -194,7 +194,7 @@ impl PairedRuns {
             }),
             (Harm::WrongData, "stale reads", |run| run.stale_reads),
             (Harm::FailedCommands, "failed commands", |run| {
-                run.harm.failed_commands
+                run.report.commands.failed
             }),
             (Harm::NoRecovery, "unfinished commands", |run| {
                 run.report.commands.unfinished
@@ -233,8 +233,8 @@ impl PairedRuns {
     /// Applies the rule to the totals of the runs.
     pub fn assess(&self, harm: TargetHarm, changes: &[Change]) -> ChangeAssessment {
         let figures = ChangedFigures {
-            before: figures(self.0.iter().map(|pair| &pair.before)),
-            after: figures(self.0.iter().map(|pair| &pair.after)),
+            before: &figures(self.0.iter().map(|pair| &pair.before)),
+            after: &figures(self.0.iter().map(|pair| &pair.after)),
             // Writes that a missing failover strands on a dead node count as at risk already.
             enables_failover: false,
         };
@@ -313,7 +313,10 @@ fn figures<'r>(runs: impl Iterator<Item = &'r Rerun> + Clone) -> FailoverFigures
         .map(|run| JudgedExtent::of_run(CheckId::LostWrite, &run.report).known(run.figure(LOSS)));
 
     FailoverFigures {
-        lost_writes: losses.sum(),
+        harm: RunHarm {
+            lost_writes: losses.sum(),
+            ..RunHarm::default()
+        },
         duplicates: Some(sum(|report| report.writes.duplicated)),
         failed_calls: Some(sum(|report| {
             report.commands.failed + report.commands.unfinished

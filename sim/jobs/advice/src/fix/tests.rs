@@ -97,7 +97,7 @@ fn a_change_that_ends_a_harm_by_adding_a_worse_one_is_only_a_trade_off() {
     let with = |redirects, errors| {
         harmed(|harm| {
             harm.repeated_redirects = redirects;
-            harm.failed_commands = errors;
+            harm.failed_commands = Some(errors);
         })
     };
     let confirm = |harm, before: Rerun, after: Rerun| {
@@ -189,7 +189,7 @@ fn a_change_that_only_turns_redirects_off_needs_a_gain_that_the_clients_notice()
 fn an_endless_outage_in_one_confirming_run_withholds_a_change() {
     let with = |errors, is_unrecovered| {
         harmed(|harm| {
-            harm.failed_commands = errors;
+            harm.failed_commands = Some(errors);
             harm.groups = vec![ClientGroupHarm {
                 is_unrecovered: [is_unrecovered; 2],
                 ..ClientGroupHarm::default()
@@ -213,7 +213,7 @@ fn an_endless_outage_in_one_confirming_run_withholds_a_change() {
 #[test]
 fn writes_that_a_change_only_leaves_at_risk_are_not_saved() {
     let pairs = PairedRuns(vec![RunPair {
-        before: harmed(|harm| harm.lost_writes = 100),
+        before: harmed(|harm| harm.lost_writes = Some(100)),
         after: harmed(|harm| harm.writes_at_risk = 100),
     }]);
     let found = pairs.assess(LOSS, &change(ChangeBasis::Diagnosis));

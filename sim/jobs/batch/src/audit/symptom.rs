@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::results::{
-    Cause, CheckClass, CheckId, Finding, FindingIdentity, Margin, ReadOrWrite, RunHarm, RunReport,
+    Cause, CheckClass, CheckId, Finding, FindingIdentity, Margin, ReadOrWrite, RunReport,
     StepOutcome, StepReport,
 };
 use rebound_sim::scenario::{Action, Plan, RealServerTrigger, StepTiming, Trigger};
@@ -645,7 +645,7 @@ impl RunOutcome {
 /// Returns the figure that `symptom` compares, or zero if it has none.
 pub(super) fn compared_amount(symptom: &Symptom, report: &RunReport) -> u64 {
     match symptom {
-        Symptom::LostWrites => RunHarm::of_report(report).lost_writes,
+        Symptom::LostWrites => report.writes.lost,
         Symptom::FullResyncs => report.resyncs.values().map(|counts| counts.full()).sum(),
         Symptom::WriteOutage => report.longest_outage_ns(ReadOrWrite::Write),
         Symptom::ReadOutage => report.longest_outage_ns(ReadOrWrite::Read),

@@ -45,6 +45,7 @@ impl KeptTestResult {
         harms.remove(ReasonKind::NewErrors.name());
         harms.extend(
             row.worst
+                .as_ref()
                 .filter(|it| it.outage().needs_repair())
                 .map(|_| NO_RECOVERY.to_owned()),
         );
@@ -128,7 +129,8 @@ impl RegressionTask {
         let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;
         // An expected failure must not hide a new doubt.
         let has_new_doubt = entry.test.is_some() && !found.doubts.is_subset(&expected.doubts);
-        let comparison = self.compare_kept_test(test, entry, row.worst.filter(|_| is_decided));
+        let comparison =
+            self.compare_kept_test(test, entry, row.worst.as_ref().filter(|_| is_decided));
         // A new model version can move every figure, through no fault of the program.
         let has_grown = comparison.has_regressed && entry.other_model_error().is_none();
         let outcome = if found.has_more_than(&expected) || is_fixed || has_grown {
@@ -194,7 +196,8 @@ impl RegressionTask {
             change.has_drifted = outcome == CheckOutcome::Passed;
             judged.change = Some(change.with(comparison));
         }
-        judged.kept = is_decided.then(|| entry.kept_by_test(found, row.worst, self.version));
+        judged.kept =
+            is_decided.then(|| entry.kept_by_test(found, row.worst.clone(), self.version));
         Ok(judged)
     }
 }

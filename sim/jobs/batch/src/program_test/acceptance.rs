@@ -11,7 +11,7 @@ impl FailoverResult {
         let check = finding
             .kind()
             .filter(|kind| kind.is_acceptable_in(TrialCommand::Test));
-        check.and(self.worst).map(|_| AcceptedFailure {
+        check.and(self.worst.as_ref()).map(|_| AcceptedFailure {
             failover: self.failover,
             check,
             request: None,

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use rebound_sim::harm_change::HarmChange;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::{FURTHER_SEEDS, StoredHarm};
 
@@ -62,20 +61,21 @@ pub(super) fn run_further_seeds(
 /// Repeats the worst run of each harm that has grown.
 fn gather(
     options: &TestOptions,
-    stored: StoredHarm,
+    stored: StoredHarm<'_>,
     runs: &[FinishedRun<'_>],
     tick: &mut impl FnMut() -> ControlFlow<()>,
 ) -> Result<GrowthEvidence, Error> {
-    let comparable = worst(runs.iter().map(|(_, result)| result.figures));
+    let comparable = FailoverFigures::worst_of(runs.iter().flat_map(|(_, result)| &result.figures));
     let changes = comparable
+        .as_ref()
         .map(|figures| stored.changes_in(figures))
         .unwrap_or_default();
 
     let mut suspects = BTreeSet::new();
     for change in changes.iter().filter(|change| change.is_regression()) {
         let amount = |index: &usize| {
-            let figures = runs[*index].1.figures?;
-            Some(HarmChange::figure(&figures.record(), change.harm))
+            let figures = runs[*index].1.figures.as_ref()?;
+            Some(figures.amount_beside(stored.worst, change.harm))
         };
         suspects.extend((0..runs.len()).rev().max_by_key(amount));
     }
@@ -99,16 +99,12 @@ fn gather(
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
     let further = pool.results_observed(jobs, || (), |(), job| run(job), |_| tick())?;
 
-    let mut by_seed = vec![comparable];
+    let mut by_seed = vec![comparable.clone()];
     for of_seed in further.chunks(suspects.len()) {
-        by_seed.push(worst(of_seed.iter().copied()));
+        by_seed.push(FailoverFigures::worst_of(of_seed.iter().flatten()));
     }
     Ok(GrowthEvidence {
         comparable,
         by_seed,
     })
-}
-
-fn worst(figures: impl Iterator<Item = Option<FailoverFigures>>) -> Option<FailoverFigures> {
-    figures.flatten().reduce(FailoverFigures::worst)
 }

@@ -16,8 +16,8 @@ pub(super) fn row_of_requests(options: &TestOptions, report: &OnRequestReport) -
     let figures = report
         .failovers
         .iter()
-        .filter_map(|failover| failover.figures);
-    row.worst = figures.reduce(FailoverFigures::worst);
+        .filter_map(|failover| failover.figures.as_ref());
+    row.worst = FailoverFigures::worst_of(figures);
 
     let mut add = |remark: &RequestRemark, checks: &[String], remedies: &[String]| {
         let (list, default) = match remark.result {

@@ -110,6 +110,7 @@ impl OnRequestReport {
 struct FullTally<'a> {
     plan: &'a Plan,
     bounces: Vec<(Time, u64)>,
+    repeated_redirects: Vec<(Time, u64)>,
     dials: Vec<(Time, NodeId)>,
 }
 
@@ -119,9 +120,13 @@ impl Sink for FullTally<'_> {
     }
 
     fn record(&mut self, record: &Record) {
-        if let Event::Client(_, ClientEvent::Ended { bounces, .. }) = record.event {
+        if let Event::Client(_, ClientEvent::Ended { hops, bounces, .. }) = record.event {
             if bounces > 0 {
                 self.bounces.push((record.at, bounces.into()));
+            }
+            if hops > 1 {
+                self.repeated_redirects
+                    .push((record.at, u64::from(hops) - 1));
             }
         } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event
             && self.plan.client_at(from).is_some()
@@ -170,7 +175,10 @@ fn warnings(
     let mut warnings = Vec::new();
     for (row, strict) in rows.iter().zip(strict) {
         // A user who has chosen what fails needs no warning about a client that has recovered.
-        let has_recovered = row.figures.is_some_and(|figures| figures.outage().ends());
+        let has_recovered = row
+            .figures
+            .as_ref()
+            .is_some_and(|figures| figures.outage().ends());
         if row.result != TrialResult::Harm || (settings.fails_on_client && has_recovered) {
             continue;
         }
@@ -250,6 +258,7 @@ fn judge_run(
     let mut tally = FullTally {
         plan,
         bounces: Vec::new(),
+        repeated_redirects: Vec::new(),
         dials: Vec::new(),
     };
     let controlled = ControlledRun {
@@ -267,6 +276,7 @@ fn judge_run(
             .map(|call| call.request.period.end)
             .collect(),
         bounces: tally.bounces,
+        repeated_redirects: tally.repeated_redirects,
         dials: tally.dials,
         requires_data: settings.requires_data,
     };

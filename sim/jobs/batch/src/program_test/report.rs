@@ -209,8 +209,7 @@ pub struct FailoverResult {
     pub runs: u64,
     /// The worst value of each figure in the runs that were judged or show harm.
     pub worst: Option<FailoverFigures>,
-    /// The same as a record of harm, in which an unknown figure is zero. Releases up to `28c4946` did
-    /// not write it.
+    /// The record of the run of `scenario`, as `rebound run` gives it.
     #[serde(default, rename = "harm", skip_serializing_if = "Option::is_none")]
     pub record: Option<RunHarm>,
     /// The first failure of each kind.
@@ -487,7 +486,9 @@ impl FailoverResult {
             TrialResult::NotTested
         } else if !self.accepted.is_empty() {
             TrialResult::Accepted
-        } else if self.harms.is_empty() && !self.worst.is_some_and(FailoverFigures::shows_harm) {
+        } else if self.harms.is_empty()
+            && !self.worst.as_ref().is_some_and(FailoverFigures::shows_harm)
+        {
             TrialResult::Ok
         } else {
             TrialResult::Harm
@@ -496,7 +497,7 @@ impl FailoverResult {
 
     /// Returns a phrase for each kind of harm.
     pub fn harm(&self) -> Vec<String> {
-        let measured = self.worst.into_iter().flat_map(FailoverFigures::harms);
+        let measured = self.worst.iter().flat_map(FailoverFigures::harms);
         measured
             .map(|harm| harm.to_string())
             .chain(self.harms.iter().filter_map(|harm| harm.summary.clone()))

@@ -40,10 +40,11 @@ impl<'a> EarlierRow<'a> {
         rows
     }
 
-    pub fn harm(self) -> Option<StoredHarm> {
+    pub fn harm(self) -> Option<StoredHarm<'a>> {
         let worst = self
             .row
             .worst
+            .as_ref()
             .filter(|_| self.has_figures && self.has_same_model)?;
         Some(StoredHarm { worst, seeds: 1 })
     }
@@ -160,11 +161,12 @@ impl FailoverResult {
     /// Returns the changes in its harm. A merged or interrupted test has run no further seed.
     fn harm_changes_since(&self, stored: StoredHarm) -> Vec<RowHarmChange> {
         let (figures, by_seed) = match &self.growth_evidence {
-            Some(evidence) => (evidence.comparable, &evidence.by_seed[..]),
-            None => (self.worst, &[][..]),
+            Some(evidence) => (&evidence.comparable, &evidence.by_seed[..]),
+            None => (&self.worst, &[][..]),
         };
 
         let changes = figures
+            .as_ref()
             .map(|figures| stored.changes_in(figures))
             .unwrap_or_default();
         changes

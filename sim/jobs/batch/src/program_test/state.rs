@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use rebound_sim::results::Harm;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::output::NewMessage;
 
@@ -25,10 +26,17 @@ fn add_new(known: &mut Vec<TestFinding>, more: &[TestFinding]) {
 impl FailoverResult {
     /// Adds the result of one combination to the row of its failover.
     pub(super) fn add(&mut self, trial: &CombinationResult) {
-        // The row keeps the scenario with the longest outage.
-        let length =
-            |figures: Option<FailoverFigures>| figures.map(|figures| figures.outage().severity());
-        if self.runs == 0 || length(trial.figures) > length(self.worst) {
+        // The row keeps the scenario with the largest loss, or else with the longest outage.
+        let rank = |figures: &Option<FailoverFigures>| {
+            let figures = figures.as_ref()?;
+            Some((
+                figures.harm.amount(Harm::LostData),
+                figures.outage().severity(),
+            ))
+        };
+        if self.runs == 0 || rank(&trial.figures) > rank(&self.worst) {
+            let of_figures = trial.figures.as_ref().map(|figures| &figures.harm);
+            self.record = trial.harm.as_ref().or(of_figures).cloned();
             self.scenario.clone_from(&trial.scenario);
             self.trace.clone_from(&trial.trace);
             self.execution.clone_from(&trial.execution);
@@ -46,12 +54,7 @@ impl FailoverResult {
         }
 
         self.runs += 1;
-        self.worst = self
-            .worst
-            .into_iter()
-            .chain(trial.figures)
-            .reduce(FailoverFigures::worst);
-        self.record = self.worst.map(FailoverFigures::record);
+        self.worst = FailoverFigures::worst_of(self.worst.iter().chain(&trial.figures));
 
         add_new(&mut self.failures, &trial.failures);
         add_new(&mut self.doubts, &trial.doubts);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::observed::ObservedRun;
-use rebound_sim::results::{CheckId, FindingDetail, Owner, UnjudgedRepeat};
+use rebound_sim::results::{CheckId, FindingDetail, Owner, RunHarm, UnjudgedRepeat};
 use rebound_sim::scenario::programs::ProgramExecution;
 use rebound_sim::scenario::programs::requests::RequestNames;
 use rebound_sim::scenario::{Plan, scenario_arguments};
@@ -46,6 +46,9 @@ pub struct CombinationResult {
     pub program: usize,
     pub failover: FailoverKind,
     pub figures: Option<FailoverFigures>,
+    /// The record of the run of `scenario`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub harm: Option<RunHarm>,
     pub failures: Vec<TestFinding>,
     pub doubts: Vec<TestFinding>,
     /// The reason why the run could not test the program.
@@ -303,7 +306,7 @@ impl Combination<'_> {
         measured: &MeasuredTrial,
     ) -> Result<Vec<(String, RequestSilence)>, Error> {
         let plan = &measured.runs[0].plan;
-        let outage = Duration(measured.figures.outage_ns);
+        let outage = Duration(measured.figures.harm.outage_ns);
         let log = RequestLog::of(plan);
 
         // A further run is needed only if the work did not keep its usual rhythm until the end.
@@ -438,6 +441,7 @@ impl Combination<'_> {
             program: self.program,
             failover,
             figures: None,
+            harm: None,
             failures: Vec::new(),
             doubts: Vec::new(),
             not_judged: None,
@@ -540,6 +544,7 @@ impl Combination<'_> {
         let is_harmed = !result.failures.is_empty() || measured.figures.shows_harm();
         if is_harmed || result.not_judged.is_none() {
             result.figures = Some(facts.reported_figures());
+            result.harm = Some(measured.runs[0].harm());
         }
         Ok(())
     }

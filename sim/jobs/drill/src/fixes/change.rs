@@ -31,11 +31,11 @@ pub fn is_trade_off(change: &Change) -> bool {
 }
 
 /// Pairs the figures of a drill without and with `changes`, for the rule.
-pub fn figures(
+pub fn figures<'a>(
     changes: &[Change],
-    before: FailoverFigures,
-    after: FailoverFigures,
-) -> ChangedFigures {
+    before: &'a FailoverFigures,
+    after: &'a FailoverFigures,
+) -> ChangedFigures<'a> {
     ChangedFigures {
         before,
         after,

@@ -95,10 +95,10 @@ impl DrillExperiment<'_> {
             return None;
         };
 
-        let [_, after] = **answers;
+        let [_, after] = &**answers;
         let mut symptoms = HarmSymptoms::default();
         symptoms.add(Symptom::Disruption);
-        if after.measured.loses_old_data {
+        if after.loses_old_data {
             symptoms.add(Symptom::LossInRestart);
         }
 
@@ -116,7 +116,7 @@ impl DrillExperiment<'_> {
         let AdviceTarget { kind, harm, .. } = self.target;
         let safety = self.safety;
 
-        let mut findings = SafetyFindings::new(kind, harm.measured);
+        let mut findings = SafetyFindings::new(kind, harm);
         safety.run(self.runs, &safety.as_assumed, changes, &mut findings)?;
         let extremes = safety.extremes_for(self.runs, changes);
         safety.run(self.runs, &extremes, changes, &mut findings)?;
@@ -161,9 +161,7 @@ impl ChangeExperiment for DrillExperiment<'_> {
         let Some(harm) = self.runs.measure(self.target.row.failover, changes)? else {
             return Ok(None);
         };
-        let mut assessment = self
-            .target
-            .assess(changes, self.target.harm.measured, harm.measured);
+        let mut assessment = self.target.assess(changes, self.target.harm, &harm);
         if !assessment.is_accepted() {
             return Ok(Some(assessment));
         }

@@ -114,8 +114,8 @@ fn describe_remedy(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
 
 /// States the harm that remains, and the other harm if that has grown.
 fn describe_effect(advice: &DrillAdvice, remedy: &DrillRemedy) -> String {
-    let before = advice.harm;
-    let after = remedy.harm;
+    let before = &advice.harm;
+    let after = &remedy.harm;
     let is_slower = before.recovers_clearly_before(after)
         && after.outage().severity().0 > Margin::OUTAGE_NOISE.0;
 

@@ -19,10 +19,10 @@ use rebound_advice::recipe::RecipeAdvice;
 use rebound_advice::rule::HarmKind;
 use rebound_advice::steps::Runbook;
 use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 pub use procedure::{ChangeProcedure, FixedDrill};
 use safety::RemedyObjection;
@@ -38,7 +38,7 @@ pub struct DrillAdvice {
     /// The drill that does it.
     pub drill: String,
     /// Its answer.
-    harm: DrillHarm,
+    harm: FailoverFigures,
     /// The number of changes that were tried.
     tried: usize,
     /// Those changes, as phrases that follow "with".
@@ -86,8 +86,7 @@ pub struct DrillRemedy {
     /// Their meaning and their cost, as sentences.
     details: String,
     /// The drill's answer after these changes and all with lower numbers.
-    #[serde(serialize_with = "serialize_with_losses")]
-    harm: DrillHarm,
+    harm: FailoverFigures,
     /// The values of `--set` that are part of those changes.
     set: Vec<String>,
     /// The drills that get worse.
@@ -116,17 +115,6 @@ pub struct DrillRemedy {
     changes: Vec<RecommendedChange>,
 }
 
-/// Also writes the kinds of loss that a remedy has removed, for the scripts that read those fields.
-fn serialize_with_losses<S: Serializer>(
-    harm: &DrillHarm,
-    serializer: S,
-) -> Result<S::Ok, S::Error> {
-    let mut fields = serde_json::to_value(harm).map_err(serde::ser::Error::custom)?;
-    fields["measured"]["loses_old_data"] = harm.measured.loses_old_data.into();
-    fields["measured"]["probe_lost_writes"] = harm.measured.probe_lost_writes.into();
-    fields.serialize(serializer)
-}
-
 /// The answers of another drill without and with a remedy.
 #[derive(Clone, Serialize, JsonSchema)]
 struct RemedyCost {
@@ -136,9 +124,9 @@ struct RemedyCost {
     #[serde(skip_serializing_if = "Option::is_none")]
     position: Option<usize>,
     /// Its answer with only the earlier changes.
-    before: DrillHarm,
+    before: FailoverFigures,
     /// Its answer after the change.
-    after: DrillHarm,
+    after: FailoverFigures,
 }
 
 /// A change with its instructions.
@@ -183,5 +171,5 @@ impl DrillAdvice {
 struct AdviceTarget<'a> {
     kind: HarmKind,
     row: &'a DrillOutcome,
-    harm: DrillHarm,
+    harm: &'a FailoverFigures,
 }

@@ -10,12 +10,12 @@ use rebound_batch::Error;
 use rebound_import::changes::CombinedChanges;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::runs::AdviceRuns;
 use super::{ChangeInstructions, DrillAdvice, RecommendedChange, distinct_changes};
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 use rebound_advice::change::Change;
 
@@ -38,9 +38,9 @@ pub struct ChangeProcedure {
 pub struct FixedDrill {
     pub drill: String,
     /// Null if the drill did not run.
-    pub before: Option<DrillHarm>,
+    pub before: Option<FailoverFigures>,
     /// Null without a firm answer.
-    pub after: Option<DrillHarm>,
+    pub after: Option<FailoverFigures>,
     /// The numbers of the changes that each remove a fifth or more of a harm that is left.
     pub helped_by: Vec<usize>,
 }
@@ -110,10 +110,10 @@ fn running_plan(runs: &AdviceRuns<'_>, drill: FailoverKind, count: usize) -> Opt
     Some(runs.trial_with_only(drill, Vec::new(), &live)?.plan)
 }
 
-fn improves(before: DrillHarm, after: DrillHarm) -> bool {
+fn improves(before: &FailoverFigures, after: &FailoverFigures) -> bool {
     [HarmKind::Loss, HarmKind::Outage].into_iter().any(|kind| {
-        let effect = kind.amounts(before.measured, after.measured).effect();
-        kind.shows_in(before.measured) && effect >= ChangeEffect::Partial
+        let effect = kind.amounts(before, after).effect();
+        kind.shows_in(before) && effect >= ChangeEffect::Partial
     })
 }
 
@@ -124,30 +124,30 @@ fn compare(
 ) -> Result<FixedDrill, Error> {
     let mut fixed = FixedDrill {
         drill: row.drill.clone(),
-        before: row.harm(),
+        before: row.harm().cloned(),
         after: None,
         helped_by: Vec::new(),
     };
-    let harm_with = |count: usize| -> Result<Option<DrillHarm>, Error> {
+    let harm_with = |count: usize| -> Result<Option<FailoverFigures>, Error> {
         let changed = runs.row_with_only(row.failover, &plain[..count])?;
-        Ok(changed.and_then(|changed| changed.harm()))
+        Ok(changed.and_then(|changed| changed.harm().cloned()))
     };
 
-    let Some(mut previous) = row.whole_harm() else {
+    let Some(mut previous) = row.whole_harm().cloned() else {
         return Ok(fixed);
     };
     fixed.after = harm_with(plain.len())?;
-    let Some(last) = fixed.after else {
+    let Some(last) = &fixed.after else {
         return Ok(fixed);
     };
 
     for number in 1..=plain.len() {
         // No further run can find a gain that lasts.
-        if !improves(previous, last) {
+        if !improves(&previous, last) {
             break;
         }
         if let Some(harm) = harm_with(number)? {
-            if improves(previous, harm) {
+            if improves(&previous, &harm) {
                 fixed.helped_by.push(number);
             }
             previous = harm;

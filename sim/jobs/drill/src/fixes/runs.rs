@@ -9,9 +9,9 @@ use rebound_import::drill::approximate;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_trial::catalogue::FailoverKind;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::measure::Trial;
 
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::{Rehearsal, thin_out};
 use rebound_advice::change::Change;
@@ -33,7 +33,7 @@ pub struct AdviceRuns<'a> {
     /// The recommended changes, in the order of their numbers.
     pub earlier: Vec<Change>,
     /// The answers of single runs, by the scenario's hash and the seed's offset.
-    answers: Mutex<BTreeMap<(u128, u64), Option<DrillHarm>>>,
+    answers: Mutex<BTreeMap<(u128, u64), Option<FailoverFigures>>>,
     /// Whole drills, by the hashes of their positions.
     rows: Mutex<BTreeMap<Vec<u128>, Option<Arc<DrillOutcome>>>>,
 }
@@ -98,7 +98,11 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Returns the answer of one run, unless it did not finish.
-    pub fn screen(&self, trial: &Trial, seed_offset: u64) -> Result<Option<DrillHarm>, Error> {
+    pub fn screen(
+        &self,
+        trial: &Trial,
+        seed_offset: u64,
+    ) -> Result<Option<FailoverFigures>, Error> {
         remember(&self.answers, (trial.plan.hash, seed_offset), || {
             self.rehearsal.answer(trial, seed_offset)
         })
@@ -109,9 +113,9 @@ impl<'a> AdviceRuns<'a> {
         &self,
         drill: FailoverKind,
         changes: &[Change],
-    ) -> Result<Option<DrillHarm>, Error> {
+    ) -> Result<Option<FailoverFigures>, Error> {
         let row = self.row_with_only(drill, &self.after_earlier(changes))?;
-        Ok(row.and_then(|row| row.harm()))
+        Ok(row.and_then(|row| row.harm().cloned()))
     }
 
     /// Returns the drill with exactly these changes in each of its positions, if it can run. A position

@@ -7,13 +7,14 @@ use rebound_advice::remedy::Property;
 use rebound_advice::rule::{HarmKind, only_delays, worsens};
 use rebound_batch::Error;
 use rebound_batch::pool::{Pool, ResultOrder};
+use rebound_sim::results::RunHarm;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
 use super::change::{any_has, figures};
 use super::runs::{AdviceRuns, ScreeningCase};
-use crate::harm::{DrillHarm, SECOND};
 use crate::sensitivity::MAX_NODES;
+use crate::settings::SECOND;
 use rebound_advice::change::Change;
 
 /// A change shifts all timing, so a result is worse only if this many unchanged runs all beat it.
@@ -32,7 +33,7 @@ pub enum RemedyObjection {
     /// The run does not finish, so it may lose data.
     Unfinished(ScreeningCase),
     /// The answers before and after.
-    Withheld(ScreeningCase, Box<[DrillHarm; 2]>),
+    Withheld(ScreeningCase, Box<[FailoverFigures; 2]>),
 }
 
 /// The result of the checks so far.
@@ -46,7 +47,7 @@ pub struct SafetyFindings {
     /// True if any of the `costs` is a real price, which the reader must weigh.
     pub is_trade_off: bool,
     /// The runs that get worse at an acceptable price, with their answers before and after.
-    pub costs: Vec<(ScreeningCase, [DrillHarm; 2])>,
+    pub costs: Vec<(ScreeningCase, [FailoverFigures; 2])>,
     pub untried_drills: BTreeSet<&'static str>,
     pub untried_assumptions: BTreeSet<&'static str>,
 }
@@ -55,12 +56,12 @@ enum CaseSafety {
     Safe,
     Untried,
     Unfinished,
-    Worse(Box<[DrillHarm; 2]>),
+    Worse(Box<[FailoverFigures; 2]>),
 }
 
 impl SafetyFindings {
     /// Begins the checks of changes against one `kind` of a drill's `harm`.
-    pub fn new(kind: HarmKind, harm: FailoverFigures) -> SafetyFindings {
+    pub fn new(kind: HarmKind, harm: &FailoverFigures) -> SafetyFindings {
         SafetyFindings {
             may_add_delay: kind.is_disaster(harm),
             saves_old_data: kind == HarmKind::Loss && harm.loses_old_data,
@@ -70,9 +71,9 @@ impl SafetyFindings {
 
     /// Returns whether a new loss is a trade-off instead of an objection. To withhold the AOF for the
     /// writes of under a second would leave all data at risk.
-    fn tolerates_loss(&self, after: DrillHarm) -> bool {
+    fn tolerates_loss(&self, after: &FailoverFigures) -> bool {
         let is_brief = after.lost_span_ns.is_some_and(|span| span < SECOND);
-        self.saves_old_data && is_brief && !after.measured.loses_old_data && after.outage().ends()
+        self.saves_old_data && is_brief && !after.loses_old_data && after.outage().ends()
     }
 
     fn add(&mut self, case: &ScreeningCase, result: CaseSafety, changes: &[Change]) {
@@ -88,9 +89,9 @@ impl SafetyFindings {
                 self.objection = Some(RemedyObjection::Unfinished(case.clone()))
             }
             CaseSafety::Worse(answers) => {
-                let [before, after] = answers.map(|harm| harm.measured);
+                let [before, after] = &*answers;
                 let figures = figures(changes, before, after);
-                if figures.withholds() && !self.tolerates_loss(answers[1]) {
+                if figures.withholds() && !self.tolerates_loss(after) {
                     self.objection = Some(RemedyObjection::Withheld(case.clone(), answers));
                     return;
                 }
@@ -247,22 +248,25 @@ fn check(
 
     // `before` starts harmless, so a harmless result needs no unchanged run. It then takes the
     // worst figures of one unchanged run after another, until they are as bad as `after`.
-    let mut before = DrillHarm::from(FailoverFigures {
+    let mut before = FailoverFigures {
+        harm: RunHarm {
+            lost_writes: Some(0),
+            ..RunHarm::default()
+        },
         recovered: true,
-        lost_writes: Some(0),
         write_outage: Some(OutageLength::Ns(0)),
         read_outage: Some(OutageLength::Ns(0)),
         ..FailoverFigures::default()
-    });
+    };
     let mut offsets = case.seed_offset..case.seed_offset + BASELINE_SEEDS;
-    while worsens(before.measured, after.measured) {
+    while worsens(&before, &after) {
         let Some(offset) = offsets.next() else {
             return Ok(CaseSafety::Worse(Box::new([before, after])));
         };
         let Some(harm) = runs.screen(&unchanged, offset)? else {
             return Ok(CaseSafety::Untried);
         };
-        before = before.worst(harm);
+        before = before.worst(&harm);
     }
     Ok(CaseSafety::Safe)
 }
@@ -271,26 +275,24 @@ fn check(
 mod tests {
     use super::*;
 
-    fn loss(span_ns: u64, loses_old_data: bool) -> DrillHarm {
-        let mut harm = DrillHarm::from(FailoverFigures {
-            lost_writes: Some(3),
+    fn loss(span_ns: u64, loses_old_data: bool) -> FailoverFigures {
+        FailoverFigures {
+            lost_span_ns: Some(span_ns),
             loses_old_data,
             write_outage: Some(OutageLength::Ns(0)),
             read_outage: Some(OutageLength::Ns(0)),
             ..FailoverFigures::default()
-        });
-        harm.lost_span_ns = Some(span_ns);
-        harm
+        }
     }
 
     #[test]
     fn only_old_data_is_worth_a_brief_loss_in_another_drill() {
-        let of_old = SafetyFindings::new(HarmKind::Loss, loss(60 * SECOND, true).measured);
-        assert!(of_old.tolerates_loss(loss(SECOND / 2, false)));
-        assert!(!of_old.tolerates_loss(loss(SECOND / 2, true)));
-        assert!(!of_old.tolerates_loss(loss(2 * SECOND, false)));
+        let of_old = SafetyFindings::new(HarmKind::Loss, &loss(60 * SECOND, true));
+        assert!(of_old.tolerates_loss(&loss(SECOND / 2, false)));
+        assert!(!of_old.tolerates_loss(&loss(SECOND / 2, true)));
+        assert!(!of_old.tolerates_loss(&loss(2 * SECOND, false)));
 
-        let of_recent = SafetyFindings::new(HarmKind::Loss, loss(9 * SECOND, false).measured);
-        assert!(!of_recent.tolerates_loss(loss(SECOND / 2, false)));
+        let of_recent = SafetyFindings::new(HarmKind::Loss, &loss(9 * SECOND, false));
+        assert!(!of_recent.tolerates_loss(&loss(SECOND / 2, false)));
     }
 }

@@ -9,7 +9,6 @@ use rebound_trial::measure::Trial;
 use super::AdviceTarget;
 use super::change::figures;
 use super::runs::{AdviceRuns, ScreeningCase};
-use crate::harm::DrillHarm;
 use crate::settings::FIRST_SEED;
 use rebound_advice::change::Change;
 
@@ -30,11 +29,7 @@ impl<'a> HarmScreening<'a> {
     ) -> Result<Option<Self>, Error> {
         // The first of the bad runs is the most likely to have been screened already.
         let mut sampled = target.row.sample.runs.iter();
-        let Some(bad) = sampled.find(|run| {
-            !target
-                .kind
-                .is_cured(target.harm.measured, run.harm.measured)
-        }) else {
+        let Some(bad) = sampled.find(|run| !target.kind.is_cured(target.harm, &run.harm)) else {
             return Ok(None);
         };
         let case = ScreeningCase {
@@ -49,11 +44,11 @@ impl<'a> HarmScreening<'a> {
         };
 
         // A light load loses another number of writes. If it loses none, only the full drill can decide.
-        let mut before = target.harm.measured;
+        let mut before = target.harm.clone();
         if let Some(light) = runs.screen(&unchanged, case.seed_offset)?
-            && HarmKind::Loss.shows_in(light.measured)
+            && HarmKind::Loss.shows_in(&light)
         {
-            before.lost_writes = light.measured.lost_writes;
+            before.harm.lost_writes = light.harm.lost_writes;
         }
 
         Ok(Some(HarmScreening {
@@ -84,29 +79,29 @@ impl<'a> HarmScreening<'a> {
         };
 
         let harm = self.runs.screen(&trial, self.case.seed_offset)?;
-        Ok(harm.map(|harm| self.target.assess(changes, self.before, harm.measured)))
+        Ok(harm.map(|harm| self.target.assess(changes, &self.before, &harm)))
     }
 }
 
 impl AdviceTarget<'_> {
     /// Returns the effect of `changes` with which the drill has the answer `after`.
-    pub(super) fn effect_of(self, changes: &[Change], after: DrillHarm) -> ChangeEffect {
-        self.assess(changes, self.harm.measured, after.measured)
-            .effect
+    pub(super) fn effect_of(self, changes: &[Change], after: &FailoverFigures) -> ChangeEffect {
+        self.assess(changes, self.harm, after).effect
     }
 
     /// Applies the rule to the figures of the drill without and with `changes`.
     pub(super) fn assess(
         self,
         changes: &[Change],
-        before: FailoverFigures,
-        after: FailoverFigures,
+        before: &FailoverFigures,
+        after: &FailoverFigures,
     ) -> ChangeAssessment {
         let figures = figures(changes, before, after);
         let of_whole = figures.assess(self.kind.amounts(before, after));
 
         // A recipe is measured against the client's own part of an outage, if that is the larger one.
         let avoidable_ns = before
+            .harm
             .outage_ns
             .saturating_sub(self.row.causes.imposed_outage_ns);
         if changes.iter().all(|change| change.recipe.is_some())

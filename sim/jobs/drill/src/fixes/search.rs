@@ -70,7 +70,7 @@ impl<'a> RemedySearch<'a> {
         let mut advice = DrillAdvice {
             worst: target.kind,
             drill: target.row.drill.clone(),
-            harm: target.harm,
+            harm: target.harm.clone(),
             tried: 0,
             tried_changes: Vec::new(),
             remedy: None,
@@ -181,7 +181,7 @@ impl<'a> RemedySearch<'a> {
                 && target.effect_of(so_far, harm) >= effect
             {
                 return Ok(Some(DrillRemedy {
-                    harm,
+                    harm: harm.clone(),
                     is_partial: effect == ChangeEffect::Partial,
                     is_repeated: true,
                     ..remedy.clone()
@@ -361,14 +361,14 @@ impl<'a> RemedySearch<'a> {
                 continue;
             };
 
-            let overall = old.harm().zip(new.harm());
+            let overall = old.sample.worst().zip(new.sample.worst());
             let in_position = old
                 .sample
                 .worst_in(case.position)
                 .zip(new.sample.worst_in(case.position));
             for (position, answers) in [(None, overall), (Some(case.position), in_position)] {
                 if let Some((before, after)) = answers
-                    && worsens(before.measured, after.measured)
+                    && worsens(&before, &after)
                 {
                     costs.push(RemedyCost {
                         drill: case.drill.name(),

@@ -153,7 +153,7 @@ fn harms_of<'a>(risk: &DrillRisk, table: &'a [DrillOutcome]) -> Vec<TreatedHarm<
     for name in &risk.drills {
         if let Some(row) = table.iter().find(|row| row.drill == *name)
             && let Some(harm) = row.harm()
-            && kind.shows_in(harm.measured)
+            && kind.shows_in(harm)
         {
             harms.push(TreatedHarm {
                 target: AdviceTarget { kind, row, harm },

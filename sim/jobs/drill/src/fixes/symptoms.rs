@@ -41,7 +41,7 @@ impl<'a> AdviceTarget<'a> {
                     reason.check == CheckId::LostWrite.name()
                         && reason.cause == Cause::Restart.name()
                 });
-                symptoms.add_loss(blames_restart || self.harm.measured.loses_old_data);
+                symptoms.add_loss(blames_restart || self.harm.loses_old_data);
             }
         }
         symptoms

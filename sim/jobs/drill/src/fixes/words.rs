@@ -3,6 +3,7 @@
 use itertools::Itertools;
 use rebound_advice::recipe::RecipeAdvice;
 use rebound_recipes::RecipeExcerpt;
+use rebound_trial::figures::FailoverFigures;
 
 use super::change::ChangeCondition;
 use super::runs::ScreeningCase;
@@ -10,7 +11,6 @@ use super::safety::{RemedyObjection, SafetyFindings};
 use super::{
     AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost,
 };
-use crate::harm::DrillHarm;
 
 impl ChangeCondition {
     pub(super) fn describe(&self) -> String {
@@ -94,7 +94,7 @@ impl SafetyFindings {
                 continue;
             }
 
-            let [before, after] = answers.map(DrillHarm::describe);
+            let [before, after] = answers.each_ref().map(FailoverFigures::describe);
             sentences.push(match &case.extreme {
                 Some((_, value)) => {
                     format!("With {value}, {drill} then {after}. Without the change, it {before}.")
@@ -129,7 +129,7 @@ impl RecommendedChange {
 }
 
 impl DrillRemedy {
-    pub(super) fn new(changes: Vec<RecommendedChange>, harm: DrillHarm) -> DrillRemedy {
+    pub(super) fn new(changes: Vec<RecommendedChange>, harm: FailoverFigures) -> DrillRemedy {
         DrillRemedy {
             with: changes.iter().map(|change| &change.with).join(" and "),
             details: changes.iter().map(RecommendedChange::details).join(" "),
@@ -155,7 +155,7 @@ impl DrillRemedy {
             with: "no change".to_owned(),
             details: ask_for(advice.missing_inputs.iter()).unwrap_or_else(|| advice.describe()),
             is_withheld: true,
-            ..DrillRemedy::new(Vec::new(), advice.harm)
+            ..DrillRemedy::new(Vec::new(), advice.harm.clone())
         }
     }
 
@@ -170,7 +170,7 @@ impl DrillRemedy {
         format!("{noun} {}", numbers.join(" and "))
     }
 
-    fn effect(&self, drill: &str, after: DrillHarm) -> String {
+    fn effect(&self, drill: &str, after: &FailoverFigures) -> String {
         let changes = match self.changes.last().map(|change| change.number) {
             Some(2) => "changes 1 and 2".to_owned(),
             Some(last @ 3..) => format!("changes 1 to {last}"),
@@ -266,7 +266,7 @@ impl RecommendedChange {
             facts.push(("if", text.to_owned()));
         }
         for (advice, remedy) in &uses {
-            let effect = remedy.effect(&advice.drill, remedy.harm);
+            let effect = remedy.effect(&advice.drill, &remedy.harm);
             facts.push((
                 "effect",
                 format!("{effect} Today it {}.", advice.harm.describe()),
@@ -276,7 +276,7 @@ impl RecommendedChange {
         // Every use of a change has the costs of its first one.
         if let Some((_, remedy)) = uses.first() {
             for cost in &remedy.costs {
-                let effect = remedy.effect(cost.drill, cost.after);
+                let effect = remedy.effect(cost.drill, &cost.after);
                 let scope = cost.position.map_or(String::new(), |position| {
                     format!(" That is for --position {position}; its worst case does not grow.")
                 });

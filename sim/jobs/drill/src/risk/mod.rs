@@ -13,6 +13,7 @@ use rebound_import::notes::ImportNotes;
 use rebound_sim::results::Margin;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
+use rebound_trial::figures::FailoverFigures;
 use rebound_trial::harm::FailoverHarm;
 use rebound_trial::limits::LimitKind;
 use schemars::JsonSchema;
@@ -20,7 +21,6 @@ use serde::Serialize;
 
 use crate::cause::{DecidingPrimary, DrillCauses, RiskCause};
 use crate::control::StandingHarm;
-use crate::harm::DrillHarm;
 use crate::outcome::DrillOutcome;
 pub use standing::ExplainedRisk;
 
@@ -110,7 +110,7 @@ struct RiskExample<'a> {
     kind: RiskKind,
     cause: Option<RiskCause>,
     row: &'a DrillOutcome,
-    harm: DrillHarm,
+    figures: &'a FailoverFigures,
 }
 
 impl RiskExample<'_> {
@@ -118,9 +118,9 @@ impl RiskExample<'_> {
     /// common fault.
     fn rank(&self) -> impl Ord + use<> {
         let amount = match self.kind {
-            RiskKind::RecentWritesLost => self.harm.lost_span_ns.unwrap_or(0),
+            RiskKind::RecentWritesLost => self.figures.lost_span_ns.unwrap_or(0),
             RiskKind::LongOutage => self
-                .harm
+                .figures
                 .outage()
                 .severity()
                 .0
@@ -185,9 +185,13 @@ impl RiskExample<'_> {
 }
 
 /// Returns the kinds of risk that the figures of one drill show.
-fn kinds(harm: DrillHarm, causes: &DrillCauses, exceeds_outage_limit: bool) -> Vec<RiskKind> {
+fn kinds(
+    harm: &FailoverFigures,
+    causes: &DrillCauses,
+    exceeds_outage_limit: bool,
+) -> Vec<RiskKind> {
     let mut kinds = Vec::new();
-    for shown in harm.measured.harms() {
+    for shown in harm.harms() {
         match shown {
             FailoverHarm::OldDataLost(_) => kinds.push(RiskKind::OldDataLost),
             FailoverHarm::RecentWritesLost(_) => kinds.push(RiskKind::RecentWritesLost),
@@ -223,7 +227,11 @@ fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
     };
     let causes = &row.causes;
 
-    let kinds = kinds(figures.harm, causes, figures.exceeds(LimitKind::Outage));
+    let kinds = kinds(
+        &figures.measured,
+        causes,
+        figures.exceeds(LimitKind::Outage),
+    );
     let examples = kinds.into_iter().map(|kind| {
         let cause = if kind.is_loss() {
             causes.loss.clone()
@@ -238,7 +246,7 @@ fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
             kind,
             cause,
             row,
-            harm: figures.harm,
+            figures: &figures.measured,
         }
     });
     examples.collect()
@@ -398,15 +406,14 @@ impl DrillRisk {
 
 #[cfg(test)]
 mod tests {
-    use rebound_trial::figures::{FailoverFigures, OutageLength};
+    use rebound_trial::figures::OutageLength;
 
     use super::RiskKind::*;
     use super::*;
-    use crate::harm::SECOND;
+    use crate::settings::SECOND;
 
     fn down(outage: OutageLength) -> FailoverFigures {
         FailoverFigures {
-            lost_writes: Some(0),
             write_outage: Some(outage),
             read_outage: Some(outage),
             ..FailoverFigures::default()
@@ -419,7 +426,7 @@ mod tests {
             imposed_outage_ns: 30 * SECOND,
             ..DrillCauses::default()
         };
-        let found = |outage, exceeds| kinds(down(outage).into(), &causes, exceeds);
+        let found = |outage, exceeds| kinds(&down(outage), &causes, exceeds);
 
         assert_eq!(found(OutageLength::Ns(40 * SECOND), false), []);
         assert_eq!(found(OutageLength::Ns(40 * SECOND), true), [LongOutage]);
@@ -465,7 +472,7 @@ mod tests {
         };
 
         assert_eq!(
-            kinds(figures.into(), &causes, false),
+            kinds(&figures, &causes, false),
             [RecentWritesLost, NoFailover]
         );
     }

@@ -9,7 +9,7 @@ use rebound_view::{count, short_span};
 
 use super::{RiskExample, RiskKind};
 use crate::cause::{RestartSource, RiskCause};
-use crate::harm::SECOND;
+use crate::settings::SECOND;
 
 pub(super) const MISCONFIGURED: &str = "As given, the configuration does not work.";
 
@@ -26,7 +26,7 @@ impl RiskExample<'_> {
             RiskKind::NoRecovery | RiskKind::LongOutage if self.has_guessed_path(plan) => {
                 format!("can stop {}", self.stopped_requests())
             }
-            RiskKind::RecentWritesLost => self.harm.describe_loss(),
+            RiskKind::RecentWritesLost => self.figures.describe_loss(),
             RiskKind::NoRecovery | RiskKind::LongOutage => self.outage(),
             RiskKind::NoFailover => "promotes no replica".to_owned(),
             RiskKind::RepeatedFailovers => "causes repeated failovers".to_owned(),
@@ -54,7 +54,7 @@ impl RiskExample<'_> {
     }
 
     fn stopped_requests(&self) -> &'static str {
-        let [_, reads] = self.harm.measured.outages();
+        let [_, reads] = self.figures.outages();
         if reads == OutageLength::Ns(0) {
             "writes"
         } else {
@@ -64,7 +64,7 @@ impl RiskExample<'_> {
 
     fn outage(&self) -> String {
         let object = self.stopped_requests();
-        match self.harm.outage() {
+        match self.figures.outage() {
             length @ (OutageLength::Ns(_) | OutageLength::AtLeastNs(_)) => {
                 format!("stops {object} for {length}")
             }
@@ -75,7 +75,7 @@ impl RiskExample<'_> {
             OutageLength::UntilRestarted => format!("stops {object} until it returns"),
             OutageLength::NeverEnds => format!(
                 "stops {object}, with no recovery in {}",
-                short_span(self.harm.measured.outage_ns)
+                short_span(self.figures.harm.outage_ns)
             ),
         }
     }
@@ -133,7 +133,7 @@ impl RiskExample<'_> {
 
         let alike = runs.iter().filter(|run| {
             if self.kind.is_loss() {
-                run.harm.agrees_on_loss(self.harm)
+                run.harm.agrees_on_loss(self.figures)
             } else {
                 self.kind != RiskKind::NoRecovery || run.harm.outage().needs_repair()
             }

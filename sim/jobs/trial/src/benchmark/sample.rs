@@ -140,10 +140,10 @@ impl BenchmarkRun {
         }
 
         Self::Measured(BenchmarkSample {
-            outage_ns: facts.figures.outage_ns,
+            outage_ns: facts.figures.harm.outage_ns,
             pause_ns: pause.0,
             recovered: facts.figures.recovered && facts.servers == ServerOutcome::Recovered,
-            lost_writes: facts.figures.lost_writes,
+            lost_writes: facts.figures.harm.lost_writes,
             bounces: facts.figures.bounces,
             phases_ns,
         })
@@ -188,7 +188,7 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
         servers,
         ServerOutcome::NoPrimary | ServerOutcome::TwoPrimaries
     ) {
-        figures.lost_writes = None;
+        figures.harm.lost_writes = None;
     }
 
     // Every failover has findings of the strict checks, and `servers` has what they mean.

@@ -119,19 +119,19 @@ impl RowJudgement {
     }
 
     /// Returns a phrase for the harm in `figures`, and for each harm that has no figure.
-    pub(super) fn harms(&self, figures: FailoverFigures) -> Vec<String> {
+    pub(super) fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
         let measured = figures.harms().into_iter().map(|harm| harm.to_string());
         measured.chain(self.other_harms.clone()).unique().collect()
     }
 
     /// Returns the result with its checks and its harm.
-    pub fn summary(&self, figures: FailoverFigures) -> String {
+    pub fn summary(&self, figures: &FailoverFigures) -> String {
         let checks = self.deciding_names().join(", ");
         result_cell(self.result(), &checks, &self.harms(figures))
     }
 
     /// Returns the result with its first check or its main harm, and the harm that has no column.
-    pub fn short_summary(&self, figures: FailoverFigures) -> String {
+    pub fn short_summary(&self, figures: &FailoverFigures) -> String {
         let mut harms = Vec::new();
         // The column of lost writes does not show that they include old data.
         if self.result() == Harm || figures.loses_old_data {
@@ -142,11 +142,11 @@ impl RowJudgement {
         let without_column = FailoverFigures {
             duplicates: figures.duplicates,
             lost_messages: figures.lost_messages,
-            probe_lost_writes: figures.probe_lost_writes && figures.lost_writes < Some(1),
+            probe_lost_writes: figures.probe_lost_writes && figures.harm.lost_writes < Some(1),
             recovered: true,
             ..FailoverFigures::default()
         };
-        harms.extend(self.harms(without_column));
+        harms.extend(self.harms(&without_column));
 
         let check = self.deciding_names().first().copied().unwrap_or("");
         result_cell(

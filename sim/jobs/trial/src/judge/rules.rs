@@ -343,7 +343,7 @@ fn unknown_loss(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
     if facts.servers == ServerOutcome::TwoPrimaries {
         reasons.push(TrialReason::Unknown(UnknownFigure::PendingLoss));
     }
-    if facts.figures.lost_writes.is_none() && !facts.checks_off.contains(&CheckId::LostWrite) {
+    if facts.figures.harm.lost_writes.is_none() && !facts.checks_off.contains(&CheckId::LostWrite) {
         reasons.push(TrialReason::Unknown(UnknownFigure::LostWrites));
     }
     if !facts.checks_off.is_empty() {

@@ -3,7 +3,7 @@
 use itertools::Itertools;
 use rebound_diagnosis::report::{ExplainedOutage, ObstacleId, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, Owner, UnjudgedRepeat};
+use rebound_scenario::results::{Cause, CheckId, Finding, Harm, Owner, RunHarm, UnjudgedRepeat};
 use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
 use rebound_server::valkey::NodeId;
 
@@ -109,6 +109,7 @@ impl FailoverPeriod<'_> {
         let unanswered = session.run.unanswered_requests().into_iter();
 
         HarmTally {
+            harm: self.harm(&whole.harm, outages, findings),
             began_at: self.failover.began_at,
             is_complete: self.failover.recovery == Some(Ok(())),
             outages: outages.iter().map(|outage| self.measure(outage)).collect(),
@@ -117,8 +118,6 @@ impl FailoverPeriod<'_> {
                 is_exact: is_repaired && is_loss_judged,
             },
             lost_by_probes: 0,
-            // Only the end of a session can leave a write at risk, and a repair has not.
-            writes_at_risk: if is_repaired { 0 } else { whole.writes_at_risk },
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
             lost_messages: self.share_of(session.run.lost_messages()),
             unanswered_requests: unanswered.filter(|time| self.owns(*time)).count() as u64,
@@ -127,6 +126,32 @@ impl FailoverPeriod<'_> {
             failed_calls: whole.failed_calls.and(Some(failed_calls.count() as u64)),
             bounces: self.share_of(&session.bounces),
         }
+    }
+
+    /// Returns this failover's part of the `whole` record. The tally adds the losses and the outage.
+    fn harm(&self, whole: &RunHarm, outages: &[ExplainedOutage], findings: &[&Finding]) -> RunHarm {
+        let causes = || {
+            findings
+                .iter()
+                .filter_map(|finding| Some(finding.data.as_ref()?.cause))
+        };
+        let wrong_data = causes().filter(|cause| cause.harm() == Harm::WrongData);
+        let endless = outages.iter().filter(|outage| outage.is_without_recovery());
+        let mut harm = RunHarm {
+            unrecovered_clients: endless.unique_by(|outage| &outage.client).count() as u64,
+            wrong_data: wrong_data.count() as u64,
+            ..RunHarm::default()
+        };
+
+        if causes().any(|cause| cause.check() == CheckId::Bounce) {
+            harm.repeated_redirects = self.share_of(&self.session.repeated_redirects).max(1);
+        }
+        // Only the end of a session can leave a write at risk, and a repair has not.
+        if !matches!(self.test.repair, Some(Ok(_))) {
+            harm.writes_at_risk = whole.writes_at_risk;
+            harm.risk.clone_from(&whole.risk);
+        }
+        harm
     }
 
     pub(super) fn unjudged_repeats(&self) -> impl Iterator<Item = &UnjudgedRepeat> {

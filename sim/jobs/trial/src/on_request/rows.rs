@@ -176,10 +176,10 @@ impl FailoverPeriod<'_> {
             test: self.test.name.clone(),
             failover: self.failover.name,
             result: judgement.result(),
-            figures: Some(facts.figures),
+            figures: Some(facts.figures.clone()),
             outage,
             remarks,
-            harms: judgement.harms(facts.figures),
+            harms: judgement.harms(&facts.figures),
             checks: judgement.deciding_names().into_iter().map_into().collect(),
             remedies,
         }

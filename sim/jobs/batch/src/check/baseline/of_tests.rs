@@ -16,16 +16,16 @@ impl RegressionTask {
         &self,
         test: &KeptTest,
         entry: &RegressionEntry,
-        figures: Option<FailoverFigures>,
+        figures: Option<&FailoverFigures>,
     ) -> BaselineComparison {
         let mut comparison = BaselineComparison::default();
-        let Some((worst, figures)) = entry.test_harm.zip(figures) else {
+        let Some((worst, figures)) = entry.test_harm.as_ref().zip(figures) else {
             return comparison;
         };
         let stored = StoredHarm { worst, seeds: 1 };
         let changes = stored.changes_in(figures);
 
-        let mut by_seed = vec![Some(figures)];
+        let mut by_seed = vec![Some(figures.clone())];
         if changes.iter().any(HarmChange::is_regression) {
             let further = 1..=FURTHER_SEEDS;
             by_seed.extend(further.map(|distance| test.figures_of_further_seed(distance)));

@@ -19,7 +19,7 @@ const BRIEF: HarmLimits = HarmLimits {
 };
 
 fn lose_recent_writes(facts: &mut TrialFacts) {
-    facts.figures.lost_writes = Some(9);
+    facts.figures.harm.lost_writes = Some(9);
 }
 
 fn lose_old_data(facts: &mut TrialFacts) {

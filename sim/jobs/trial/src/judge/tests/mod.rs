@@ -5,7 +5,7 @@ mod recovery;
 mod whole_runs;
 
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Owner};
+use rebound_scenario::results::{Cause, CheckId, Owner, RunHarm};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
 use serde_json::{from_value, json};
@@ -34,7 +34,10 @@ fn facts_with(edit: FactEdit) -> TrialFacts {
     let mut facts = TrialFacts {
         figures: FailoverFigures {
             recovered: true,
-            lost_writes: Some(0),
+            harm: RunHarm {
+                lost_writes: Some(0),
+                ..RunHarm::default()
+            },
             failed_calls: Some(0),
             ..FailoverFigures::default()
         },
@@ -193,7 +196,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("no promotion", |facts| facts.servers = ServerOutcome::NotPromoted, [NotTested, Inconclusive, NotTested, Harm]),
     ("no primary", |facts| facts.servers = ServerOutcome::NoPrimary, [NotTested, Inconclusive, NotTested, Harm]),
     ("two primaries", |facts| facts.servers = ServerOutcome::TwoPrimaries, [Inconclusive, Inconclusive, Inconclusive, Harm]),
-    ("an unknown loss", |facts| facts.figures.lost_writes = None, [Inconclusive, Inconclusive, Inconclusive, Harm]),
+    ("an unknown loss", |facts| facts.figures.harm.lost_writes = None, [Inconclusive, Inconclusive, Inconclusive, Harm]),
     ("a check that is off", |facts| facts.checks_off.push(CheckId::Bounce), [Harm; 4]),
     ("lost messages", |facts| facts.figures.lost_messages = 64, [Harm; 4]),
     ("errors during the outage", |facts| print(facts, None), [Ok; 4]),
@@ -231,7 +234,7 @@ fn all_harm_of_a_test_has_a_phrase() {
         let facts = facts_with(*edit);
         let judgement = judge(&facts, &TrialPolicy::test(HarmLimits::default()));
         if *result == Harm {
-            assert!(!judgement.harms(facts.figures).is_empty(), "{name}");
+            assert!(!judgement.harms(&facts.figures).is_empty(), "{name}");
         }
     }
 }
