@@ -92,7 +92,7 @@ pub enum CliCommand {
     Check(check::Arguments),
     /// Check recorded histories of any system for linearizability
     CheckHistory(check_history::Arguments),
-    /// Compare the model with real servers, live or recorded
+    /// Compare the model with real servers
     Conform(conform::Arguments),
     /// Serve a scenario on loopback ports, in real time
     Serve(serve::Arguments),

@@ -6,7 +6,6 @@ use rebound_batch::Error;
 use rebound_batch::files::FileError;
 use rebound_batch::panics::Panic;
 use rebound_batch::verify::mismatch;
-use rebound_conform::live::LiveError;
 use rebound_sim::results::{Cause, Causes, CheckId, RunReport, Verdict};
 
 /// The exit codes. They are part of the interface: scripts and CI rely on them.
@@ -121,11 +120,6 @@ pub fn check_identical(seed: u64, first: &RunReport, second: &RunReport) -> Resu
     Err(Failure::new(Exit::Nondeterminism, message))
 }
 
-impl From<LiveError> for Failure {
-    fn from(error: LiveError) -> Failure {
-        Failure::usage(error)
-    }
-}
 impl From<Error> for Failure {
     fn from(error: Error) -> Failure {
         let exit = match &error {

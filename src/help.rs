@@ -118,7 +118,6 @@ const EXAMPLES: &[&str] = &[
     "serve clean-failover -- python3 client.py",
     "serve clean-failover --port 7000 --pace 0.1",
     "conform --server /usr/bin/valkey-server clean-failover",
-    "conform --list",
     "check-history history.edn",
     "versions 9.1+target-holds",
     "libraries ioredis-cluster",

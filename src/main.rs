@@ -23,9 +23,9 @@ use exit::{Exit, Failure};
 use output::{Output, print_failure, print_message};
 
 fn main() -> ExitCode {
-    // Rebound starts a live server through a copy of itself, which sets the parent-death signal on
-    // Linux and then execs the server.
-    if let Some(code) = rebound_conform::live::trampoline::exec_if_requested(print_message) {
+    // `serve` starts its program through a copy of Rebound, which sets the parent-death signal on
+    // Linux and then execs the program.
+    if let Some(code) = rebound_host::trampoline::exec_if_requested(print_message) {
         return code.into();
     }
 

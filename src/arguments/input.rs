@@ -19,7 +19,7 @@ use crate::render::report::run::RunPageData;
 use crate::render::report::{ReportDocument, ReportPageKind, SweepPageNotes, SweepWithFix};
 
 /// Rebound's other JSON formats, each with a description for error messages.
-const OTHER_SCHEMAS: [(&str, &str); 11] = [
+const OTHER_SCHEMAS: [(&str, &str); 10] = [
     (
         "rebound.audit-state",
         "the checkpoint of an audit (--resume)",
@@ -39,7 +39,6 @@ const OTHER_SCHEMAS: [(&str, &str); 11] = [
         "the checkpoint of a comparison (--resume)",
     ),
     ("rebound.conform", "the output of conform"),
-    ("rebound.conform-list", "the output of conform --list"),
     ("rebound.behaviours", "the output of versions"),
     ("rebound.report", "the output of report --format json"),
     ("rebound.recording", "a recording of real servers"),

@@ -7,6 +7,7 @@ use rebound_batch::check::RegressionFile;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::program_test::{OnRequestReport, TestReport};
 use rebound_batch::{MutateReport, ShrinkReport};
+use rebound_conform::report::ConformReport;
 use rebound_explore::ExploreReport;
 use rebound_serve::{ClientRecordingFile, ServerAddresses};
 use rebound_sim::results::RecordedRandomChoices;
@@ -14,7 +15,6 @@ use rebound_view::{RunStateReport, StoryLine};
 use schemars::schema_for;
 
 use crate::commands::check_history::HistoriesReport;
-use crate::commands::conform::{ConformReport, LiveSupportList};
 use crate::commands::drill::InitReport;
 use crate::commands::libraries::ClientPolicyList;
 use crate::commands::scenarios::ScenarioList;
@@ -54,8 +54,6 @@ enum SchemaName {
     CheckHistory,
     /// The output of `conform --format json`
     Conform,
-    /// The output of `conform --list --format json`
-    ConformList,
     /// The output of `versions --format json`
     Versions,
     /// The output of `libraries --format json`
@@ -107,7 +105,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         SchemaName::Check => out.json(&schema_for!(rebound_batch::check::CheckReport)),
         SchemaName::CheckHistory => out.json(&schema_for!(HistoriesReport)),
         SchemaName::Conform => out.json(&schema_for!(ConformReport)),
-        SchemaName::ConformList => out.json(&schema_for!(LiveSupportList)),
         SchemaName::Versions => out.json(&schema_for!(VersionList)),
         SchemaName::Libraries => out.json(&schema_for!(ClientPolicyList)),
         SchemaName::Scenarios => out.json(&schema_for!(ScenarioList)),

@@ -36,7 +36,6 @@ fn every_command_takes_a_shrunk_run() {
             &["check", "--scenarios", "small", "--seeds-per-scenario", "2"],
             0,
         ),
-        (&["conform", "--list", "small/one.json"], 0),
         (&["cause", "small/one.json", "--seed", "1"], 0),
         (&["shrink", "small/one.json", "--seed", "1"], 0),
     ];

@@ -13,9 +13,8 @@ fn no_command_waits_for_a_pipe_that_it_finds() {
     let lab = Lab::empty();
     lab.write("scenarios/idle.json", IDLE);
     let made = lab.shell(
-        "mkdir pages pinned recordings && ln -s . recordings/a && ln -s . recordings/b &&
-         mkfifo scenarios/a.json pages/a.html pages/a.json pinned/regressions.json \
-             recordings/a.jsonl idle.json &&
+        "mkdir pages pinned &&
+         mkfifo scenarios/a.json pages/a.html pages/a.json pinned/regressions.json idle.json &&
          rebound run scenarios/idle.json --format json > run.json",
     );
     assert_eq!(made.code, 0, "{}", made.stderr);
@@ -25,7 +24,6 @@ fn no_command_waits_for_a_pipe_that_it_finds() {
         ("report scenarios --seeds 0..1", 0, "wrote"),
         ("check --seeds-per-scenario 1", 1, "1 failed"),
         ("check --scenarios pinned", 2, "expected a regular file"),
-        ("conform --recording recordings", 2, "has no recordings"),
         ("merge pages", 2, "no *.json file"),
         ("merge idle.json", 2, "expected a regular file"),
     ] {
@@ -44,7 +42,6 @@ fn no_file_name_forges_a_line_or_reaches_the_terminal() {
     for name in each_in_ci(2, ["a\n::stop::\x1b[2J\r::stop::", "::stop::"]) {
         let lab = Lab::empty();
         lab.write(&format!("{name}/{name}.json"), IDLE);
-        lab.write(&format!("{name}/{name}.jsonl"), "not a recording");
         lab.write(&format!("{name}.txt"), "0 :invoke :write 1\n0 :ok :write 1");
         for (line, code) in [
             ("check-history @.txt", 0),
@@ -57,8 +54,6 @@ fn no_file_name_forges_a_line_or_reaches_the_terminal() {
                 1,
             ),
             ("report @/@.json --out @.html --quiet", 0),
-            ("conform --list @/@.json", 0),
-            ("conform --recording @", 1),
         ] {
             let arguments: Vec<String> = line.split(' ').map(|it| it.replace('@', name)).collect();
             let ended = lab.run(&arguments.iter().map(String::as_str).collect::<Vec<_>>());

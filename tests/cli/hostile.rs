@@ -224,36 +224,3 @@ fn no_string_of_a_file_reaches_the_terminal_unescaped() {
         }
     }
 }
-
-#[test]
-#[ignore = "large: checks a recording once for each changed string of every kind of line"]
-fn no_string_of_a_recording_reaches_the_terminal_unescaped() {
-    let lab = Lab::new();
-    let text = crate::program::recording();
-    let lines: Vec<Value> = (text.lines())
-        .map(|line| serde_json::from_str(line).expect("JSON"))
-        .collect();
-    let mut kinds = Vec::new();
-    for (place, line) in lines.iter().enumerate() {
-        let kind = (&line["ev"], &line["who"]);
-        if kinds.contains(&kind) {
-            continue;
-        }
-        kinds.push(kind);
-        for other in [EVIL, &long()] {
-            for changed in one_in(7, each_with(line, other)) {
-                let mut lines: Vec<String> = lines.iter().map(Value::to_string).collect();
-                lines[place] = changed.to_string();
-                lab.write("x.jsonl", &lines.join("\n"));
-                let ended = lab.run(&["conform", "--recording", "x.jsonl"]);
-                assert_harmless(&ended, &lines[place]);
-                assert!(
-                    ended.code != 2 || ended.stderr.contains("x.jsonl"),
-                    "{}",
-                    ended.stderr
-                );
-            }
-        }
-    }
-    assert!(kinds.len() > 8, "{kinds:?}");
-}

@@ -124,8 +124,6 @@ fn commands_that_take_a_scenario_accept_a_built_in_name() {
             "report clean-failover --out run.html",
             "bisect clean-failover --seeds 0..1",
             "mutate clean-failover --seeds 0..1 --broken pause-lifted-early",
-            "conform --list clean-failover",
-            "conform --list",
         ],
     );
     for line in each_in_ci(3, lines) {

@@ -31,8 +31,6 @@ mod inputs;
 mod kept_harm;
 mod library;
 mod listed;
-#[cfg(target_os = "linux")]
-mod live_servers;
 mod logs;
 mod lost_packets;
 mod manual;

@@ -18,8 +18,6 @@ fn printing() -> Vec<(String, i32)> {
         (format!("replay {CANARY} --seed 1 --state"), 1),
         (format!("report {CANARY} --out page.html"), 0),
         ("check --seeds-per-scenario 1".to_owned(), 0),
-        ("conform --list".to_owned(), 0),
-        ("conform --recording x.jsonl".to_owned(), 0),
         ("versions".to_owned(), 0),
         ("check-history x.edn".to_owned(), 0),
     ];
@@ -51,7 +49,6 @@ fn printing() -> Vec<(String, i32)> {
 
 fn lab() -> Lab {
     let lab = Lab::new();
-    lab.write("x.jsonl", &crate::program::recording());
     lab.write(
         "x.edn",
         "{:process 0, :type :invoke, :f :read, :value nil}\n\

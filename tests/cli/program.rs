@@ -6,7 +6,6 @@ use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
 use assert_cmd::Command;
-use flate2::read::GzDecoder;
 use serde_json::Value;
 
 use crate::sampling::few_or_more;
@@ -44,13 +43,6 @@ pub fn advice_in_ci() -> &'static [&'static str] {
 /// Returns `arguments`, followed by [`advice_in_ci`].
 pub fn with_advice_in_ci<'a>(arguments: &[&'a str]) -> Vec<&'a str> {
     [arguments, advice_in_ci()].concat()
-}
-
-/// Returns the text of a short recording that agrees with the model.
-pub fn recording() -> String {
-    let compressed =
-        include_bytes!("../../sim/real/conform/tests/recordings/8.0.1/S6-idle-2.jsonl.gz");
-    std::io::read_to_string(GzDecoder::new(&compressed[..])).expect("a recording")
 }
 
 /// Returns whether a scenario sets its network's latency and the pace of every client group.

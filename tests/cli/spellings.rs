@@ -117,21 +117,13 @@ fn a_setting_that_the_model_lacks_needs_real_servers() {
 fn unrelated_yaml_in_a_folder_is_passed_over() {
     let lab = lab();
     lab.write("own/compose.yml", "services: {valkey: {image: valkey}}\n");
-    let commands = ["check --scenarios own", "conform --list --scenarios own"];
-    for command in commands {
-        assert!(
-            !lab.shell(&format!("rebound {command}"))
-                .stderr
-                .contains("compose.yml"),
-            "{command}"
-        );
-    }
+    let ended = lab.shell("rebound check --scenarios own");
+    assert!(!ended.stderr.contains("compose.yml"), "{}", ended.stderr);
+
     lab.write("own/broken.yml", "name: broken\nnodes: [{name: a}\n");
-    for command in commands {
-        let ended = lab.shell(&format!("rebound {command}"));
-        assert!(ended.stderr.contains("broken.yml:"), "{}", ended.stderr);
-        assert_eq!(ended.code, 2);
-    }
+    let ended = lab.shell("rebound check --scenarios own");
+    assert!(ended.stderr.contains("broken.yml:"), "{}", ended.stderr);
+    assert_eq!(ended.code, 2);
 }
 
 #[test]

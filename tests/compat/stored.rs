@@ -1,4 +1,5 @@
-//! Stored files keep opening: scenarios, schedules, results and recordings of every release.
+//! Stored files keep opening: scenarios, schedules and results of every release. The tests of
+//! `tools/fidelity` open the recordings.
 
 use rebound_batch::explain::ExplainedRunReport;
 use rebound_batch::files;
@@ -148,10 +149,7 @@ fn generated_scenarios_show_their_findings() {
 }
 
 #[test]
-fn recordings_and_histories_open() {
-    for release in Release::all() {
-        release.expect("conform --recording recording.jsonl", &[0]);
-    }
+fn histories_and_sessions_open() {
     for release in Release::with("session.json") {
         release.expect("check-history history.edn", &[0]);
         assert!(has_bounce(&release.report("run session.json", 1)));

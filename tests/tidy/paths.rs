@@ -23,6 +23,7 @@ const FOLDERS: &[&str] = &[
     "sim/",
     "src/",
     "tests/",
+    "tools/",
 ];
 
 #[test]

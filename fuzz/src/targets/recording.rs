@@ -1,8 +1,8 @@
 //! The `recording` target: parses recordings of real servers, compacts them and compares them with
 //! the model.
 
-use rebound_conform::recording::{RecordedEvent, RecordingFileLine};
-use rebound_conform::{cluster, compact, compare_recording, parse, sentinels};
+use rebound_fidelity::recording::{RecordedEvent, RecordingFileLine};
+use rebound_fidelity::{cluster, compact, compare_recording, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
 use super::{MB, Target, assert_explained};
@@ -12,8 +12,8 @@ pub(super) const TARGET: Target = Target {
     body,
     is_valid: |text| parse(text).is_ok(),
     files: &[
-        ("sim/real/conform/tests/recordings/8.0.1", "", ".jsonl.gz"),
-        ("sim/real/conform/tests/recordings/9.1.2", "S6", ".jsonl.gz"),
+        ("tools/fidelity/tests/recordings/8.0.1", "", ".jsonl.gz"),
+        ("tools/fidelity/tests/recordings/9.1.2", "S6", ".jsonl.gz"),
     ],
     generate: Vec::new,
     cases: 120,

@@ -29,8 +29,7 @@ pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
 
     Some(match (command, option) {
         ("check", "keep") => return None,
-        ("conform", "out" | "record")
-        | ("explore" | "man", "out")
+        ("conform" | "explore" | "man", "out")
         | (_, "keep" | "keep-files" | "logs" | "corpus" | "export-scripts") => {
             PathRole::OutputFolder
         }
@@ -46,7 +45,7 @@ pub fn role(command: &str, argument: &Arg) -> Option<PathRole> {
         (_, "out" | "junit" | "sarif" | "html" | "summary" | "record" | "history") => {
             PathRole::Output(OutputKind::Report)
         }
-        (_, "since" | "schedule" | "scenario" | "scenarios" | "scripts" | "recording" | "diff") => {
+        (_, "since" | "schedule" | "scenario" | "scenarios" | "scripts" | "diff") => {
             PathRole::Input
         }
         (

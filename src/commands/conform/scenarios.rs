@@ -13,7 +13,7 @@ use crate::library::BuiltInScenario;
 
 /// Loads the `named` scenarios, or else all in `folder`. The built-in library replaces the default
 /// folder if that does not exist.
-pub fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
+fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
     let files = if !named.is_empty() {
         named.to_vec()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {

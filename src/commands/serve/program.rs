@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 use std::process::{Child, ExitStatus};
 
-use rebound_conform::live::trampoline;
+use rebound_host::trampoline;
 use rebound_serve::ServerAddresses;
 use rebound_sim::scenario::Plan;
 

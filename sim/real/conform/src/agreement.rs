@@ -149,7 +149,7 @@ pub(crate) fn sanitize(text: &str) -> String {
 }
 
 /// Returns an observation that agrees if there are no `differences`.
-pub(crate) fn compared_aspect(
+pub fn compared_aspect(
     what: impl Into<String>,
     compared: usize,
     differences: impl IntoIterator<Item = ModelVsRecordingMismatch>,
@@ -167,10 +167,7 @@ pub(crate) fn compared_aspect(
 }
 
 /// Returns an observation that was skipped, with the reason.
-pub(crate) fn not_compared_reason(
-    what: impl Into<String>,
-    why: impl Into<String>,
-) -> ComparedAspect {
+pub fn not_compared_reason(what: impl Into<String>, why: impl Into<String>) -> ComparedAspect {
     ComparedAspect {
         what: what.into(),
         compared: 0,
@@ -178,7 +175,7 @@ pub(crate) fn not_compared_reason(
     }
 }
 
-pub(crate) fn mismatch_at(
+pub fn mismatch_at(
     at_ms: f64,
     recorded: impl Into<String>,
     model: impl Into<String>,

@@ -1,37 +1,18 @@
 //! Conformance testing: comparison of Rebound's model with real Valkey servers.
 //!
-//! A recording is one run of two or more servers: its script, and the observed behaviour of
-//! clients, operators and servers. [`parse`] reads a recording and [`compare_recording`] compares
-//! it with the model.
-//!
-//! - [`recording`] defines the file format.
-//! - A recording of standalone servers is replayed step by step on the [`harness`], which is the
-//!   crate `rebound-harness`.
-//! - Runs with random timing are compared statistically with many model runs: by [`cluster`], by
-//!   [`sentinels`], and for a live run by a [`ReferenceModelRuns`] and by [`distributions`].
-//! - [`live`] starts real servers in real time, runs a scenario on them and records it.
-//! - [`virtual_time`] compares many runs of the model and of real servers in the same simulation.
+//! [`virtual_time`] compares many runs of the model and of real servers in the same simulation, and
+//! [`confirmation`] says whether the servers have the findings of one seed. The repository's
+//! `tools/fidelity` makes the comparisons in real time and with recordings, and also writes its
+//! results as a [`report`].
 
-mod agreement;
-pub mod answer;
-mod dispatch;
-pub mod live;
-mod observe;
-pub mod recording;
-mod replay;
+pub mod agreement;
+mod binary;
+pub mod confirmation;
+pub mod report;
+pub mod seed;
+pub mod statistics;
+pub mod stories;
 pub mod virtual_time;
+pub mod warm_up;
 
-pub use agreement::{
-    ComparedAspect, ConformanceOutcome, ModelAgreement, ModelVsRecordingMismatch,
-    format_observations,
-};
-pub use dispatch::compare_recording;
-pub use observe::envelope::ReferenceModelRuns;
-pub use observe::findings::{LiveFindings, check_live_support, run_checks};
-pub use observe::live_plan::after_warm_up;
-pub use observe::observed::{ObservedHandshake, ObservedRun};
-pub use observe::{cluster, distributions, sentinels};
-pub use rebound_harness as harness;
-pub use recording::compaction::compact;
-pub use recording::error::RecordingError;
-pub use recording::parser::parse;
+pub use binary::{ServerBinary, ServerBinaryError};

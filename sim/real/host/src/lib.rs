@@ -37,6 +37,7 @@ pub mod resp;
 pub mod script_folder;
 mod selection;
 pub mod server_log;
+pub mod trampoline;
 
 #[cfg(virtual_time)]
 use rebound_preload::mapping_base::MappingBase;

@@ -159,7 +159,7 @@ pub struct ActionDescription {
     pub requires: Option<RequiredProcessState>,
     /// `true` if the model cannot perform the action.
     pub needs_real_servers: bool,
-    /// The reason why `conform --real-time` cannot perform the action, if there is one.
+    /// The reason why `tools/fidelity` cannot perform the action, if there is one.
     pub real_time: Result<(), &'static str>,
     pub untimed: UntimedForm,
 }

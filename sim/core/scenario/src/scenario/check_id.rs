@@ -105,7 +105,7 @@ pub struct CheckDescription {
     /// that a report shows the outage first.
     pub follows_outage: bool,
     pub evidence: CheckEvidence,
-    /// The reason why `conform --real-time` cannot judge the check, if there is one.
+    /// The reason why `tools/fidelity` cannot judge the check, if there is one.
     pub real_time: Result<(), &'static str>,
 }
 

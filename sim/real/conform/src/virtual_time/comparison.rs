@@ -8,8 +8,7 @@ use serde::Serialize;
 
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, RunMetricKey};
 use crate::agreement::{ComparedAspect, compared_aspect, mismatch_at, sanitize};
-use crate::observe::statistics::kuiper::MeasurementWithBounds;
-use crate::observe::statistics::{exceedance, holm_threshold, min_median_max};
+use crate::statistics::{MeasurementWithBounds, exceedance, holm_threshold, min_median_max};
 
 /// An event in at least one of this many model runs should occur in some real run.
 const COMMON: usize = 4;

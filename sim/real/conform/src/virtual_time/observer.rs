@@ -20,7 +20,9 @@ use rebound_sim::valkey::{
 };
 
 use super::metric::{ComparedMetricUnit, ComparedRunMetrics, MetricSubsystem};
-use crate::observe::observed::{NOT_RUNNING, incomparable_type};
+
+/// The state of a node without a process.
+pub const NOT_RUNNING: &str = "not running";
 
 fn state_name(node: &TrackedNodeState) -> &'static str {
     match (node.reported().map(|is| (is.role, is.link)), node.failover) {
@@ -471,5 +473,26 @@ impl Sink for RunMetricsTraceSink<'_> {
             }
             Event::Net(_) | Event::Fault { .. } => {}
         }
+    }
+}
+
+/// Returns the type of an operator's reply whose value cannot be compared, because it depends on
+/// the latest client commands or counts Rebound's own connections.
+pub fn incomparable_type(command: CommandKind, reply: Reply) -> Option<&'static str> {
+    match (command, reply) {
+        // A value that a script has written does not identify its write.
+        (_, Reply::Value(_)) => Some("a value"),
+        (
+            CommandKind::ClientKill
+            | CommandKind::DbSize
+            | CommandKind::Incr
+            | CommandKind::LPush
+            | CommandKind::RPush
+            | CommandKind::Publish
+            | CommandKind::SPublish,
+            Reply::Int(_),
+        ) => Some("a number"),
+        (CommandKind::Keys, Reply::Array(_)) => Some("an array"),
+        _ => None,
     }
 }

@@ -9,7 +9,7 @@ use rebound_sim::world::ScenarioRunner;
 
 use super::metric::ComparedRunMetrics;
 use super::observer::RunMetricsTraceSink;
-use crate::observe::live_plan::{postpone, warm_up_end};
+use crate::warm_up::{postpone, warm_up_end};
 
 /// Time for the model's cluster nodes and Sentinels to connect, which they do in their first crons.
 const CONNECT: Duration = Duration::millis(300);

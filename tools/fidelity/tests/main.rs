@@ -1,0 +1,9 @@
+//! Integration tests of the model against recordings of real servers, and of the program.
+
+mod cli;
+mod folder;
+mod recorded;
+mod recorded_cluster;
+mod recorded_sentinels;
+#[path = "../../../tests/sampling/mod.rs"]
+mod sampling;
