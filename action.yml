@@ -29,9 +29,6 @@ inputs:
   server-version:
     description: "test, sweep: the version to simulate, in quotes because YAML reads 9.0 as a number; empty for the scenario's own choice"
     default: ""
-  behaviour:
-    description: "The earlier name of server-version"
-    default: ""
   server:
     description: "A valkey-server or redis-server to run in virtual time; empty for the model, which an audit cannot use"
     default: ""
@@ -124,7 +121,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
+        SERVER_VERSION: ${{ inputs.server-version }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -201,7 +198,7 @@ runs:
             if [ -n "$PROGRAM$PROGRAMS" ]; then
                 refuse "The inputs program and programs are for test, check and sweep: an audit has its own clients."
             fi
-            if [ -n "$BEHAVIOUR" ]; then
+            if [ -n "$SERVER_VERSION" ]; then
                 refuse "The input server-version is for a sweep: an audit runs the build in server."
             fi
             if ! xargs true <<< "$SUITE" 2> /dev/null; then
@@ -212,7 +209,7 @@ runs:
             if [ -z "$SERVER" ] || [ -z "$BASELINE" ]; then
                 refuse "The input server or baseline is missing: the benchmark is of two builds."
             fi
-            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$BEHAVIOUR$SUITE" ]; then
+            if [ -n "$SCENARIO$PROGRAM$PROGRAMS$SERVER_VERSION$SUITE" ]; then
                 refuse "The benchmark has its own failovers: remove scenario, program, programs, server-version and suite."
             fi
             ;;
@@ -227,7 +224,7 @@ runs:
         *) refuse "The input command is not compare, test, check, sweep or audit." ;;
         esac
         if [ "$COMMAND" = check ]; then
-            unused server-version "$BEHAVIOUR" ""
+            unused server-version "$SERVER_VERSION" ""
             unused max-time "$MAX_TIME" ""
         else
             unused scenarios "$SCENARIOS" scenarios
@@ -290,7 +287,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         DIFF: ${{ inputs.diff }}
         SUITE: ${{ inputs.suite }}
-        BEHAVIOUR: ${{ inputs.server-version || inputs.behaviour }}
+        SERVER_VERSION: ${{ inputs.server-version }}
         MAX_REGRESSION: ${{ inputs.max-regression }}
         MAX_TIME: ${{ inputs.max-time }}
         MODE: ${{ inputs.mode }}
@@ -347,7 +344,7 @@ runs:
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
             option --server "$SERVER"
-            option --version "$BEHAVIOUR"
+            option --version "$SERVER_VERSION"
             option --max-time "$MAX_TIME"
             option --program "${PROGRAM:+app=$PROGRAM}"
             each_line --program= "$PROGRAMS"
@@ -365,7 +362,7 @@ runs:
             option --seeds "$SEEDS"
             each_line --since= "$SINCE"
             option --exit-zero-on-findings "$EXIT_ZERO_ON_FINDINGS"
-            option --version "$BEHAVIOUR"
+            option --version "$SERVER_VERSION"
             option --fail-on "$FAIL_ON"
             option --program "${PROGRAM:+clients=$PROGRAM}"
             each_line --program= "$PROGRAMS"

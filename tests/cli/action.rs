@@ -68,11 +68,7 @@ fn the_action_declares_what_it_uses_and_uses_what_it_declares() {
         .expect("a table");
     let table = table.split("\n\n").next().expect("its rows");
     for input in keys(&action["inputs"]) {
-        let is_retired = input == "behaviour";
-        assert!(
-            is_retired || table.contains(&format!("`{input}`")),
-            "{input}"
-        );
+        assert!(table.contains(&format!("`{input}`")), "{input}");
     }
     for step in list(&action["runs"], "steps") {
         let script = text(step, "run");
@@ -222,7 +218,7 @@ fn the_action_checks_and_sweeps() {
         ("command", "sweep"),
         ("scenario", CANARY),
         ("seeds", "0..3"),
-        ("behaviour", "8.0.1"),
+        ("server-version", "8.0.1"),
         ("junit", ""),
     ];
     let (code, printed) = act(&lab, &sweep);

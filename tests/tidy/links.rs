@@ -7,49 +7,6 @@ use crate::repository::{Source, manual, read, sources};
 
 const INDEX: &str = "docs/README.md";
 
-/// The links in the messages, schemas and SARIF files of releases.
-const RELEASED_LINKS: &[&str] = &[
-    "docs/appendix/server-model.md",
-    "docs/checks/bounce.md",
-    "docs/checks/budget-exceeded.md",
-    "docs/checks/connection-storm.md",
-    "docs/checks/duplicate-write.md",
-    "docs/checks/early-unblock.md",
-    "docs/checks/error-surfaced.md",
-    "docs/checks/linearizability.md",
-    "docs/checks/lost-message.md",
-    "docs/checks/lost-write.md",
-    "docs/checks/no-primary.md",
-    "docs/checks/stale-read.md",
-    "docs/checks/stale-redirect.md",
-    "docs/checks/stuck-client.md",
-    "docs/checks/thundering-herd.md",
-    "docs/checks/two-in-one-epoch.md",
-    "docs/checks/two-primaries.md",
-    "docs/checks/undone-migration.md",
-    "docs/checks/unvoted-election.md",
-    "docs/cli.md#check",
-    "docs/cli.md#exit-codes",
-    "docs/how-to/test-your-application.md",
-    "docs/model.md",
-    "docs/mutate.md",
-    "docs/reference/server-model.md",
-    "docs/scenarios.md#expectations",
-    "reports/presets.md",
-    "reports/rediscovery.md",
-];
-
-/// A page with no more words than this only forwards an old link.
-const MAX_STUB_WORDS: usize = 30;
-
-#[test]
-fn the_links_that_releases_printed_still_work() {
-    let pages = sources("md");
-    for link in RELEASED_LINKS {
-        assert!(resolves(link, &pages), "{link}");
-    }
-}
-
 #[test]
 fn the_links_in_messages_and_comments_work() {
     let pages = manual();
@@ -83,9 +40,8 @@ fn the_index_links_to_every_page() {
     }
 
     for page in manual() {
-        let is_stub = page.text.split_whitespace().count() <= MAX_STUB_WORDS;
         let is_linked = linked.contains(&page.path);
-        assert!(is_stub || is_linked, "{INDEX} lacks {}", page.path);
+        assert!(is_linked, "{INDEX} lacks {}", page.path);
     }
 }
 

@@ -39,17 +39,6 @@ fn the_manual_has_a_section_for_each_check_and_no_other() {
     }
 }
 
-/// SARIF files of the first two releases link to `docs/checks/NAME.md`. Later checks need no page.
-#[test]
-fn the_former_page_of_a_check_links_to_its_section() {
-    let sources = sources("md");
-    for name in names(&sources, "docs/checks/", ".md") {
-        let page = read(&format!("docs/checks/{name}.md"));
-        let link = format!("](README.md#{name})");
-        assert!(name == "README" || page.contains(&link), "{name}");
-    }
-}
-
 #[test]
 fn every_cause_is_in_the_section_of_its_check() {
     let page = read(RULES);
