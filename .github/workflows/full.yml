@@ -37,8 +37,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          # The programs of earlier releases come from their commits.
-          fetch-depth: 0
       - uses: actions/setup-node@v5
         with:
           node-version: 20

@@ -1,4 +1,5 @@
-//! Programs keep working: every command, flag, name and output field of a release still exists.
+//! Programs keep working: every command, flag, name and output field of the newest release still
+//! exists, unless an upgrade step in the changelog names it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,14 +7,14 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::release::Release;
-use crate::sampling::one_in;
 use crate::schema::SearchSchema;
-
-/// Fields of a sweep's report that now need `--timing`.
-const TIMING_FIELDS: [&str; 3] = [".wall_ns", ".events_per_s", ".seeds_per_s"];
+use crate::upgrade_steps::{Break, UpgradeSteps};
 
 /// Whether this platform runs programs in virtual time.
 const CAN_RUN_PROGRAMS: bool = cfg!(target_os = "linux");
+
+/// The exit code of a command line that is refused.
+const USAGE_ERROR: i32 = 2;
 
 /// The key of positional arguments among a command's flags.
 const POSITIONAL: &str = "(argument)";
@@ -26,7 +27,7 @@ type Sets = BTreeMap<String, BTreeSet<String>>;
 pub struct Offered {
     /// Flags by command.
     commands: BTreeMap<String, Sets>,
-    /// Behaviours, remedies and policies, each as `KIND NAME`.
+    /// Versions, remedies and libraries, each as `KIND NAME`.
     names: BTreeSet<String>,
     /// Outputs by command line.
     outputs: BTreeMap<String, Shape>,
@@ -61,10 +62,10 @@ impl Offered {
     }
 }
 
-/// Returns the current names of behaviours, remedies and policies, each as `KIND NAME`.
+/// Returns the current names of versions, remedies and libraries, each as `KIND NAME`.
 fn names(release: &Release) -> BTreeSet<String> {
     let mut names = BTreeSet::new();
-    for command in ["behaviours", "policies"] {
+    for command in ["versions", "libraries"] {
         let report = release.report(command, 0);
         for (kind, entries) in report.as_object().expect("an object") {
             for entry in entries.as_array().into_iter().flatten() {
@@ -81,108 +82,112 @@ fn offered(release: &Release) -> Offered {
     serde_json::from_str(&release.read("offered.json")).expect("offered.json")
 }
 
-/// Asserts that `find_breaks` returns nothing for any release.
-fn assert_no_breaks(find_breaks: impl Fn(&Release) -> Vec<String>) {
-    let mut breaks = Vec::new();
-    let releases = Release::all();
-    // The sample is the newest release, which itself had to offer what the earlier ones did.
-    for release in one_in(releases.len(), releases) {
-        let found = find_breaks(&release).into_iter();
-        breaks.extend(found.map(|what| format!("{}: {what}", release.name)));
+/// Asserts that the changelog announces each of the `breaks` since `release`.
+fn assert_announced(release: &Release, breaks: Vec<Break>) {
+    let steps = UpgradeSteps::since(&release.name, include_str!("../../CHANGELOG.md"));
+    let mut unannounced = String::new();
+    for found in breaks.iter().filter(|found| !steps.announce(found)) {
+        let names = found.names.join("` or `");
+        unannounced += &format!("{}, and no upgrade step names `{names}`\n", found.what);
     }
-    assert!(breaks.is_empty(), "{}", breaks.join("\n"));
+    assert!(unannounced.is_empty(), "{unannounced}");
 }
 
 #[test]
 fn commands_flags_and_values_remain() {
-    assert_no_breaks(|release| {
-        let mut breaks = Vec::new();
-        for (command, old) in offered(release).commands {
-            let new = parse_flags(&release.expect(&format!("{command} --help"), &[0]).stdout);
-            for (flag, values) in old {
-                // The help may hide a flag or a value that still parses. An invalid one fails
-                // before `--help`.
-                let parses = |value: &str| {
-                    let line = if flag == POSITIONAL {
-                        format!("{command} {value} --help")
-                    } else {
-                        format!("{command} {flag} {value} --help")
-                    };
-                    release.run(&line).code == 0
-                };
-                let remains = match new.get(&flag) {
-                    Some(listed) => values.difference(listed).all(|value| parses(value)),
-                    None if values.is_empty() => parses("1"),
-                    None => values.iter().all(|value| parses(value)),
-                };
-                if !remains {
-                    breaks.push(format!(
-                        "{command} {flag} {values:?} is {:?}",
-                        new.get(&flag)
-                    ));
-                }
-            }
+    let release = Release::newest();
+    let mut breaks = Vec::new();
+    for (command, flags) in offered(&release).commands {
+        let help = release.run(&format!("{command} --help"));
+        if help.code == 0 {
+            breaks.extend(lost_flags(&command, &flags, &parse_flags(&help.stdout)));
+        } else {
+            breaks.push(Break::of(&command, format!("{command} is gone")));
         }
-        breaks
-    });
+    }
+    assert_announced(&release, breaks);
+}
+
+/// Returns the flags and values of `command` that `new` lacks.
+fn lost_flags(command: &str, old: &Sets, new: &Sets) -> Vec<Break> {
+    let mut breaks = Vec::new();
+    for (flag, old_values) in old {
+        let Some(new_values) = new.get(flag) else {
+            let name = if flag == POSITIONAL { command } else { flag };
+            breaks.push(Break::of(name, format!("{command} {flag} is gone")));
+            continue;
+        };
+        for value in old_values.difference(new_values) {
+            let what = format!("{command} {flag} {value} is gone");
+            breaks.push(Break::of(value, what));
+        }
+    }
+    breaks
 }
 
 #[test]
-fn versions_remedies_and_policies_keep_their_names() {
-    assert_no_breaks(|release| {
-        let old = offered(release).names;
-        old.difference(&names(release)).cloned().collect()
-    });
+fn versions_remedies_and_libraries_keep_their_names() {
+    let release = Release::newest();
+    let mut breaks = Vec::new();
+    for lost in offered(&release).names.difference(&names(&release)) {
+        let (_kind, name) = lost.split_once(' ').expect("a kind and a name");
+        breaks.push(Break::of(name, format!("{lost} is gone")));
+    }
+    assert_announced(&release, breaks);
 }
 
 #[test]
-#[ignore = "large: repeats every command whose output a release has pinned"]
+#[ignore = "large: repeats every command whose output the release has pinned"]
 fn outputs_keep_their_exit_codes_fields_and_types() {
-    assert_no_breaks(|release| {
-        let mut breaks = Vec::new();
-        for (line, old) in offered(release).outputs {
-            if line.contains(" -- ") && !CAN_RUN_PROGRAMS {
-                continue;
-            }
+    let release = Release::newest();
+    let mut breaks = Vec::new();
+    for (line, old) in offered(&release).outputs {
+        if line.contains(" -- ") && !CAN_RUN_PROGRAMS {
+            continue;
+        }
 
-            let mut new = observe(release, &line);
-            if old.paths.contains_key(TIMING_FIELDS[0]) {
-                let mut timed = observe(release, &format!("{line} --timing")).paths;
-                timed.retain(|path, _| TIMING_FIELDS.contains(&path.as_str()));
-                new.paths.extend(timed);
-            }
-            if line.contains("--swarm") {
-                let schema = SearchSchema::of(release);
-                for (path, types) in &old.paths {
-                    if !new.paths.contains_key(path) && schema.allows(path, types) {
-                        new.paths.insert(path.clone(), types.clone());
-                    }
+        let mut new = observe(&release, &line);
+        if line.contains("--swarm") {
+            let schema = SearchSchema::of(&release);
+            for (path, types) in &old.paths {
+                if !new.paths.contains_key(path) && schema.allows(path, types) {
+                    new.paths.insert(path.clone(), types.clone());
                 }
             }
-            let found = compare(&old, &new).into_iter();
-            breaks.extend(found.map(|what| format!("`{line}`: {what}")));
         }
-        breaks
-    });
+        breaks.extend(compare(&line, &old, &new));
+    }
+    assert_announced(&release, breaks);
 }
 
 #[test]
 fn the_action_keeps_its_inputs_and_outputs() {
+    let release = Release::newest();
     let parse = |yaml: &str| serde_saphyr::from_str::<Value>(yaml).expect("YAML");
+    let old = parse(&release.read("action.yml"));
     let new = parse(include_str!("../../action.yml"));
-    assert_no_breaks(|release| {
-        let old = parse(&release.read("action.yml"));
-        let mut breaks = Vec::new();
-        for section in ["inputs", "outputs"] {
-            for (name, old) in old[section].as_object().expect("a mapping") {
-                let new = new[section].get(name);
-                if new.is_none_or(|new| new["default"] != old["default"]) {
-                    breaks.push(format!("{section}.{name} is gone or has another default"));
-                }
+
+    let mut breaks = Vec::new();
+    for section in ["inputs", "outputs"] {
+        for (name, old) in old[section].as_object().expect("a mapping") {
+            let new = new[section].get(name);
+            if new.is_none_or(|new| new["default"] != old["default"]) {
+                let what = format!("{section}.{name} is gone or has another default");
+                breaks.push(Break::of(name, what));
             }
         }
-        breaks
-    });
+    }
+    assert_announced(&release, breaks);
+}
+
+#[test]
+fn a_lost_flag_and_a_lost_value_are_breaks() {
+    let old = parse_flags("      --list\n      --mode <M>  [possible values: a, b]");
+    let new = parse_flags("      --added\n      --mode <M>  [possible values: b, c]");
+
+    let breaks = lost_flags("run", &old, &new).into_iter();
+    let names: Vec<String> = breaks.flat_map(|found| found.names).collect();
+    assert_eq!(names, ["--list", "a"]);
 }
 
 #[test]
@@ -197,32 +202,61 @@ fn a_lost_field_a_new_type_and_another_exit_code_are_breaks() {
         }
     };
     let old = shape(0, r#"{"a": [{"b": 1}], "c": null}"#);
-    let count = |code, json| compare(&old, &shape(code, json)).len();
-    assert_eq!(count(0, r#"{"a": [{"b": 2, "new": 3}], "c": "set"}"#), 0);
-    assert_eq!(count(0, r#"{"a": [{}], "c": null}"#), 1);
-    assert_eq!(count(0, r#"{"a": [{"b": "1"}], "c": null}"#), 1);
-    assert_eq!(count(1, r#"{"a": [{"b": 1}], "c": null}"#), 1);
+    let names = |code, json| -> Vec<String> {
+        let breaks = compare("run --seed 1 --format json", &old, &shape(code, json));
+        breaks.into_iter().flat_map(|found| found.names).collect()
+    };
+
+    assert!(names(0, r#"{"a": [{"b": 2, "new": 3}], "c": "set"}"#).is_empty());
+    assert_eq!(names(0, r#"{"a": [{}], "c": null}"#), ["b"]);
+    assert_eq!(names(0, r#"{"a": [{"b": "1"}], "c": null}"#), ["b"]);
+    assert_eq!(names(0, r#"{"c": null}"#), ["a"]);
+    assert_eq!(names(1, r#"{"a": [{"b": 1}], "c": null}"#), ["run"]);
+    assert_eq!(names(USAGE_ERROR, "null"), ["--seed"]);
 }
 
-/// Returns the ways in which `new` breaks a reader of `old`.
-fn compare(old: &Shape, new: &Shape) -> Vec<String> {
+/// Returns the ways in which the output `new` of a command line breaks a reader of `old`.
+fn compare(line: &str, old: &Shape, new: &Shape) -> Vec<Break> {
+    if new.code == USAGE_ERROR && old.code != USAGE_ERROR {
+        let flags = line.split(' ').filter(|word| word.starts_with("--"));
+        let names = flags.filter(|flag| !["--", "--format"].contains(flag));
+        return vec![Break {
+            what: format!("`{line}` is refused"),
+            names: names.map(str::to_owned).collect(),
+        }];
+    }
+
     let mut breaks = Vec::new();
     if (old.code, &old.schema) != (new.code, &new.schema) {
-        breaks.push(format!(
-            "exit code {} and schema {:?} became {} and {:?}",
+        let command = line.split(' ').next().expect("a command");
+        let what = format!(
+            "`{line}`: exit code {} and schema {:?} became {} and {:?}",
             old.code, old.schema, new.code, new.schema
-        ));
+        );
+        breaks.push(Break::of(command, what));
     }
+
     for (path, types) in &old.paths {
+        let (parent, field) = split_last_field(path);
         // The fixture does not show the type of a field that was always null.
         let is_unknown = types.iter().eq(["null"]);
-        match new.paths.get(path) {
-            None => breaks.push(format!("{path} is gone")),
-            Some(now) if is_unknown || now.is_subset(types) => {}
-            Some(now) => breaks.push(format!("{path} was {types:?}, is {now:?}")),
-        }
+        let change = match new.paths.get(path) {
+            // The loss of the enclosing value is the break.
+            None if !parent.is_empty() && !new.paths.contains_key(parent) => continue,
+            None => "is gone".to_owned(),
+            Some(now) if is_unknown || now.is_subset(types) => continue,
+            Some(now) => format!("was {types:?}, is {now:?}"),
+        };
+        breaks.push(Break::of(field, format!("`{line}`: {path} {change}")));
     }
     breaks
+}
+
+/// Returns the path of the value that encloses the one at `path`, and the last name in `path`.
+fn split_last_field(path: &str) -> (&str, &str) {
+    let named = path.trim_end_matches("[]");
+    let (parent, field) = named.rsplit_once(['.', '/', '@']).unwrap_or_default();
+    (path.strip_suffix("[]").unwrap_or(parent), field)
 }
 
 /// Runs `line` and returns the shape of what it prints, or of what it writes to a file `out.*`.

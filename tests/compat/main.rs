@@ -1,7 +1,8 @@
 //! Tests of the promises in `docs/stability.md`.
 //!
-//! Each directory in `releases/` holds files that one release wrote, and `offered.json`, which
-//! lists that release's commands, flags and names, and the shapes of its outputs.
+//! Each directory in `releases/` holds the files that one release stored. The newest also has the
+//! snapshot of its command line: `action.yml`, and `offered.json`, which lists its commands, flags
+//! and names, and the shapes of its outputs.
 
 mod checkpoints;
 mod encodings;
@@ -11,7 +12,9 @@ mod model_version;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod next_release;
 mod release;
+mod rust_api;
 #[path = "../sampling/mod.rs"]
 mod sampling;
 mod schema;
 mod stored;
+mod upgrade_steps;

@@ -14,16 +14,18 @@ use crate::machine_paths;
 use crate::release::{Release, copy_tree, fixtures};
 
 /// The release whose inputs every later release uses too.
-const TEMPLATE: &str = "c058098";
+const TEMPLATE: &str = "905181a";
 
 /// The files that people or real servers wrote. The commands below write all others.
-const INPUTS: [&str; 7] = [
+const INPUTS: [&str; 9] = [
     "scenarios",
     "failing",
     "pinned",
     "pinned.py",
     "asks.py",
     "typed.yaml",
+    "reshard.yaml",
+    "sentinel.conf",
     "recording.jsonl",
 ];
 
@@ -64,38 +66,60 @@ serve scenarios/small.json --record session.json -- /usr/bin/env python3 client.
 init --clients 2 --drill crash --out drill.json
 init --clients 2 --drill crash --out drill.yaml
 drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json > drilled.json
+drill sentinel.conf --drill split-brain --clients 1 --seeds 1 -j 1 --no-advice --format json > drill-baseline.json
 report sweep.json --out pages/sweep.html";
 
-/// The commands whose outputs are pinned in addition to those that the template pins.
-const MORE_OUTPUTS: [&str; 6] = [
-    "drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --accept quick-restart --format json",
-    "drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json",
-    "merge shard-test-1.json shard-test-2.json --format json",
-    "merge shard-1.json shard-2.json --format json",
-    "merge audit-hazard-state.json --format json",
-    "merge shard-program-1.json shard-program-2.json --format json",
-];
-
-/// Released names that the help omits. The fixtures of earlier releases pin them.
-const UNADVERTISED: [&str; 6] = [
-    "behaviours",
-    "policies",
-    "--behaviour",
-    "--behaviours",
-    "--bless",
-    "--case",
-];
+/// The commands whose outputs the snapshot pins. One that writes `out.*` has that file pinned.
+const OUTPUTS: &str = "\
+bisect scenarios/small.json --seeds 0..2 -j 1 --format json
+cause scenarios/small.json -j 1 --format json
+check --scenarios failing -j 1 --format json
+check --scenarios failing -j 1 --junit out.xml
+check --scenarios failing -j 1 --sarif out.sarif
+check-history history.edn --format json
+compare --versions 8.1,9.0 --failover cluster/crash --seeds 0..4 -j 1 --format json
+compare drill.json --suggest --seeds 0..5 -j 1 --format json
+compare scenarios/small.json --seeds 0..4 -j 1 --vary repl-timeout=30s,60s --format json
+compare scenarios/small.json --seeds 0..4 -j 1 --versions 8.0.0-rc1,7.2.7 --format json
+drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --accept quick-restart --format json
+drill --clients 1 --drill quick-restart --no-variations --seeds 1 -j 1 --format json
+drill sentinel.conf --drill quick-restart --clients 1 --seeds 1 -j 1 --no-advice --max-outage 10m --format json
+drill sentinel.conf --drill quick-restart,split-brain,crash --clients 1 --seeds 1 -j 1 --format json
+drill sentinel.conf --drill split-brain --clients 1 --seeds 1 -j 1 --no-advice --max-lost-writes 0 --accept split-brain:lost-write --format json
+explore scenarios/small.json --clients 1 --commands 1 -j 1 --format json
+drill --platform elasticache --client ioredis --clients 1 --drill extended --no-variations --seeds 1 --format json
+libraries --format json
+merge audit-hazard-state.json --format json
+merge shard-1.json shard-2.json --format json
+merge shard-program-1.json shard-program-2.json --format json
+merge shard-test-1.json shard-test-2.json --format json
+mutate scenarios/small.json --seeds 0..2 -j 1 --broken pause-lifted-early --format json
+replay scenarios/cluster.json --seed 1 --state --format json
+replay scenarios/small.json --seed 1 --format json
+replay scenarios/small.json --seed 1 --state --until 1.1s --format json
+report scenarios/small.json --seed 1 --out page.html --format json
+run scenarios/cluster.json --seed 1 --format json
+run scenarios/sentinel.json --seed 1 --format json
+run scenarios/small.json --seed 1 --format json
+run scenarios/small.json --seed 1 --version 7.2.7 --format json
+scenarios --format json
+shrink scenarios/small.json -j 1 --format json
+sweep scenarios/small.json --seeds 0..8 -j 1 --detail --format json
+sweep scenarios/small.json --seeds 0..8 -j 1 --junit out.xml
+sweep scenarios/small.json --seeds 0..8 -j 1 --sarif out.sarif
+sweep scenarios/small.json --seeds 0..8 -j 1 --swarm --format json
+test --mode standalone --failover planned,crash --version 9.1 -j 1 --max-time 0 --keep tested --format json -- python3 pinned.py
+test --on-request --mode sentinel --version 9.1 --format json -- python3 asks.py
+versions --format json";
 
 /// Keeps the fixtures only if `REBOUND_RELEASE` names the release.
 #[test]
 #[ignore = "needs a real server: run .ci/record-release"]
 fn the_current_binary_writes_all_fixtures() {
     let release = Release::named(TEMPLATE);
-    let template = release.json("offered.json");
     let expected_files = names(&release.path(""));
     write_stored_files(&release);
-    let pinned = template["outputs"].as_object().expect("an object").keys();
-    let offered = Offered::observe(&release, pinned.map(String::as_str).chain(MORE_OUTPUTS));
+    let offered = Offered::observe(&release, OUTPUTS.lines());
     let text = serde_json::to_string_pretty(&offered).expect("JSON");
     fs::write(release.path("offered.json"), text).expect("a writable copy");
     remove(&release.path("page.html"));
@@ -112,17 +136,6 @@ fn the_current_binary_writes_all_fixtures() {
         "{files:?}"
     );
     let offered = release.json("offered.json");
-    for (command, flags) in template["commands"].as_object().expect("an object") {
-        for flag in flags.as_object().expect("an object").keys() {
-            if UNADVERTISED.contains(&command.as_str()) || UNADVERTISED.contains(&flag.as_str()) {
-                continue;
-            }
-            assert!(
-                offered["commands"][command][flag].is_array(),
-                "{command} {flag}"
-            );
-        }
-    }
     for (line, shape) in offered["outputs"].as_object().expect("an object") {
         assert_ne!(shape["paths"], json!({}), "`{line}` printed nothing");
     }

@@ -56,6 +56,13 @@ impl Release {
             .collect()
     }
 
+    /// Copies the fixtures of the newest release, which alone has a snapshot of its command line.
+    pub fn newest() -> Release {
+        let mut releases = Release::with("offered.json");
+        assert_eq!(releases.len(), 1, "several releases have a snapshot");
+        releases.remove(0)
+    }
+
     /// Copies the fixtures of one release.
     pub fn named(name: &str) -> Release {
         let directory = tempfile::tempdir().expect("a temporary directory");
@@ -92,9 +99,11 @@ impl Release {
         fs::write(self.path(file), value.to_string()).expect("a writable copy");
     }
 
-    /// Runs the current binary with the space-separated arguments of `line`.
+    /// Runs the current binary, or else `REBOUND_PROGRAM`, with the space-separated arguments of
+    /// `line`.
     pub fn run(&self, line: &str) -> Outcome {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_rebound"));
+        let built = env!("CARGO_BIN_EXE_rebound");
+        let mut command = Command::new(std::env::var_os("REBOUND_PROGRAM").unwrap_or(built.into()));
         command.env_clear();
         // Other commands get no `PATH`, in which they could find a real server.
         if line.contains(" -- python3 ") {

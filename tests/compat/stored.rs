@@ -291,6 +291,23 @@ fn the_scenario_that_a_drill_saved_still_loses_its_writes() {
 }
 
 #[test]
+fn a_drill_is_no_worse_than_the_baseline_that_a_release_stored() {
+    let drill = "drill sentinel.conf --drill split-brain --clients 1 --seeds 1 -j 1 --no-advice";
+    for release in Release::with("drill-baseline.json") {
+        release.expect(drill, &[1]);
+        let since = "--since drill-baseline.json --exit-zero-on-findings=known";
+        release.expect(&format!("{drill} {since}"), &[0]);
+    }
+}
+
+#[test]
+fn a_scenario_that_moves_slots_runs() {
+    for release in Release::with("reshard.yaml") {
+        release.expect("run reshard.yaml --no-advice", &[0]);
+    }
+}
+
+#[test]
 fn the_harm_of_a_stored_run_opens_whole() {
     let release = Release::named("28c4946");
     let stored = release.json("run.json");
