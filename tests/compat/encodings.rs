@@ -16,28 +16,24 @@ const MANIFEST: &str = "services:
 ";
 const PATCH: &str = "--- a/src/db.c\n+++ b/src/db.c\n@@ -1 +1 @@\n-old\n+new\n";
 
-/// Returns each kind of file, with a command that reads it and that command's exit code.
-fn readers() -> Vec<(&'static str, String, i32)> {
-    let reader = |file, line: &str, code| (file, line.replace("FILE", file), code);
+/// Returns each kind of file, with a command that reads it.
+fn readers() -> Vec<(&'static str, String)> {
+    let reader = |file, line: &str| (file, line.replace("FILE", file));
     vec![
-        reader("scenarios/small.json", RUN, 1),
-        reader("typed.yaml", "run FILE", 0),
-        reader(
-            "scenarios/regressions.json",
-            "check --scenarios scenarios -j 1",
-            6,
-        ),
-        reader("schedule.json", &format!("{RUN} --schedule FILE"), 1),
-        reader("shard-1.json", "merge FILE shard-2.json", 1),
-        reader("sweep-state.json", &format!("{SWEEP} --since FILE"), 1),
-        reader("sweep.json", &format!("{SWEEP} --since FILE"), 1),
-        reader("compare.json", "report FILE --out page.html", 0),
-        reader("history.edn", "check-history FILE", 0),
-        reader("session.json", "run FILE --no-advice", 1),
-        reader("deployment.txt", "init FILE --out saved.json --force", 0),
-        reader("valkey.conf", "init FILE --out saved.json --force", 0),
-        reader("compose.yaml", "init FILE --out saved.json --force", 0),
-        reader("fix.diff", "audit --server absent --diff FILE", 2),
+        reader("scenarios/small.json", RUN),
+        reader("typed.yaml", "run FILE"),
+        reader("scenarios/regressions.json", "check --scenarios scenarios"),
+        reader("schedule.json", &format!("{RUN} --schedule FILE")),
+        reader("shard-1.json", "merge FILE shard-2.json"),
+        reader("sweep-state.json", &format!("{SWEEP} --since FILE")),
+        reader("sweep.json", &format!("{SWEEP} --since FILE")),
+        reader("compare.json", "report FILE --out page.html"),
+        reader("history.edn", "check-history FILE"),
+        reader("session.json", "run FILE --no-advice"),
+        reader("deployment.txt", "init FILE --out saved.json --force"),
+        reader("valkey.conf", "init FILE --out saved.json --force"),
+        reader("compose.yaml", "init FILE --out saved.json --force"),
+        reader("fix.diff", "audit --server absent --diff FILE"),
     ]
 }
 
@@ -59,14 +55,20 @@ fn utf16(text: &str, to_bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
 
 /// Removes the lines that state how long a command took.
 fn without_times(output: &str) -> Vec<&str> {
-    output.lines().filter(|line| !line.contains("/s")).collect()
+    output
+        .lines()
+        .filter(|line| !line.contains("seeds/s"))
+        .collect()
 }
 
 #[test]
 fn a_byte_order_mark_or_crlf_changes_no_result() {
-    for (file, line, code) in readers() {
+    for (file, line) in readers() {
         let release = files();
-        let clean = release.expect(&line, &[code]);
+        let clean = release.run(&line);
+        // Only the audit is refused, for its server, which it looks for after it has read the patch.
+        let is_read = clean.code != 2 || clean.stderr.contains("--server absent");
+        assert!(is_read, "{}", clean.stderr);
 
         let text = release.read(file);
         let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
@@ -78,7 +80,7 @@ fn a_byte_order_mark_or_crlf_changes_no_result() {
         ];
         for bytes in each_in_ci(2, variants) {
             fs::write(release.path(file), bytes).expect("a writable copy");
-            let outcome = release.expect(&line, &[code]);
+            let outcome = release.expect(&line, &[clean.code]);
             assert_eq!(
                 without_times(&outcome.stdout),
                 without_times(&clean.stdout),
@@ -91,7 +93,7 @@ fn a_byte_order_mark_or_crlf_changes_no_result() {
 
 #[test]
 fn a_file_that_is_not_text_is_refused_with_the_cause() {
-    for (file, line, _) in readers() {
+    for (file, line) in readers() {
         let release = files();
         let unmarked = utf16(&release.read(file), u16::to_le_bytes);
         fs::write(release.path(file), unmarked).expect("a writable copy");

@@ -44,13 +44,15 @@ impl<'a> DecodedText<'a> {
     /// # Errors
     /// If a byte is malformed or zero.
     pub fn strict(self) -> Result<Cow<'a, str>, NotText> {
-        if self.has_malformed_bytes
-            && let Some(line) = self.line_of(char::REPLACEMENT_CHARACTER)
-        {
-            let encoding = self.encoding.name();
+        let encoding = self.encoding.name();
+        let has_malformed_bytes = self.has_malformed_bytes;
+        // A zero byte explains the malformed ones, so it is reported first.
+        let text = self.lossy()?;
+
+        if has_malformed_bytes && let Some(line) = line_of(&text, char::REPLACEMENT_CHARACTER) {
             return Err(NotText::Malformed { encoding, line });
         }
-        self.lossy()
+        Ok(text)
     }
 
     /// Returns the text of a format that consists of bytes, such as `valkey.conf` or a patch, whose
@@ -59,7 +61,7 @@ impl<'a> DecodedText<'a> {
     /// # Errors
     /// If a byte is zero.
     pub fn lossy(self) -> Result<Cow<'a, str>, NotText> {
-        match self.line_of('\0') {
+        match line_of(&self.text, '\0') {
             Some(line) => Err(NotText::ZeroByte { line }),
             None => Ok(self.text),
         }
@@ -69,12 +71,12 @@ impl<'a> DecodedText<'a> {
     pub fn unchecked(self) -> Cow<'a, str> {
         self.text
     }
+}
 
-    /// Returns the first line with `char`, counted from 1.
-    fn line_of(&self, char: char) -> Option<usize> {
-        let (before, _) = self.text.split_once(char)?;
-        Some(before.split('\n').count())
-    }
+/// Returns the first line with `char`, counted from 1.
+fn line_of(text: &str, char: char) -> Option<usize> {
+    let (before, _) = text.split_once(char)?;
+    Some(before.split('\n').count())
 }
 
 #[cfg(test)]
@@ -99,7 +101,7 @@ mod tests {
         for (bytes, error) in [
             (&b"a\nb\xe9\n"[..], malformed("UTF-8", 2)),
             (b"\xff\xfea\0b", malformed("UTF-16LE", 1)),
-            (b"a\0\n\0", NotText::ZeroByte { line: 1 }),
+            (b"\xe9\0\n\0", NotText::ZeroByte { line: 1 }),
         ] {
             assert_eq!(decode(bytes).strict(), Err(error));
         }
