@@ -27,7 +27,6 @@ fn one_command(criterion: &mut Criterion) {
         check: None,
         most_states: 100_000,
         most_bytes: 1_000_000_000,
-        threads: 1,
     };
     let states = || explore(&options, &mut ()).expect("a failover").states;
     let mut group = criterion.benchmark_group("explore");

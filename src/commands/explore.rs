@@ -1,16 +1,18 @@
 //! `rebound explore`: model-checks every interleaving of a scenario's events, within bounds.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::Args;
 use clap::builder::{PossibleValue, TypedValueParser};
-use rebound_batch::files;
+use rebound_batch::verify::RunSpec;
+use rebound_batch::{Error, ShrinkOptions, files, shrink};
 use rebound_explore::{
     CheckVerdict, EarlyStopDetails, ExplorationBounds, ExploreOptions, ExploreReport,
     ExploreStopReason, RequestedSearchBounds, browse,
 };
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{portable_file_name, shell_path};
+use rebound_sim::scenario::{portable_file_name, shell_path, validate_document};
 
 use crate::arguments::{JobsArgument, VersionAndSetArguments, load, one_of};
 use crate::exit::{Exit, Failure};
@@ -85,7 +87,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         check: arguments.check,
         most_states: arguments.states,
         most_bytes: u64::from(arguments.memory) * 1_000_000,
-        threads: arguments.jobs.threads(),
     };
 
     if let Some(port) = arguments.browse {
@@ -100,15 +101,19 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     if let Some(folder) = &arguments.out {
         files::prepare_folder(folder)?;
     }
-    let report = progress::explore(&options, out)?;
+    let mut report = progress::explore(&options, out)?;
+    out.with_spinner("counterexamples", || {
+        minimise_runs(&mut report, arguments.jobs.threads())
+    })?;
+
     if let Some(folder) = &arguments.out {
         for explored in &report.checks {
             // A counterexample has a `run` if a scenario was found that reproduces it with timing.
             if let Some(broken) = &explored.broken
                 && let Some(scenario) = &broken.run
-                && let Some(text) = broken.text()
             {
                 let path = folder.join(file_name(&report, explored.check));
+                let text = shrink::text(scenario);
                 writer::write(&path, OutputKind::of_generated(scenario, &path), &text)?;
             }
         }
@@ -121,6 +126,26 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         (false, true) => Exit::Clean,
         (false, false) => Exit::Inconclusive,
     })
+}
+
+/// Minimises the timed run of each counterexample.
+fn minimise_runs(report: &mut ExploreReport, threads: usize) -> Result<(), Error> {
+    for explored in &mut report.checks {
+        if let Some(broken) = &mut explored.broken
+            && let Some(scenario) = &mut broken.run
+        {
+            let plan = validate_document(scenario, "explored.json")?;
+            let version = plan.version;
+            let options = ShrinkOptions {
+                case: RunSpec::new(Arc::new(plan), version, 1),
+                check: Some(explored.check),
+                threads,
+                max_time: None,
+            };
+            *scenario = shrink(&options, &mut ())?.shrunk;
+        }
+    }
+    Ok(())
 }
 
 /// Returns the file name for a counterexample to `check`.

@@ -6,11 +6,11 @@ pub use rebound_advice::fix::EVENT_BUDGET;
 use rebound_advice::fix::{FlaggedRun, PlannedRun, Rerun, RunExecutor};
 use rebound_advice::report::FindingFix;
 use rebound_diagnosis::report::ExplainedOutage;
+use rebound_pool::sinks::harm::{HarmSink, TracedHarm};
 use rebound_sim::results::{RecordedRandomChoices, RunHarm, RunReport};
 
 use crate::error::Error;
 use crate::explain::run_with_phases;
-use crate::harm_sink::{HarmSink, TracedHarm};
 use crate::run_spec::RunSpec;
 
 /// Returns the fix for the worst harm of `case`, if that has a finding. The reruns have at most

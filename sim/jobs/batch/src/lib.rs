@@ -1,5 +1,9 @@
-//! Batch jobs over Rebound's model: seed sweeps, comparisons of behaviours, regression checks,
-//! fault search, audits of real builds, and the analysis of findings.
+//! The jobs that judge and analyse runs: regression checks, comparisons of versions, fault search,
+//! audits of real builds, tests of programs, and the analysis of findings. They build on
+//! `rebound-pool`, whose runs and sweeps this crate re-exports.
+//!
+//! An installed binary does not optimise this crate, so work for each event belongs in the sinks of
+//! `rebound-pool`.
 //!
 //! Each job, such as [`sweep()`], [`compare()`] or [`check()`], is a function that takes options
 //! and an [`ProgressListener`], and returns its result or an [`Error`]. Jobs run on a [`pool`] of threads,
@@ -26,51 +30,36 @@ pub mod benchmark;
 pub mod bisect;
 pub mod cause;
 pub mod check;
-mod checkpoint;
 pub mod compare;
 mod counterfactual;
 mod delay_search;
-mod error;
 pub mod explain;
-pub mod files;
 mod finding_name;
 pub mod fix;
-mod harm_sink;
 pub mod mutate;
-mod observer;
 pub mod own_versions;
-pub mod panics;
-pub mod pool;
-mod ranges;
-pub mod rediscover;
-
-mod memory_limit;
 pub mod program_test;
+pub mod rediscover;
 pub mod row_changes;
-mod run_spec;
 mod saved_seed;
 pub mod schedule;
-mod seeds;
 mod selected_finding;
-mod shard;
 pub mod shrink;
 pub mod stored;
 mod summary;
 pub mod swarm;
-mod sweep;
 pub mod trials;
-pub mod verify;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};
 pub use cause::{RootCauseOptions, RootCauseReport, cause};
 pub use check::{RegressionCheckOptions, check};
 pub use compare::{CompareOptions, compare};
-pub use error::Error;
 pub use mutate::{MutateOptions, MutateProgress, MutateReport, mutate};
-pub use observer::ProgressListener;
-pub use pool::available_threads;
-pub use seeds::Seeds;
-pub use shard::Shard;
 pub use shrink::{ShrinkOptions, ShrinkProgress, ShrinkReport, shrink};
 pub use swarm::{FaultSearchOptions, swarm};
-pub use sweep::{SweepOptions, SweepProgress, SweepResult, sweep};
+
+pub use rebound_pool::{
+    Error, ProgressListener, Seeds, Shard, SweepOptions, SweepProgress, SweepResult,
+    available_threads, files, panics, pool, sweep, verify,
+};
+use rebound_pool::{checkpoint, error, memory_limit, observer, run_spec, seeds};

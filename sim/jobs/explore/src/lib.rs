@@ -18,7 +18,7 @@
 //! }"#;
 //! let plan = Arc::new(rebound_sim::scenario::parse(text, "failover.json")?);
 //! let options = ExploreOptions {
-//!     behaviour: rebound_sim::scenario::version_named("8.0.0-rc1")?,
+//!     version: rebound_sim::scenario::version_named("8.0.0-rc1")?,
 //!     asked: RequestedSearchBounds {
 //!         clients: Some(1),
 //!         commands: Some(1),
@@ -27,7 +27,6 @@
 //!     check: None,
 //!     most_states: 10_000,
 //!     most_bytes: 1_000_000_000,
-//!     threads: 1,
 //!     plan,
 //! };
 //! let report = explore(&options, &mut ())?;

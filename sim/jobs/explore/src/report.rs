@@ -108,13 +108,6 @@ pub struct Counterexample {
     pub run: Option<Value>,
 }
 
-impl Counterexample {
-    /// Returns the scenario as the text of a file.
-    pub fn text(&self) -> Option<String> {
-        self.run.as_ref().map(rebound_batch::shrink::text)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

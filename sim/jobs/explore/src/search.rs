@@ -8,13 +8,11 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use memory_stats::memory_stats;
-use rebound_batch::panics::catch_panic;
-use rebound_batch::verify::RunSpec;
-use rebound_batch::{Error, ProgressListener, ShrinkOptions, shrink};
+use rebound_pool::panics::catch_panic;
+use rebound_pool::{Error, ProgressListener};
 use rebound_sim::results::CheckId;
-use rebound_sim::scenario::{Plan, validate_document};
+use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
-use serde_json::Value;
 use stateright::{Checker, Model};
 
 use crate::bounds::{ExplorationBounds, RequestedSearchBounds};
@@ -23,7 +21,6 @@ use crate::report::{
     CheckVerdict, Counterexample, EarlyStopDetails, ExploreReport, ExploreStopReason,
 };
 use crate::scenario::UntimedScenario;
-use crate::step::SearchStep;
 use crate::timed_run::confirm;
 use crate::violations::CHECKS;
 
@@ -41,8 +38,6 @@ pub struct ExploreOptions {
     pub most_states: u64,
     /// The resident memory of the process, in bytes, at which the search stops.
     pub most_bytes: u64,
-    /// The number of threads for minimising counterexamples. The search itself uses one.
-    pub threads: usize,
 }
 
 impl ExploreOptions {
@@ -231,7 +226,11 @@ fn search(
     for check in checks {
         if let Some(path) = discoveries.get(check.name()) {
             let steps = path.clone().into_actions();
-            let counterexample = build_counterexample(options, model, &steps, *check)?;
+            let counterexample = Counterexample {
+                bounds,
+                steps: model.describe_steps(&steps),
+                run: confirm(model, &steps, *check),
+            };
             broken.push((*check, counterexample));
         }
     }
@@ -245,33 +244,4 @@ fn search(
         stopped: if all_found { None } else { stopped },
         broken,
     })
-}
-
-fn build_counterexample(
-    options: &ExploreOptions,
-    model: &ScenarioStateSpace,
-    steps: &[SearchStep],
-    check: CheckId,
-) -> Result<Counterexample, Error> {
-    let run =
-        confirm(model, steps, check).map(|run| minimise_timed_run(run, check, options.threads));
-    Ok(Counterexample {
-        bounds: model.scenario.bounds,
-        steps: model.describe_steps(steps),
-        run: run.transpose()?,
-    })
-}
-
-/// Minimises the timed run of a counterexample.
-fn minimise_timed_run(scenario: Value, check: CheckId, threads: usize) -> Result<Value, Error> {
-    let plan = validate_document(&scenario, "explored.json")?;
-    let version = plan.version;
-    let case = RunSpec::new(Arc::new(plan), version, 1);
-    let options = ShrinkOptions {
-        case,
-        check: Some(check),
-        threads,
-        max_time: None,
-    };
-    Ok(shrink(&options, &mut ())?.shrunk)
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use rebound_batch::Error;
+use rebound_pool::Error;
 use rebound_sim::client::Workload;
 use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{Plan, load, version_named};
@@ -36,7 +36,6 @@ fn explored(
         check: None,
         most_states: MOST,
         most_bytes: u64::MAX,
-        threads: 2,
     };
     explore(&options, &mut ())
 }

@@ -7,9 +7,9 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use rebound_batch::panics::catch_panic;
 use rebound_engine::{ChoiceValue, Duration, RandomChoiceName, Schedule, Time};
 use rebound_net::{ConnId, HostId, TcpEvent};
+use rebound_pool::panics::catch_panic;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::scenario::validate_document;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use rebound_engine::CompactSort;
 use rebound_generate::setup::LearnedSequence;
+use rebound_pool::sinks::coverage::RunCoverage;
 use rebound_sim::real::test_suite::LearnedCommand;
 use rebound_sim::scenario::can_send;
 use serde::{Deserialize, Serialize};
@@ -16,7 +17,6 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::WatchedSourceFile;
 use crate::error::Error;
 use crate::files;
-use crate::swarm::coverage::RunCoverage;
 
 /// Each mutation adds steps, and a scenario may have only 1,000.
 const MAX_STEPS: usize = 800;

@@ -6,16 +6,10 @@
 //! compared in pairs, seed by seed.
 
 mod findings;
-mod hand_over;
 mod harms;
 mod intervals;
-mod load;
-mod metrics;
-
-mod postponed;
 mod report;
 mod run;
-mod series;
 mod state;
 mod suggest;
 mod table;
@@ -24,14 +18,14 @@ mod work;
 
 pub use findings::CheckFindingCounts;
 pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
-pub use metrics::{Metric, MetricUnit, MetricsSink, RunMetrics};
-
+pub use rebound_pool::sinks::metrics::{
+    Metric, MetricUnit, MetricsSink, RedirectPostponeTimeSeries, RunMetrics, TimeSeriesAccumulator,
+};
 pub use report::{
     CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference, ScenarioComparison,
     VersionResults,
 };
 pub use run::{CompareOptions, CompareProgress, CompareResult, check_versions, compare};
-pub use series::{RedirectPostponeTimeSeries, TimeSeriesAccumulator};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
 pub use table::{ComparisonAccumulator, ComparisonTallies};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use rebound_pool::sinks::metrics::RedirectPostponeTimeSeries;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::findings::CheckFindingCounts;
 use super::harms::HarmTable;
-use super::series::RedirectPostponeTimeSeries;
 use super::variants::VariantComparison;
 use rebound_sim::results::{
     ClientGroupReport, StepSweepSummary, SweepSeedCoverage, TruncatedSeedList, VerdictCounts,

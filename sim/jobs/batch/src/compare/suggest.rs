@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rebound_engine::CompactSort;
+use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::results::{Harm, Margin, RunReport};
 
-use super::metrics::{Metric, RunMetrics};
 use super::report::{CompareReport, ScenarioComparison};
 use super::variants::{
     DiscardedSuggestion, MIN_SEEDS, ScenarioVariant, SuggestionScreening, VariantMetricVerdict,

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
+use rebound_pool::sinks::metrics::TimeSeriesAccumulator;
+use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use serde::{Deserialize, Serialize};
 
 use super::findings::FindingsTally;
 use super::harms::{HarmTable, HarmTally};
 use super::intervals::means_with_intervals;
-use super::metrics::{Metric, RunMetrics};
 use super::report::{DistributionSummary, MeanDifference, ScenarioComparison, VersionResults};
-use super::series::TimeSeriesAccumulator;
 use crate::checkpoint::CheckpointScenarioRef;
 use crate::own_versions::OwnVersions;
 use rebound_sim::results::{

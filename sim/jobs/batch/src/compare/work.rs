@@ -3,13 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use rebound_pool::sinks::metrics::{MetricsSink, RunMetrics};
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::metrics::{MetricsSink, RunMetrics};
 use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::verify::check_trace;

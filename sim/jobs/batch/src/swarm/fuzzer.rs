@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use rebound_generate::Draw;
 use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy, Feature};
+use rebound_pool::sinks::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use rebound_sim::results::{FindingIdentity, RunReport, SweepTally};
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
@@ -14,7 +15,6 @@ use rebound_sim::world::ScenarioRunner;
 use serde_json::Value;
 
 use super::corpus::Corpus;
-use super::coverage::{CoveragePointSet, CoverageSink, RunCoverage};
 use super::late_pause::LatePauseDetector;
 use super::trial::FaultSearchTrial;
 use crate::error::Error;

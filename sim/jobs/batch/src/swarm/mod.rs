@@ -5,7 +5,6 @@
 //! on the number of threads.
 
 mod corpus;
-pub(crate) mod coverage;
 mod findings;
 pub(crate) mod fuzzer;
 mod late_pause;
@@ -15,6 +14,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use rebound_pool::sinks::coverage::CoverageReachabilityFacts;
 use rebound_sim::results::{
     NotableRuns, OwnerTally, SweepIdentity, SweepReport, SweepTally, Verdict,
 };
@@ -23,16 +23,15 @@ use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use coverage::{CoverageReport, UncoveredEvents};
 pub use findings::{FaultSearchFailure, FaultSearchFinding, MinimalFaultSet};
 pub use fuzzer::FaultSearchStrategy;
+pub use rebound_pool::sinks::coverage::{CoverageReport, UncoveredEvents};
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
 use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
 use crate::sweep::SweepProgress;
-use coverage::CoverageReachabilityFacts;
 use findings::{FaultSearchFindings, FindingsWithMinimalTrial};
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
 

@@ -2,9 +2,7 @@
 //! went away or appeared, under each behaviour or variant.
 
 mod report;
-mod run;
 mod tally;
 
 pub use report::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
-pub(super) use run::JudgedHarm;
 pub(super) use tally::HarmTally;

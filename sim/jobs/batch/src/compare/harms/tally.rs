@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_pool::sinks::metrics::{Metric, RunMetrics};
 use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
 use rebound_sim::valkey::{Behaviour, RedirectDuringFailover};
 use serde::{Deserialize, Serialize};
 
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
-use crate::compare::metrics::{Metric, RunMetrics};
 use crate::compare::report::VersionResults;
 use rebound_trial::chance::PairedVerdicts;
 

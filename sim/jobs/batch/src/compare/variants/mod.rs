@@ -5,13 +5,13 @@ mod tally;
 
 use std::sync::Arc;
 
+use rebound_pool::sinks::metrics::RunMetrics;
 use rebound_sim::results::{MODEL, RunReport};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::harms::{HarmTable, HarmTally};
-use super::metrics::RunMetrics;
 use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use rebound_pool::sinks::metrics::Metric;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::compare::metrics::Metric;
 use crate::compare::report::MeanDifference;
 pub use rebound_advice::patch::TimelineStepEdit;
 pub use rebound_advice::report::SuggestedScenarioChange;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::CompactSort;
+use rebound_pool::sinks::metrics::{Metric, MetricUnit, RunMetrics};
 use rebound_sim::results::{CheckId, RunReport};
 
 use super::ScenarioVariant;
@@ -10,7 +11,6 @@ use super::report::{
     ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
 use crate::compare::intervals::means_with_intervals;
-use crate::compare::metrics::{Metric, MetricUnit, RunMetrics};
 use crate::compare::report::{MeanDifference, ScenarioComparison};
 use crate::compare::table::{ComparisonAccumulator, to_signed};
 use rebound_trial::chance::PairedVerdicts;

@@ -17,8 +17,8 @@ use rebound_generate::Draw;
 use rebound_generate::swarm::{
     FaultInjection, FaultInjectionGenerator, FaultTargetSelector, Feature, StableRoleInterval,
 };
+use rebound_pool::sinks::coverage::{AbstractDeploymentState, AbstractStateSequence};
 
-use super::coverage::{AbstractDeploymentState, AbstractStateSequence};
 use super::trial::FaultSearchTrial;
 
 /// The maximum number of entries, which bounds the memory of a search.

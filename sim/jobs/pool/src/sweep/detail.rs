@@ -1,0 +1,64 @@
+//! The trace sink that collects the per-run timings and counts of `sweep --detail`.
+
+use std::sync::Arc;
+
+use rebound_sim::client::ClientEvent;
+use rebound_sim::results::{LogScaleHistogram, RunBins, RunReport, SweepDetailTally};
+use rebound_sim::scenario::Plan;
+use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::world::ScenarioRunner;
+
+use crate::sinks::metrics::{Metric, MetricsSink};
+
+#[derive(Debug)]
+pub struct SweepDetailSink {
+    measures: MetricsSink,
+    chains: LogScaleHistogram,
+    bounces: LogScaleHistogram,
+    redirects: RunBins,
+}
+
+impl SweepDetailSink {
+    pub fn new(plan: &Arc<Plan>) -> SweepDetailSink {
+        SweepDetailSink {
+            measures: MetricsSink::new(plan),
+            chains: LogScaleHistogram::default(),
+            bounces: LogScaleHistogram::default(),
+            redirects: RunBins::default(),
+        }
+    }
+
+    /// Adds the run to `detail`. `report` must be that of the latest run of `runner`.
+    pub fn finish(
+        self,
+        seed: u64,
+        report: &RunReport,
+        runner: &ScenarioRunner,
+        detail: &mut SweepDetailTally,
+    ) {
+        detail.chains.merge(&self.chains);
+        detail.bounces.merge(&self.bounces);
+        detail.redirects.add(seed, &self.redirects);
+        let measures = self.measures.finish(report, runner);
+        for metric in Metric::ALL {
+            let value = measures.value(metric);
+            detail.apart.add(metric.name(), report.verdict, value);
+        }
+    }
+}
+
+impl Sink for SweepDetailSink {
+    #[inline]
+    fn record(&mut self, record: &Record) {
+        self.measures.record(record);
+        let Event::Client(_, event) = record.event else {
+            return;
+        };
+        if let ClientEvent::Hop { .. } = event {
+            self.redirects.add(record.at, 1);
+        } else if let ClientEvent::Ended { hops, bounces, .. } = event {
+            self.chains.add(u64::from(hops));
+            self.bounces.add(u64::from(bounces));
+        }
+    }
+}
