@@ -43,7 +43,7 @@ fn run(nodes: u64, version: &str, seconds: u64) -> Result<(), Box<dyn Error>> {
     let end = format!("{seconds}s");
     let file = json!({
         "name": "large-cluster",
-        "behaviour": version,
+        "version": version,
         "cluster": {"shards": nodes / 2, "replicas": 1, "zones": 3},
         "clients": [{
             "name": "app", "count": 20,

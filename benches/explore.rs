@@ -9,7 +9,7 @@ use rebound_sim::scenario;
 const FAILOVER: &str = r#"{
     "name": "failover",
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-    "clients": [{"name": "app", "count": 1, "policy": "warm"}],
+    "clients": [{"name": "app", "count": 1, "library": "warm"}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]
 }"#;
 

@@ -36,10 +36,10 @@ fn bouncing() -> Value {
     let handing_over = json!({"node": "old", "failover_state": "failover-in-progress"});
     json!({
         "name": "bouncing",
-        "behaviour": "8.0.0-rc1",
+        "version": "8.0.0-rc1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [{
-            "name": "readers", "count": 10, "start": "old", "policy": "warm",
+            "name": "readers", "count": 10, "start": "old", "library": "warm",
             "workload": {"mix": {"get": 1}},
         }],
         "timeline": [
@@ -55,7 +55,7 @@ fn cluster() -> Value {
     let failover = json!({"node": "a2", "run": ["CLUSTER FAILOVER"]});
     json!({
         "name": "cluster",
-        "behaviour": "8.0.1",
+        "version": "8.0.1",
         "cluster": {},
         "nodes": [
             {"name": "a"}, {"name": "b"}, {"name": "c"},
@@ -64,7 +64,7 @@ fn cluster() -> Value {
             {"name": "c2", "replica_of": "c"},
         ],
         "clients": [{
-            "name": "app", "count": 50, "start": ["a", "b", "c"], "policy": "warm-cluster",
+            "name": "app", "count": 50, "start": ["a", "b", "c"], "library": "warm-cluster",
         }],
         "timeline": [{"at": "1s", "do": {"command": failover}}],
         "phases": {"faults_until": "2s", "load_until": "3s"},

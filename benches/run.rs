@@ -78,7 +78,7 @@ fn ten_thousand_clients(criterion: &mut Criterion) {
             {"name": "new", "replica_of": "old", "config": config},
         ],
         "clients": [{
-            "name": "app", "count": 10_000, "start": "old", "policy": "warm",
+            "name": "app", "count": 10_000, "start": "old", "library": "warm",
             "workload": {"pace": {"closed": {"workers": 1, "think": "1s"}}},
         }],
         "timeline": [{"at": "1s", "do": {"command": failover}}],

@@ -11,7 +11,7 @@ use rebound_view::{RunState, Story, StoryFilter};
 const FAILOVER: &str = r#"{
     "name": "failover",
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-    "clients": [{"name": "app", "count": 20, "policy": "warm"}],
+    "clients": [{"name": "app", "count": 20, "library": "warm"}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]
 }"#;
 

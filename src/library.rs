@@ -11,7 +11,7 @@ const PROGRAM_ONLY: BuiltInScenario = BuiltInScenario {
     name: NO_SCENARIO,
     json: r#"{
         "name": "no-scenario",
-        "behaviour": "9.1",
+        "version": "9.1",
         "config": {"hz": 1},
         "nodes": [{"name": "unused"}],
         "clients": [{"name": "program"}],

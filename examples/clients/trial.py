@@ -127,12 +127,12 @@ class Case:
         writes = "--reads" not in self.library.command
         client = {
             "name": "app",
-            "policy": self.preset,
+            "library": self.preset,
             "start": self.failover.start,
             "arrive": "0",
             "workload": {"keys": 1000, "mix": {"get": 1, "set": int(writes)}},
         }
-        changes = {"behaviour": self.failover.behaviour, "clients": [client]}
+        changes = {"version": self.failover.behaviour, "clients": [client]}
         scenario = json.loads(path.read_text()) | self.failover.changes | changes
         # The last command may wait for a slot map, which go-redis reloads after 60 s.
         scenario["phases"] = scenario.get("phases", {}) | {"settle_within": "70s"}

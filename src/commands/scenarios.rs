@@ -141,7 +141,7 @@ fn list() -> Result<ScenarioList, Failure> {
     let mut scenarios = Vec::new();
     for scenario in BuiltInScenario::all() {
         let plan = scenario.load().map_err(Failure::usage)?;
-        let description = plan.written["description"].as_str().unwrap_or_default();
+        let description = plan.document.description.as_deref().unwrap_or_default();
         scenarios.push(ScenarioEntry {
             name: scenario.name,
             topic: ScenarioTopic::of(&plan),

@@ -334,9 +334,9 @@ test("a thousand clients and two hundred thousand events stay fluid", async (t) 
   // Recorded to be looked at, not asserted: machines differ. The size is asserted.
   const scenario = join(folder, "crowd.json");
   writeFileSync(scenario, JSON.stringify({
-    name: "crowd", behaviour: "8.0.0-rc1",
+    name: "crowd", version: "8.0.0-rc1",
     nodes: [{ name: "old" }, { name: "new", replica_of: "old" }],
-    clients: [{ name: "app", count: 1000, start: "old", policy: "warm",
+    clients: [{ name: "app", count: 1000, start: "old", library: "warm",
       workload: { pace: { closed: { workers: 1, think: "100ms" } } } }],
     timeline: [
       { at: "1s", do: { command: { node: "old", run: ["FAILOVER TO new 6379 TIMEOUT 10000"] } } },

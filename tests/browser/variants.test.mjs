@@ -8,13 +8,13 @@ import { cells, folder, holds, launch, make, open, run } from "./fixture.mjs";
 const DRILL = join(folder, "drill.json");
 writeFileSync(DRILL, JSON.stringify({
   name: "<b>drill</b>",
-  behaviour: "8.1",
+  version: "8.1",
   nodes: [{ name: "a" }, { name: "b", replica_of: "a" }],
   sentinel: { version: "8.1" },
   clients: [{
     name: "app",
     count: 8,
-    policy: "lettuce-sentinel",
+    library: "lettuce-sentinel",
     workload: { pace: { closed: { workers: 1, think: "200ms" } } },
   }],
   phases: { faults_until: "30s", load_until: "40s" },

@@ -15,8 +15,8 @@ fn the_picture_in_the_readme_is_current() {
 fn a_random_fault_is_drawn_when_it_happened_and_nothing_unobserved_is() {
     let lab = Lab::empty();
     let scenario = json!({
-        "name": "<b>&", "behaviour": "9.1", "nodes": [{"name": "a"}],
-        "faults": {"may": [{"do": {"pause": {"node": "a"}}, "lasts": ["1s", "2s"], "chance_ppm": 1_000_000, "between": ["1s", "2s"]}]},
+        "name": "<b>&", "version": "9.1", "nodes": [{"name": "a"}],
+        "faults": {"may": [{"do": {"pause": {"node": "a"}}, "lasts": ["1s", "2s"], "chance": "100%", "between": ["1s", "2s"]}]},
     });
     lab.write("s.json", &scenario.to_string());
     let text = lab

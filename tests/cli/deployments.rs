@@ -9,7 +9,7 @@ use crate::program::Lab;
 pub fn primary_crash(changes: &Value) -> String {
     let mut scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "config": {"repl-diskless-sync-delay": "0s"},
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
         "sentinel": {"down_after": "2s"},
@@ -313,7 +313,7 @@ fn a_client_with_a_stale_slot_map_never_recovers_from_a_lost_host() {
         "nodes": [],
         "cluster": {"shards": 3},
         "config": {"cluster-node-timeout": "2s"},
-        "clients": [{"name": "app", "policy": {"preset": "lettuce-6-cluster", "command_timeout": "5s"}}],
+        "clients": [{"name": "app", "library": {"preset": "lettuce-6-cluster", "command_timeout": "5s"}}],
         "timeline": [{"at": "2s", "do": {"host_down": {"node": "shard-1-0"}}}],
         "phases": {"load_until": "60s"},
     }));

@@ -168,7 +168,7 @@ fn scenario(library: &str, timeline: &[Value]) -> Value {
     let pace = json!({"closed": {"workers": 1, "think": "100ms"}});
     json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app", "library": library, "workload": {"mix": {"set": 1}, "pace": pace}}],
         "timeline": timeline,

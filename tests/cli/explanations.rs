@@ -231,7 +231,7 @@ fn a_primary_that_restarts_empty_gets_an_append_only_file() {
     let lab = Lab::empty();
     lab.write(
         "s.json",
-        r#"{"name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}],
+        r#"{"name": "s", "version": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}],
             "timeline": [{"at": "3s", "do": {"crash": {"node": "a", "restart_after": "100ms"}}}]}"#,
     );
     assert_eq!(suggestions(&lab, "s.json")[1]["label"], "appendonly=yes");

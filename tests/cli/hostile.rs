@@ -23,7 +23,7 @@ fn small(lab: &Lab) -> &'static str {
     scenario["timeline"][0]["at"] = json!("50ms");
     scenario["timeline"][1]["at"] = json!("100ms");
     scenario["phases"] = json!({"faults_until": "150ms", "load_until": "200ms"});
-    scenario["expect"][0]["behaviours"] = json!(["8.0.0-rc1"]);
+    scenario["expect"][0]["versions"] = json!(["8.0.0-rc1"]);
     lab.write("own/small.json", &scenario.to_string());
     "own/small.json"
 }

@@ -53,14 +53,14 @@ fn scenario_errors_are_reported_with_their_location() {
             &["nodes[1].replica_of", "odl", "\"old\""],
         ),
         (
-            "/clients/0/policy",
+            "/clients/0/library",
             json!("warn"),
-            &["clients[0].policy", "warn", "\"warm\""],
+            &["clients[0].library", "warn", "\"warm\""],
         ),
         (
-            "/behaviour",
+            "/version",
             json!("8.0.1b"),
-            &["behaviour", "8.0.1b", "\"8.0.1\""],
+            &["version", "8.0.1b", "\"8.0.1\""],
         ),
         (
             "/checks",

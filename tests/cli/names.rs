@@ -134,6 +134,33 @@ fn every_built_in_scenario_means_the_same_in_yaml() {
 }
 
 #[test]
+fn built_in_scenarios_have_todays_fields_and_their_stored_hashes() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios");
+    let (_, list) = Lab::empty().json(&["scenarios"]);
+    for entry in list["scenarios"].as_array().unwrap() {
+        let file = folder.join(format!("{}.json", entry["name"].as_str().unwrap()));
+        let text = std::fs::read_to_string(&file).unwrap();
+        for name in RETIRED_FIELDS {
+            assert!(
+                !text.contains(&format!("\"{name}\":")),
+                "{}",
+                file.display()
+            );
+        }
+    }
+
+    // Checkpoints know this scenario by the hash of its text with the former names.
+    let text = std::fs::read_to_string(folder.join("handover-slow.json")).unwrap();
+    let former = text
+        .replace("\"version", "\"behaviour")
+        .replace("\"library\"", "\"policy\"");
+    let hash = |text| parse(text, "s.json").unwrap().hash;
+    assert_ne!(text, former);
+    assert_eq!(hash(&text), hash(&former));
+    assert_ne!(hash(&text), hash(text.trim_end()));
+}
+
+#[test]
 fn text_stays_text_in_yaml() {
     for text in [
         "", "no", "null", "8.10", "1e3", "a: b", "a #b", "*a", "a, b]", "a\n\"b\"", "é ",

@@ -15,14 +15,14 @@ fn outage(scenario: Value, policy: Value) -> f64 {
 /// The scenario may have its own nodes, phases and pace.
 fn outage_with_seed(mut scenario: Value, policy: Value, seed: u64) -> f64 {
     scenario["name"] = "outage".into();
-    scenario["behaviour"] = "9.1".into();
+    scenario["version"] = "9.1".into();
     let nodes = json!([{"name": "a"}, {"name": "b", "replica_of": "a"}]);
     set_default(&mut scenario["nodes"], nodes);
     let phases = json!({"faults_until": "20s", "load_until": "81s"});
     set_default(&mut scenario["phases"], phases);
 
     let client = &mut scenario["clients"][0];
-    client["policy"] = policy;
+    client["library"] = policy;
     client["workload"]["mix"] = json!({"set": 1});
     let pace = json!({"closed": {"think": "50ms"}});
     set_default(&mut client["workload"]["pace"], pace);

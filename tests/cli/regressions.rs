@@ -27,7 +27,7 @@ fn every_expectation_is_one_item() {
         let expectations = file["expect"].as_array().expect("expectations");
         let versions = expectations
             .iter()
-            .map(|e| e["behaviours"].as_array().expect("behaviours").len());
+            .map(|e| e["versions"].as_array().expect("versions").len());
         assert_eq!(of(scenario), versions.sum::<usize>(), "{scenario}");
     }
     let jobs = |n| lab.json(&[&arguments[..], &["--jobs", n]].concat());
@@ -131,7 +131,7 @@ fn a_kept_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
     // Only seeds that draw the crash have a finding.
     let scenario = json!({
         "name": "rare", "nodes": [{"name": "a"}],
-        "faults": {"may": [{"chance_ppm": 500_000, "between": ["1s", "2s"], "do": {"crash": {"node": "a"}}}]}
+        "faults": {"may": [{"chance": "50%", "between": ["1s", "2s"], "do": {"crash": {"node": "a"}}}]}
     });
     lab.write("scenarios/rare.json", &scenario.to_string());
     let first_seed_with = |code| {
@@ -175,7 +175,7 @@ fn a_kept_entry_reproduces_its_finding_after_the_seed_has_lost_it() {
 fn a_broken_expectation_is_shown() {
     let lab = Lab::new();
     let mut scenario: Value = serde_json::from_str(&lab.read(CANARY)).expect("JSON");
-    scenario["expect"] = json!([{"behaviours": ["8.0.1"], "verdict": "clean"}]);
+    scenario["expect"] = json!([{"versions": ["8.0.1"], "verdict": "clean"}]);
     lab.write("kept/broken.json", &scenario.to_string());
     let ended = lab.run(&["check", "--scenarios", "kept", "--seeds-per-scenario", "2"]);
     assert_eq!((ended.code, ended.stderr.as_str()), (1, ""));

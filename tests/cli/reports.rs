@@ -508,7 +508,7 @@ fn a_sweep_page_counts_zero_redirects_only_in_complete_runs() {
     let mut scenario = serde_json::json!({
         "name": "calm",
         "nodes": [{"name": "old"}],
-        "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]
+        "clients": [{"name": "app", "count": 10, "start": "old", "library": "warm"}]
     });
     let page_of = |scenario: &Value| {
         lab.write("calm.json", &scenario.to_string());

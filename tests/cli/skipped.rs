@@ -65,7 +65,7 @@ fn a_wrong_expectation_of_servers_is_named() {
         ("servers", Value::Null, "add \"servers\""),
         ("reason", Value::Null, "no \"reason\""),
         ("verdict", Value::Null, "no \"verdict\""),
-        ("behaviours", json!(["9.1"]), "write an entry for each"),
+        ("versions", json!(["9.1"]), "write an entry for each"),
         ("skip", json!(true), "no run to judge"),
     ] {
         let mut entry = valid.clone();

@@ -193,8 +193,8 @@ fn the_schema_accepts_alternative_spellings() {
     let scenario = |timeout: Value| {
         json!({
             "name": "a b",
-            "behavior": 8.1,
-            "nodes": [{"name": "a", "behaviour": "redis:7.2-alpine"}],
+            "version": 8.1,
+            "nodes": [{"name": "a", "version": "redis:7.2-alpine"}],
             "config": {"repl-timeout": 60, "repl-backlog-size": "64mb", "slave-read-only": "no", "masterauth": "x"},
             "sentinel": {"down-after-milliseconds": 5000, "failover_timeout": timeout, "version": "v9"},
         })

@@ -12,13 +12,13 @@ const FILE: &str = "drill.json";
 fn drill() -> Value {
     json!({
         "name": "<b>drill</b>",
-        "behaviour": "8.1",
+        "version": "8.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "sentinel": {"version": "8.1"},
         "clients": [{
             "name": "app",
             "count": 2,
-            "policy": "lettuce-sentinel",
+            "library": "lettuce-sentinel",
             "workload": {"pace": {"closed": {"workers": 1, "think": "500ms"}}}
         }],
         "phases": {"faults_until": "20s", "load_until": "30s"},
@@ -156,7 +156,7 @@ fn best_change(fields: Value, seeds: &str) -> Value {
 fn a_library_gets_its_recipe_and_no_parameter_of_the_model() {
     let fields = json!({
         "sentinel": {"down_after": "2s"},
-        "clients": [{"name": "app", "policy": "ioredis-sentinel", "workload": {
+        "clients": [{"name": "app", "library": "ioredis-sentinel", "workload": {
             "pace": {"closed": {"workers": 1, "think": "200ms"}}
         }}],
         "timeline": [{"at": "2s", "do": {"host_down": {"node": "a"}}}],
@@ -171,7 +171,7 @@ fn a_library_gets_its_recipe_and_no_parameter_of_the_model() {
     assert!(recipe.contains("socketTimeout"), "{recipe}");
 
     let mut scenario = drill();
-    scenario["clients"][0]["policy"] = json!("ioredis-sentinel");
+    scenario["clients"][0]["library"] = json!("ioredis-sentinel");
     scenario["sentinel"] = json!({"down_after": "2s"});
     scenario["timeline"][0]["do"] = json!({"host_down": {"node": "a"}});
     let lab = Lab::empty();
@@ -187,10 +187,10 @@ fn a_library_gets_its_recipe_and_no_parameter_of_the_model() {
 #[test]
 fn a_rare_split_vote_gets_a_third_sentinel_and_an_earlier_retry() {
     let fields = json!({
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "store"}, {"name": "copy", "replica_of": "store"}],
         "sentinel": {"count": 2, "down_after": "5s", "failover_timeout": "60s", "config_write": "50ms"},
-        "clients": [{"name": "app", "policy": "sentinel-aware", "workload": {
+        "clients": [{"name": "app", "library": "sentinel-aware", "workload": {
             "mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "500ms"}}
         }}],
         "timeline": [{"at": "10s", "do": {"crash": {"node": "store"}}}],
@@ -215,7 +215,7 @@ fn a_proxy_that_keeps_clients_on_a_replica_is_told_to_close_their_sessions() {
     let fields = json!({
         "sentinel": null,
         "names": [{"name": "proxy", "leads_to": ["a", "b"], "health_check": {"every": "200ms"}}],
-        "clients": [{"name": "app", "policy": "no-capa", "start": "proxy", "workload": {
+        "clients": [{"name": "app", "library": "no-capa", "start": "proxy", "workload": {
             "pace": {"closed": {"workers": 1, "think": "100ms"}}
         }}],
         "timeline": [{"at": "2s", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],

@@ -30,9 +30,9 @@ fn with(mut scenario: Value, changes: Value) -> Value {
 /// Returns a scenario with the primary `a`, its replica `b`, a slow client and `fields`.
 fn pair(fields: Value) -> Value {
     let base = json!({
-        "name": "pair", "behaviour": "9.0",
+        "name": "pair", "version": "9.0",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-        "clients": [{"name": "app", "policy": "warm", "workload": slow_workload()}],
+        "clients": [{"name": "app", "library": "warm", "workload": slow_workload()}],
     });
     with(base, fields)
 }
@@ -40,10 +40,10 @@ fn pair(fields: Value) -> Value {
 /// Returns a cluster of the primaries `a`, `b` and `c`, the replica `a2`, a client and `fields`.
 fn cluster(fields: Value) -> Value {
     let base = json!({
-        "name": "cluster", "behaviour": "9.0", "cluster": {},
+        "name": "cluster", "version": "9.0", "cluster": {},
         "config": {"cluster-node-timeout": "2s", "cluster-require-full-coverage": false},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
-        "clients": [{"name": "app", "policy": "warm-cluster", "workload": slow_workload()}],
+        "clients": [{"name": "app", "library": "warm-cluster", "workload": slow_workload()}],
     });
     with(base, fields)
 }
@@ -197,8 +197,7 @@ fn a_failover_that_the_scenario_interrupts_is_clean_and_says_so() {
 
 #[test]
 fn a_sweep_counts_the_seeds_in_which_each_step_took_effect() {
-    let may =
-        json!({"chance_ppm": 500_000, "between": ["1s", "1s"], "do": {"crash": {"node": "b"}}});
+    let may = json!({"chance": "50%", "between": ["1s", "1s"], "do": {"crash": {"node": "b"}}});
     let fields = json!({"faults": {"may": [may]}, "timeline": [command("2s", "a", "FAILOVER")], "clients": []});
     let swept = sweep(&pair(fields), "0..12");
     let (step, verdicts) = (&swept["steps"][0], &swept["verdicts"]);
@@ -277,7 +276,7 @@ fn a_small_sample_refutes_a_share_or_does_not_judge_it() {
 fn surprising_combinations_get_a_warning_that_names_the_fix() {
     let crash = json!({"at": "1s", "do": {"crash": {"node": "a"}}});
     let mut unverified = cluster(json!({"timeline": [crash]}));
-    unverified["clients"][0]["policy"] = json!("glide-cluster");
+    unverified["clients"][0]["library"] = json!("glide-cluster");
     let mut lettuce = case("lettuce-ignores-sentinel");
     lettuce["clients"][0]["count"] = json!(2);
     let cases = [
@@ -358,7 +357,7 @@ fn outages_are_measured_per_shard() {
     for mix in [json!({"set": 1}), json!({"multi": 1})] {
         let mut scenario =
             cluster(json!({"cluster": {"keys_per_tag": 4}, "timeline": [crash("1s", "b")]}));
-        scenario["clients"][0]["policy"] = json!({"preset": "warm-cluster", "dial_attempts": 1});
+        scenario["clients"][0]["library"] = json!({"preset": "warm-cluster", "dial_attempts": 1});
         scenario["clients"][0]["workload"]["mix"] = mix;
         let outage = write_outage_ms(&report(&scenario));
         assert!((6_000..7_500).contains(&outage), "{outage} ms: {scenario}");
@@ -407,7 +406,7 @@ fn the_offset_of_a_primary_keeps_up_with_its_replicas() {
 fn a_run_names_the_causes_of_its_outage() {
     let crashed = cluster(json!({
         "timeline": [crash("1s", "a")], "checks": {"no-primary": {"allowed_for": "1s"}},
-        "clients": [{"name": "app", "policy": "jedis-cluster", "workload": slow_workload()}],
+        "clients": [{"name": "app", "library": "jedis-cluster", "workload": slow_workload()}],
     }));
     let no_quorum = pair(json!({
         "sentinel": {"down_after": "1s"}, "phases": {"load_until": "10s"},
@@ -558,8 +557,8 @@ fn a_downgraded_node_does_not_start_from_a_newer_rdb_file() {
     let lab = Lab::empty();
     for (version, starts) in [("8.1", false), ("9.0", true)] {
         let scenario = format!(
-            "{{name: s, behaviour: '9.1', nodes: [{{name: a}}], \
-            timeline: [{{at: 1s, do: {{terminate: {{node: a}}}}}}, {{at: 1100ms, do: {{restart: {{node: a, behaviour: '{version}'}}}}}}]}}"
+            "{{name: s, version: '9.1', nodes: [{{name: a}}], \
+            timeline: [{{at: 1s, do: {{terminate: {{node: a}}}}}}, {{at: 1100ms, do: {{restart: {{node: a, version: '{version}'}}}}}}]}}"
         );
         lab.write("s.yaml", &scenario);
         let (code, run) = lab.json(&["run", "s.yaml"]);

@@ -14,6 +14,7 @@ use rebound_sim::scenario::{Plan, load};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, VERSIONS};
 use rebound_sim::world::ScenarioRunner;
+use rebound_stored::migrations::scenario::hashed_text;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
@@ -83,7 +84,7 @@ fn input_hash(plan: &Plan) -> u64 {
         fields.remove(ignored);
     }
     scenario.sort_all_objects();
-    xxh3_64(scenario.to_string().as_bytes())
+    xxh3_64(hashed_text(&scenario).as_bytes())
 }
 
 /// Covers the findings as well as the trace, because checkpoints of one model version are added up

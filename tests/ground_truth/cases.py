@@ -163,7 +163,7 @@ def generate(number: int) -> Case:
     loops = fault == "slow-hand-over" and style not in ("transactions", "producer")
     scenario = {
         "name": f"ground-truth-{number}",
-        "behaviour": "8.0.0-rc1" if loops else "9.1",
+        "version": "8.0.0-rc1" if loops else "9.1",
         **build_servers(mode),
         "clients": clients,
         "timeline": timeline,

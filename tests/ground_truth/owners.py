@@ -74,7 +74,7 @@ def generate(number: int) -> tuple[str, dict, list[str]]:
     timeline, settled = build_timeline(rng, mode, fault, shard, "app")
     scenario = {
         "name": f"{mode}-{fault}",
-        "behaviour": "9.1",
+        "version": "9.1",
         **build_servers(mode),
         "clients": [{"name": "app", "arrive": "0s"}],
         "timeline": timeline,

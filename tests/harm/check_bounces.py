@@ -96,7 +96,7 @@ def can_redirect(model: Run) -> bool:
 def prepare(scenario: Json, number: int) -> Json:
     scenario = with_mistakes(scenario, number)
     for node in scenario["nodes"]:
-        node.pop("behaviour", None)
+        node.pop("version", None)
     scenario.setdefault("checks", {})["bounce"] = {"enabled": True, "max_hops": 1}
     scenario.setdefault("budget", {})["max_events"] = MAX_EVENTS
     return scenario

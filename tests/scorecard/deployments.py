@@ -20,7 +20,7 @@ def primary_of(mode: str) -> str:
 def build_scenario(mode: str, case: str) -> Json:
     scenario: Json = {
         "name": mode,
-        "behaviour": "9.1",
+        "version": "9.1",
         "on_request": True,
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         # The default would add 5 s to the start of each run, and to the repair after it.

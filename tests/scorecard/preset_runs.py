@@ -48,7 +48,7 @@ def with_presets(scenario: Json, presets: list[str]) -> Json:
         program | {"name": "keys", "workload": {"keys": FIRST_COUNTER, "commands": 1}},
     ]
     for name in presets:
-        group = {"name": name, "policy": policy_of(name), "count": CLIENTS_PER_PRESET}
+        group = {"name": name, "library": policy_of(name), "count": CLIENTS_PER_PRESET}
         groups.append(program | group | {"workload": workload})
     return scenario | {"clients": groups}
 

@@ -26,7 +26,7 @@ fn hosts() -> [Value; 3] {
     let replica = |name| json!({"name": name, "replica_of": "old"});
     let standalone = json!({
         "name": "host",
-        "behaviour": "9.1",
+        "version": "9.1",
         "config": {"snapshot-save": "20ms"},
         "nodes": [{"name": "old"}, replica("new"), replica("a"), replica("b"), replica("c")],
         "names": [],
@@ -35,7 +35,7 @@ fn hosts() -> [Value; 3] {
         "clients": [{
             "name": "app",
             "arrive": "0",
-            "policy": {"preset": "valkey-go", "keepalive": null},
+            "library": {"preset": "valkey-go", "keepalive": null},
             "workload": {"pace": {"closed": {"workers": 1, "think": "10ms"}}},
         }],
         "timeline": [{"then": true, "after": "1s", "do": {"crash": {"node": "c"}}}],
@@ -44,7 +44,7 @@ fn hosts() -> [Value; 3] {
     });
     let cluster = json!({
         "name": "host",
-        "behaviour": "9.1",
+        "version": "9.1",
         "cluster": {"shards": 8},
         "nodes": [],
         "clients": [{"name": "app"}],

@@ -21,15 +21,15 @@ use crate::tally::Counts;
 fn scenario_of(clients: u32) -> String {
     let since_start = |time: Time| time.since(Time::ZERO);
     let [steps_down, takes_over, end] = [STEPS_DOWN, TAKES_OVER, END].map(since_start);
-    let loss_ppm = 1_000_000 / ONE_LOST_IN;
+    let loss = 100.0 / ONE_LOST_IN as f64;
     format!(
         r#"{{
   "name": "storm",
   "nodes": [{{"name": "old", "config": {{"maxclients": 20000}}}},
             {{"name": "new", "replica_of": "old", "config": {{"maxclients": 20000}}}}],
   "network": {{"latency": {{"uniform": {{"low": "{SHORTEST_LATENCY}", "high": "{LONGEST_LATENCY}"}}}},
-              "loss_ppm": {loss_ppm}}},
-  "clients": [{{"name": "app", "count": {clients}, "start": "old", "policy": "warm",
+              "loss": "{loss}%"}},
+  "clients": [{{"name": "app", "count": {clients}, "start": "old", "library": "warm",
                "workload": {{"pace": {{"closed": {{"workers": 1, "think": "{MEAN_THOUGHT}"}}}}}}}}],
   "timeline": [
     {{"at": "{steps_down}", "do": {{"command": {{"node": "old", "run": ["REPLICAOF new 6379"]}}}}}},

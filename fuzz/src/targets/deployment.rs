@@ -56,7 +56,7 @@ fn body(text: &str) {
         )
         .map_err(|error| error.to_string())
         .and_then(|built| {
-            assert!(notes.unknowns.is_empty() || built.plan.written["unknowns"].is_array());
+            assert!(notes.unknowns.is_empty() || !built.plan.document.unknowns.is_empty());
             scripts::export(&deployment, &built)
         });
         match exported {

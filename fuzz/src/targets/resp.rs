@@ -81,7 +81,7 @@ static PLANS: LazyLock<[Arc<Plan>; 3]> = LazyLock::new(|| {
             json!({"name": "b", "replica_of": "a"}),
         ];
         nodes.extend((field == "cluster").then(|| json!({"name": "c"})));
-        let may = |action| json!({"chance_ppm": 200_000, "between": ["5ms", "50ms"], "do": action});
+        let may = |action| json!({"chance": "20%", "between": ["5ms", "50ms"], "do": action});
         let scenario = json!({
             "name": "fuzzed", "nodes": nodes, field: value,
             "timeline": [{"at": "30ms", "do": action}],

@@ -32,9 +32,9 @@ fn spell_out(scenario: &mut Value) {
     let plan = parse(&scenario.to_string(), "generated").expect("a valid scenario");
     for (place, group) in plan.groups.iter().enumerate() {
         let written = &mut scenario["clients"][place];
-        let preset = written["policy"].take();
-        written["policy"] = json!(group.policy);
-        written["policy"]["preset"] = preset;
+        let preset = written["library"].take();
+        written["library"] = json!(group.policy);
+        written["library"]["preset"] = preset;
         written["workload"] = json!(group.workload);
     }
     scenario["checks"] = json!(plan.checks);

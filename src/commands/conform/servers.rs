@@ -130,7 +130,7 @@ impl VirtualTimeServerBinaries {
             };
 
             plan.nodes[index].version = None;
-            let place = format!("nodes[{index}].behaviour");
+            let place = format!("nodes[{index}].version");
             left_out.push(LiveUnsupportedFeature { place, why });
         }
 
@@ -161,7 +161,7 @@ impl VirtualTimeServerBinaries {
                 assignment.restarts.insert(server);
             } else {
                 left_out.push(LiveUnsupportedFeature {
-                    place: format!("timeline[{index}].do.restart.behaviour"),
+                    place: format!("timeline[{index}].do.restart.version"),
                     why: format!("no server in this comparison has version {}", version.name),
                 });
                 changes.version = None;

@@ -348,7 +348,7 @@ impl InitReport {
                 format!(
                     "{} of {}",
                     count(group["count"].as_u64().unwrap_or(1), "client"),
-                    text(group["policy"].get("preset").unwrap_or(&group["policy"]))
+                    text(group["library"].get("preset").unwrap_or(&group["library"]))
                 )
             })
             .join(" and ");
@@ -362,7 +362,7 @@ impl InitReport {
             "{}: {} of {}{sentinels} and {clients}. {}",
             escape(self.file.as_deref().unwrap_or(&name)),
             count(nodes, "server"),
-            text(&scenario["behaviour"]),
+            text(&scenario["version"]),
             description,
         )
     }

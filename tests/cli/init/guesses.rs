@@ -109,7 +109,7 @@ fn a_version_that_the_model_lacks_runs_as_the_nearest() {
 
         for input in ["info", "compose", &format!("--from redis:{version}")] {
             let report = init(&lab, input);
-            assert_eq!(report["scenario"]["behaviour"], expected, "{input}");
+            assert_eq!(report["scenario"]["version"], expected, "{input}");
             assert!(warnings(&report).contains("the nearest"), "{input}");
         }
     }

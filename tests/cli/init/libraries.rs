@@ -90,7 +90,7 @@ fn a_saved_state_keeps_the_version() {
 
     init(&lab, "--cli 'sh cli' --save state");
     assert_eq!(
-        init(&lab, "state")["scenario"]["clients"][0]["policy"],
+        init(&lab, "state")["scenario"]["clients"][0]["library"],
         "redis-py-5"
     );
 }
@@ -116,7 +116,7 @@ fn the_assumptions_state_the_limits_of_a_preset() {
 fn a_recipe_is_found_in_the_mode_of_the_deployment() {
     let report = init(&lab(), "nodes --client lettuce-recipe");
     assert_eq!(
-        report["scenario"]["clients"][0]["policy"],
+        report["scenario"]["clients"][0]["library"],
         "lettuce-cluster-recipe"
     );
 }

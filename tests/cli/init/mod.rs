@@ -213,7 +213,7 @@ fn sentinel_conf_gives_the_names_and_the_preset() {
         names(first),
         ["db-0.headless", "db-1.headless", "db-2.headless"]
     );
-    assert_eq!(first["clients"][0]["policy"], "lettuce-sentinel");
+    assert_eq!(first["clients"][0]["library"], "lettuce-sentinel");
     let sentinel = json!({
         "service": "prod", "count": 3, "quorum": 2, "down_after": "2000ms", "version": "8.1",
         "server_config": {
@@ -257,7 +257,7 @@ fn info_on_standard_input_gives_the_version_the_replicas_and_the_load() {
     lab.write("info", info);
     let ended = lab.shell("rebound init --no-variations - < info");
     let scenario: Value = serde_json::from_str(&ended.stdout).expect("a scenario");
-    assert_eq!(scenario["behaviour"], "8.1.1");
+    assert_eq!(scenario["version"], "8.1.1");
     assert_eq!(names(&scenario), ["valkey-0", "[fd00::2]:7000"]);
     assert_eq!(scenario["clients"][0]["count"], 12);
     assert_eq!(scenario["config"]["dataset-load"], "20000ms");
@@ -268,7 +268,7 @@ fn info_on_standard_input_gives_the_version_the_replicas_and_the_load() {
 fn a_cluster_keeps_its_slots() {
     let lab = lab();
     let small = &init(&lab, "nodes --client go-redis")["scenario"];
-    assert_eq!(small["clients"][0]["policy"], "go-redis-cluster");
+    assert_eq!(small["clients"][0]["library"], "go-redis-cluster");
     assert_eq!(small["nodes"][0]["slots"], json!(["0-5460"]));
     assert_eq!(small["nodes"][1]["replica_of"], "10.0.0.1:6379");
     lab.write("production", &cluster_nodes(50));

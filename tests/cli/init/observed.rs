@@ -37,7 +37,7 @@ fn the_users_cli_finds_the_other_nodes_and_saves_no_secret() {
         ["db:1", "managed:1", "replica:1", "down:1"]
     );
     assert_eq!(scenario["nodes"][2]["config"]["replica-priority"], 5);
-    assert_eq!(scenario["clients"][0]["policy"], "jedis");
+    assert_eq!(scenario["clients"][0]["library"], "jedis");
     for unknown in [
         "CONFIG GET * at managed:1",
         "INFO at down:1",
@@ -71,7 +71,7 @@ fn replies_can_be_concatenated_in_any_order() {
         let pace = json!({"pace": {"closed": {"workers": 1, "think": "20000us"}}});
         assert_eq!(
             scenario["clients"][0],
-            json!({"name": "app", "count": 2, "policy": "redis-py-sentinel", "workload": pace})
+            json!({"name": "app", "count": 2, "library": "redis-py-sentinel", "workload": pace})
         );
         assert_eq!(names(scenario).len(), 1);
         assert!(warnings(&report).contains("No replica is connected"));

@@ -72,7 +72,7 @@ fn sidecars_ordinals_and_images_are_read_as_their_platform_does() {
     assert_eq!(scenario("native-sidecar.yaml")["sentinel"]["count"], 3);
     assert_eq!(names(&scenario("ordinals.yaml")), ["db-1", "db-2", "db-3"]);
     assert_eq!(names(&scenario("official-as-bitnami.yml")), ["a"]);
-    assert_eq!(scenario("old-image.yml")["behaviour"], json!("6.2"));
+    assert_eq!(scenario("old-image.yml")["version"], json!("6.2"));
     assert_eq!(
         scenario("namespaces.yaml")["sentinel"]["down_after"],
         "30000ms"

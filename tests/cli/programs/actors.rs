@@ -11,7 +11,7 @@ use crate::sampling::each_in_ci;
 /// Returns a folder whose scenario has a primary `a`, its replica `b`, and these `fields`.
 fn lab(fields: &Value) -> Lab {
     let mut scenario = json!({
-        "name": "s", "behaviour": "9.1", "clients": [{"name": "app"}],
+        "name": "s", "version": "9.1", "clients": [{"name": "app"}],
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "phases": {"faults_until": "3s", "load_until": "16s", "settle_within": "15s"},
     });

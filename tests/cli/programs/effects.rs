@@ -16,7 +16,7 @@ fn lab(faults: &[Value]) -> Lab {
         .map(|fault| json!({"at": "2s", "do": fault}))
         .collect();
     let scenario = json!({
-        "name": "s", "behaviour": "9.1", "clients": [{"name": "app"}],
+        "name": "s", "version": "9.1", "clients": [{"name": "app"}],
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "sentinel": {"down_after": "2s"}, "timeline": timeline,
         "phases": {"faults_until": "11s", "load_until": "24s", "settle_within": "15s"},

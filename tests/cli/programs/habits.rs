@@ -168,7 +168,7 @@ fn a_deployment_without_sentinel_gets_no_word_about_one() {
 pub fn assert_only_lost_job_is_flagged(servers: &str, pop: &str, design: &str, missing: i32) {
     let trigger = json!({"request": format!("{pop} wake"), "stage": "before-reply"});
     let scenario = json!({
-        "name": "s", "behaviour": "9.1", "clients": [{"name": "app"}],
+        "name": "s", "version": "9.1", "clients": [{"name": "app"}],
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "timeline": [{"when": trigger, "not_before": "1s", "do": {"reset": {"from": "app", "to": "a"}}}],
         "phases": {"faults_until": "3s", "load_until": "5s"},

@@ -209,7 +209,7 @@ fn a_kept_failover_fails_when_its_outage_grows() {
 fn a_run_whose_fault_never_fires_is_neither_kept_nor_passed() {
     let lab = lab("");
     let step = json!({"when": {"request": "BLPOP"}, "do": {"crash": {"node": "a"}}});
-    let scenario = json!({"name": "s", "behaviour": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}], "timeline": [step]});
+    let scenario = json!({"name": "s", "version": "9.1", "nodes": [{"name": "a"}], "clients": [{"name": "app"}], "timeline": [step]});
     lab.write("s.json", &scenario.to_string());
     let refusal = output(
         &lab,

@@ -13,7 +13,7 @@ fn lab_with_demotion(budget: &Value) -> Lab {
     let lab = Lab::empty();
     let scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app"}],
         "network": {"latency": "500us"},

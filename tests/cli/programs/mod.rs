@@ -65,7 +65,7 @@ fn lab_with(timeline: Value) -> Lab {
     let lab = Lab::empty();
     let scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app", "count": 5}, {"name": "web", "count": 2}],
         "timeline": timeline,

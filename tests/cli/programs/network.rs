@@ -15,7 +15,7 @@ const SAY: &str = r#"say() { exec 3<>"/dev/tcp/$1" && printf '%s\r\n' "$2" >&3 &
 fn lab_of(fields: Value, script: &str) -> Lab {
     let mut scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app"}, {"name": "web"}],
         "phases": {"faults_until": "14s", "load_until": "14s", "settle_within": "1s"},

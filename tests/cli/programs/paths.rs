@@ -10,7 +10,7 @@ use crate::program::Lab;
 fn lab() -> Lab {
     let mut scenario = cluster();
     scenario["name"] = json!("s");
-    scenario["behaviour"] = json!("9.1");
+    scenario["version"] = json!("9.1");
     scenario["clients"] = json!([{"name": "app"}]);
     scenario["phases"] = json!({"faults_until": "2s", "load_until": "5s", "settle_within": "2s"});
     scenario["timeline"] =

@@ -106,7 +106,7 @@ fn lab(deployment: &Value, requests: &[&str]) -> Lab {
 
     let mut scenario = deployment.clone();
     scenario["name"] = json!("s");
-    scenario["behaviour"] = json!("9.1");
+    scenario["version"] = json!("9.1");
     scenario["clients"] = json!([{"name": "app"}]);
     scenario["phases"] = json!({"faults_until": end, "load_until": end, "settle_within": "15s"});
     scenario["timeline"] = (0..requests.len())

@@ -17,7 +17,7 @@ const SLOW_CLIENT: &str = "python3 -S client.py --pause 1.5";
 pub fn lab_with(timeline: Value) -> Lab {
     let scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "clients": [{"name": "app"}],
         "timeline": timeline,

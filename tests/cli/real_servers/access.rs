@@ -98,7 +98,7 @@ fn the_outage_of_locked_out_sentinels_is_not_blamed_on_their_timeout() {
         "s.json",
         &primary_crash(&json!({
             "server_config": {"requirepass": "x", "masterauth": "x"},
-            "clients": [{"name": "app", "policy": "valkey-py-sentinel"}],
+            "clients": [{"name": "app", "library": "valkey-py-sentinel"}],
         })),
     );
     let text = workspace.text("run s.json --set pace.closed.think=200ms", &server("9.1.0"));

@@ -12,8 +12,8 @@ fn held_hand_over() -> Workspace {
         "network": {"latency": "2ms"},
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "clients": [
-            {"name": "app", "policy": "warm"},
-            {"name": "reader", "policy": "warm", "workload": {"mix": {"get": 1}}},
+            {"name": "app", "library": "warm"},
+            {"name": "reader", "library": "warm", "workload": {"mix": {"get": 1}}},
         ],
         "timeline": [
             {"at": "200ms", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}},
@@ -103,7 +103,7 @@ fn an_upgrade_without_its_binary_is_left_out_on_both_sides() {
     let report = Workspace::new().json("conform rolling-upgrade", &server("7.0.15"));
     assert_eq!(report["differ"], 0, "{report:#}");
     let left_out = report["runs"][0]["left_out"].to_string();
-    assert!(left_out.contains("do.restart.behaviour"), "{left_out}");
+    assert!(left_out.contains("do.restart.version"), "{left_out}");
 }
 
 #[test]
@@ -112,16 +112,16 @@ fn a_restart_changes_to_the_binary_of_another_node() {
     // After the restart, `b` cannot load the snapshots of `a`.
     let scenario = json!({
         "name": "s",
-        "behaviour": "8.1",
+        "version": "8.1",
         "config": {"repl-diskless-sync-delay": "0s", "persistence": "none"},
         "nodes": [
             {"name": "a"},
             {"name": "b", "replica_of": "a"},
-            {"name": "c", "replica_of": "a", "behaviour": "9.0"},
+            {"name": "c", "replica_of": "a", "version": "9.0"},
         ],
         "timeline": [
             {"at": "1s", "do": {"crash": {"node": "a"}}},
-            {"at": "2s", "do": {"restart": {"node": "a", "behaviour": "9.0"}}},
+            {"at": "2s", "do": {"restart": {"node": "a", "version": "9.0"}}},
         ],
         "phases": {"faults_until": "3s", "load_until": "6s"},
     });

@@ -15,7 +15,7 @@ fn single_node(workspace: &Workspace, settings: &Value, timeline: &Value) {
         "config": {"persistence": "everything"},
         "server_config": settings,
         "nodes": [{"name": "a"}],
-        "clients": [{"name": "app", "policy": "warm", "workload": workload}],
+        "clients": [{"name": "app", "library": "warm", "workload": workload}],
         "timeline": timeline,
         "phases": {"faults_until": "3s", "load_until": "4s"},
     });
@@ -124,7 +124,7 @@ fn a_stopped_server_completes_only_the_connections_of_its_backlog() {
         "name": "s",
         "server_config": {"tcp-backlog": 8},
         "nodes": [{"name": "a"}],
-        "clients": [{"name": "app", "count": 40, "policy": "warm", "arrive": "1s"}],
+        "clients": [{"name": "app", "count": 40, "library": "warm", "arrive": "1s"}],
         "timeline": [{"at": "900ms", "do": {"pause": {"node": "a", "lasts": "500ms"}}}],
         "phases": {"faults_until": "1500ms", "load_until": "2500ms"},
     });

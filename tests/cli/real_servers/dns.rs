@@ -13,7 +13,7 @@ fn with_sentinel(timeline: &Value) -> Value {
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "sentinel": {"count": 1, "down_after": "2s"},
         "dns": {"hostnames": true, "domain": "pods.example"},
-        "clients": [{"name": "app", "policy": "jedis-sentinel", "workload": workload}],
+        "clients": [{"name": "app", "library": "jedis-sentinel", "workload": workload}],
         "timeline": timeline,
         "phases": {"faults_until": "12s", "load_until": "14s"},
     })
@@ -107,7 +107,7 @@ fn cluster_clients_reach_a_moved_node_when_its_record_expires() {
     let mut scenario = with_sentinel(&json!(moves("b")));
     (scenario["sentinel"], scenario["cluster"]) = (Value::Null, json!({}));
     scenario["nodes"] = json!([{"name": "a"}, {"name": "b"}]);
-    scenario["clients"][0]["policy"] = json!("valkey-go-cluster");
+    scenario["clients"][0]["library"] = json!("valkey-go-cluster");
     scenario["dns"]["delay"] = json!("3s");
     for (ttl, follows) in [("5s", true), ("5m", false)] {
         scenario["dns"]["ttl"] = json!(ttl);
@@ -133,7 +133,7 @@ fn failover_finds_its_target_under_the_announced_name() {
     let failover = json!({"command": {"node": "a", "run": ["FAILOVER TO b 6379"]}});
     let mut scenario = with_sentinel(&json!([{"at": "1s", "do": failover}]));
     (scenario["sentinel"], scenario["dns"]) = (Value::Null, Value::Null);
-    scenario["clients"][0]["policy"] = json!("valkey-go");
+    scenario["clients"][0]["library"] = json!("valkey-go");
     scenario["nodes"][1]["server_config"] = json!({"replica-announce-ip": "replica.example"});
     workspace.write("s.json", &scenario.to_string());
     assert_has(

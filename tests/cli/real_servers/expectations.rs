@@ -18,10 +18,7 @@ fn the_first_expectation_that_names_the_release_replaces_the_others() {
         ),
         ("b", json!([{"verdict": "clean"}, flagged("valkey-9.1.1")])),
         ("c", json!([{"verdict": "flagged"}, skip])),
-        (
-            "d",
-            json!([{"behaviours": ["8.0.1"], "verdict": "flagged"}]),
-        ),
+        ("d", json!([{"versions": ["8.0.1"], "verdict": "flagged"}])),
     ] {
         let scenario = json!({
             "name": name,

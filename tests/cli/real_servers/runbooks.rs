@@ -60,7 +60,7 @@ impl RunbookCase {
     /// Returns a case whose `fields` change a pair with Sentinels, in which the primary crashes.
     fn sentinel(change: &'static Remedy, harm: HarmKind, fields: Value) -> RunbookCase {
         let pair = json!({
-            "name": "drill", "behaviour": "9.1",
+            "name": "drill", "version": "9.1",
             "nodes": [{"name": "a"}, replica("b")],
             "sentinel": {"service": "shop", "down_after": "5s"},
             "clients": [{"name": "operator"}],

@@ -13,7 +13,7 @@ fn pair(workspace: &Workspace, fields: serde_json::Value) {
     let mut scenario = json!({
         "name": "s",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-        "clients": [{"name": "app", "count": 2, "policy": "warm"}],
+        "clients": [{"name": "app", "count": 2, "library": "warm"}],
         "phases": {"faults_until": "3s", "load_until": "4s"},
     });
     scenario
@@ -126,7 +126,7 @@ fn lost_writes_are_found_although_later_writes_cover_them() {
     ];
     let cut = json!({"at": "1s", "do": {"cut": {"from": "new", "to": "old", "lasts": "1500ms"}}});
     let clients =
-        json!([{"name": "app", "policy": "warm", "workload": {"keys": 1, "mix": {"set": 1}}}]);
+        json!([{"name": "app", "library": "warm", "workload": {"keys": 1, "mix": {"set": 1}}}]);
     pair(
         &workspace,
         json!({"timeline": [cut, promote[0], promote[1]], "clients": clients}),
@@ -367,7 +367,7 @@ fn the_bounced_clients_agree_with_the_events() {
     let server = server("9.1.0");
     let fields = json!({
         "network": {"latency": "2ms", "loss": "2%"},
-        "clients": [{"name": "app", "count": 16, "policy": "warm"}],
+        "clients": [{"name": "app", "count": 16, "library": "warm"}],
         "timeline": [
             command("100ms", "old", "REPLICAOF new 6379"),
             command("400ms", "new", "REPLICAOF NO ONE"),
@@ -396,7 +396,7 @@ fn a_shrunk_scenario_reproduces_the_finding_and_names_no_program() {
     workspace.text("shrink s.json --out small.json", &server);
     let small = std::fs::read_to_string(workspace.path().join("small.json")).unwrap();
     assert_eq!(
-        serde_json::from_str::<serde_json::Value>(&small).unwrap()["behaviour"],
+        serde_json::from_str::<serde_json::Value>(&small).unwrap()["version"],
         "9.1"
     );
     let report = workspace.json("run small.json", &server);
@@ -411,7 +411,7 @@ fn a_shrunk_scenario_reproduces_the_finding_and_names_no_program() {
 fn check_holds_a_binary_to_the_expectations_of_its_version() {
     let (workspace, server) = (Workspace::new(), server("9.1.0"));
     for (verdict, code) in [("clean", 0), ("flagged", 1)] {
-        let expect = json!([{"verdict": verdict}, {"behaviours": ["7.2.7"], "verdict": "flagged"}]);
+        let expect = json!([{"verdict": verdict}, {"versions": ["7.2.7"], "verdict": "flagged"}]);
         pair(&workspace, json!({"expect": expect}));
         let output = workspace.run("check --scenarios . --seeds-per-scenario 1", &server);
         assert_eq!(output.status.code(), Some(code), "{output:?}");

@@ -102,11 +102,11 @@ fn a_migration_of_large_values_fails_only_with_io_threads() {
     let migration = "CLUSTER MIGRATESLOTS SLOTSRANGE 0 4000 NODE b";
     let scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "cluster": {},
         "config": {"snapshot-save": "2s", "value-size": 102_400},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
-        "clients": [{"name": "app", "count": 2, "policy": "warm-cluster", "workload": workload}],
+        "clients": [{"name": "app", "count": 2, "library": "warm-cluster", "workload": workload}],
         "timeline": [{"at": "800ms", "do": {"command": {"node": "a", "run": [migration]}}}],
         "phases": {"faults_until": "3s", "load_until": "3s", "settle_within": "1s"},
     });

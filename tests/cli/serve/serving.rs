@@ -15,7 +15,7 @@ use crate::program::Lab;
 pub fn lab(changes: Value) -> Lab {
     let mut scenario = json!({
         "name": "s",
-        "behaviour": "8.0.1",
+        "version": "8.0.1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "phases": {"load_until": "10m"},
         "checks": {"no-primary": {"enabled": false}, "connection-storm": {"enabled": false}},

@@ -15,12 +15,12 @@ use crate::sampling::each_in_ci;
 /// One client, which bounces during a slow hand-over.
 const SMALL: &str = r#"{"name": "small", "network": {"latency": "10ms"},
     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-    "clients": [{"name": "app", "policy": "warm", "workload": {"mix": {"get": 1}}}],
+    "clients": [{"name": "app", "library": "warm", "workload": {"mix": {"get": 1}}}],
     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},
         {"when": {"node": "old", "failover_state": "failover-in-progress"},
          "do": {"clog": {"from": "old", "to": "new", "lasts": "150ms"}}}],
     "phases": {"faults_until": "2s", "load_until": "3s"},
-    "expect": [{"behaviours": ["8.0.0-rc1"], "verdict": "flagged"}]}"#;
+    "expect": [{"versions": ["8.0.0-rc1"], "verdict": "flagged"}]}"#;
 
 /// The rows of text and the fields of JSON that depend on the machine or on the version.
 const UNSTABLE: [&str; 6] = ["model", "speed", "time", "wall_ms", "elapsed_ms", "took"];

@@ -12,7 +12,7 @@
 //! let scenario = r#"{
 //!     "name": "slow-handover",
 //!     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-//!     "clients": [{"name": "readers", "count": 4, "start": "old", "policy": "warm",
+//!     "clients": [{"name": "readers", "count": 4, "start": "old", "library": "warm",
 //!                  "workload": {"mix": {"get": 1}}}],
 //!     "timeline": [
 //!         {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6379"]}}},

@@ -30,11 +30,11 @@ fn again(clients: &str, load: u64) -> (u64, u64) {
 #[test]
 fn events_allocate_nothing() {
     for clients in [
-        r#""policy": "warm""#,
-        r#""policy": "valkey-go", "workload": {"mix": {"get": 2, "set": 2, "incr": 1, "del": 1, "mget": 1, "eval": 1, "publish": 1}}"#,
-        r#""policy": "valkey-go", "workload": {"pipeline": 5, "connections": 2}"#,
-        r#""policy": "jedis", "workload": {"mix": {"multi": 1, "get": 1}}"#,
-        r#""policy": "warm", "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}}"#,
+        r#""library": "warm""#,
+        r#""library": "valkey-go", "workload": {"mix": {"get": 2, "set": 2, "incr": 1, "del": 1, "mget": 1, "eval": 1, "publish": 1}}"#,
+        r#""library": "valkey-go", "workload": {"pipeline": 5, "connections": 2}"#,
+        r#""library": "jedis", "workload": {"mix": {"multi": 1, "get": 1}}"#,
+        r#""library": "warm", "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}}"#,
     ] {
         // The shorter run must have every finding of the longer one, since their texts allocate.
         let (for_four, events_of_four) = again(clients, 4);

@@ -24,7 +24,7 @@ fn first_finding(check: CheckId, mut scenario: Value, fields: Value) -> Finding 
 fn pair() -> Value {
     json!({
         "name": "test",
-        "behaviour": "8.0.1",
+        "version": "8.0.1",
         "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         "phases": {"faults_until": "2s", "load_until": "3s"},
     })
@@ -33,7 +33,7 @@ fn pair() -> Value {
 fn cluster() -> Value {
     json!({
         "name": "test",
-        "behaviour": "8.0.1",
+        "version": "8.0.1",
         "cluster": {},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "a2", "replica_of": "a"}],
     })
@@ -46,9 +46,9 @@ fn command(at: &str, node: &str, run: &str) -> Value {
 #[test]
 fn the_owner_of_a_slot_follows_a_migration_and_then_a_failover() {
     let fields = json!({
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}, {"name": "b2", "replica_of": "b"}],
-        "clients": [{"name": "app", "count": 4, "policy": {"preset": "warm-cluster", "cluster": {"moved_corrects": false, "on_moved": "never"}}}],
+        "clients": [{"name": "app", "count": 4, "library": {"preset": "warm-cluster", "cluster": {"moved_corrects": false, "on_moved": "never"}}}],
         "timeline": [
             command("1s", "a", "CLUSTER MIGRATESLOTS SLOTSRANGE 0 5000 NODE b"),
             {"at": "1900ms", "do": {"cut": {"from": "b2", "to": "a", "both_ways": true, "lasts": "1s"}}},
@@ -71,7 +71,7 @@ fn retries_at_one_replica_are_neither_a_chain_nor_a_role_change() {
     ] {
         let fields = json!({
             "clients": [{
-                "name": "app", "start": "new", "arrive": "1s", "policy": "valkey-go",
+                "name": "app", "start": "new", "arrive": "1s", "library": "valkey-go",
                 "workload": {"commands": 1, "mix": {"set": 1}},
             }],
             "timeline": [{"at": "500ms", "do": fault}],
@@ -97,7 +97,7 @@ fn a_setslot_that_has_moved_no_slot_is_not_blamed() {
         let fields = json!({
             "clients": [{
                 "name": "app", "count": 8, "start": "b", "arrive": "2s",
-                "policy": "valkey-cli-cluster", "workload": {"commands": 1, "keys": 6},
+                "library": "valkey-cli-cluster", "workload": {"commands": 1, "keys": 6},
             }],
             "timeline": [
                 command("100ms", "c", &format!("CLUSTER SETSLOT {change}")),
@@ -151,7 +151,7 @@ fn a_lost_write_does_not_cite_an_unchanged_offset() {
     let fields = json!({
         "config": {"repl-diskless-sync-delay": "0s"},
         "clients": [{
-            "name": "app", "count": 2, "start": ["old", "new"], "arrive": "200ms", "policy": "warm",
+            "name": "app", "count": 2, "start": ["old", "new"], "arrive": "200ms", "library": "warm",
             "workload": {"commands": 1, "keys": 1, "mix": {"incr": 1}},
         }],
         "timeline": [

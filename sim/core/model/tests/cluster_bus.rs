@@ -17,7 +17,7 @@ fn a_ping_on_an_old_link_is_not_answered_on_the_new_one() {
     let clog = json!({"from": "nodes", "to": "nodes", "lasts": "2s"});
     let file = json!({
         "name": "bus",
-        "behaviour": "8.0.1",
+        "version": "8.0.1",
         "cluster": {"shards": 4, "replicas": 1},
         "config": {"cluster-node-timeout": "700ms"},
         "clients": [],

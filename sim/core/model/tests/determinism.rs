@@ -11,14 +11,15 @@ use rebound_sim::valkey::Behaviour;
 
 /// A scenario with a bit of everything: lossy paths, drawn faults, a failover, several libraries.
 fn scenario(loss_ppm: u32, extra_group: &str) -> Arc<Plan> {
+    let loss = rebound_scenario::scenario::LossRate::from_ppm(loss_ppm.into());
     let text = format!(
         r#"{{
   "name": "a-bit-of-everything",
   "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
-  "network": {{"loss_ppm": {loss_ppm}}},
+  "network": {{"loss": "{loss}"}},
   "clients": [
-    {{"name": "go", "count": 6, "start": "old", "policy": "valkey-go"}},
-    {{"name": "warm", "count": 6, "start": ["old", "new"], "policy": "warm",
+    {{"name": "go", "count": 6, "start": "old", "library": "valkey-go"}},
+    {{"name": "warm", "count": 6, "start": ["old", "new"], "library": "warm",
       "workload": {{"mix": {{"get": 4, "set": 2, "incr": 1, "mget": 1, "multi": 1}}}}}}
     {extra_group}
   ],
@@ -28,9 +29,9 @@ fn scenario(loss_ppm: u32, extra_group: &str) -> Arc<Plan> {
       "do": {{"clog": {{"from": "old", "to": "new", "lasts": "300ms"}}}}}}
   ],
   "faults": {{"may": [
-    {{"chance_ppm": 500000, "between": ["200ms", "1s"], "lasts": ["10ms", "300ms"],
+    {{"chance": "50%", "between": ["200ms", "1s"], "lasts": ["10ms", "300ms"],
       "do": {{"cut": {{"from": "clients", "to": "nodes"}}}}}},
-    {{"chance_ppm": 500000, "between": ["200ms", "1s"], "lasts": ["10ms", "300ms"],
+    {{"chance": "50%", "between": ["200ms", "1s"], "lasts": ["10ms", "300ms"],
       "do": {{"pause": {{"node": "new"}}}}}}
   ]}},
   "phases": {{"faults_until": "1500ms", "load_until": "2s", "settle_within": "20s"}}
@@ -133,7 +134,7 @@ fn streams_are_independent_of_rates_and_of_each_other() {
     let lossy = record(scenario(20_000, ""));
     let crowded = record(scenario(
         0,
-        r#", {"name": "more", "count": 3, "start": "new", "policy": "valkey-go"}"#,
+        r#", {"name": "more", "count": 3, "start": "new", "library": "valkey-go"}"#,
     ));
     for (what, other) in [("loss", &lossy), ("more clients", &crowded)] {
         let mut compared = 0;
@@ -158,7 +159,7 @@ fn seeded_ties_are_reproducible_too() {
         let text = format!(
             r#"{{"name": "ties", "nodes": [{{"name": "a"}}, {{"name": "b", "replica_of": "a"}}],
             "network": {{"latency": "100us"}}, "tie_break": "{tie_break}",
-            "clients": [{{"name": "c", "count": 10, "policy": "warm"}}],
+            "clients": [{{"name": "c", "count": 10, "library": "warm"}}],
             "phases": {{"faults_until": "300ms", "load_until": "500ms"}}}}"#
         );
         Arc::new(scenario::parse(&text, "ties.json").unwrap_or_else(|e| panic!("{e}")))

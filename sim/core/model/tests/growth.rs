@@ -176,7 +176,7 @@ fn crowd(crowd: &Crowd, open: u64) -> u64 {
     } = crowd;
     let (every, commands) = (200_000 / open, 2 * open);
     let group = format!(
-        r#""count": 1, "policy": {policy}, "arrive": "0ms",
+        r#""count": 1, "library": {policy}, "arrive": "0ms",
            "workload": {{"pace": {{"open": {{"every": "{every}us", "max_open": {open}}}}},
                         {workload}, "commands": {commands}}}"#
     );
@@ -189,7 +189,7 @@ fn crowd(crowd: &Crowd, open: u64) -> u64 {
 /// of events.
 fn listeners(clients: u64) -> u64 {
     let group = format!(
-        r#""count": {clients}, "policy": "go-redis-sentinel", "workload": {{"commands": 1}}"#
+        r#""count": {clients}, "library": "go-redis-sentinel", "workload": {{"commands": 1}}"#
     );
     let reset = RESET.replace("old", "sentinel/0");
     run("listeners", &[group], &reset, r#""sentinel": {},"#).events
@@ -221,7 +221,7 @@ fn channels(clients: u64) -> u64 {
     let half = clients / 2;
     let group = |command: &str, arrive: &str| {
         format!(
-            r#""count": {half}, "policy": "warm", "arrive": {arrive},
+            r#""count": {half}, "library": "warm", "arrive": {arrive},
                "workload": {{"mix": {{"{command}": 1}}, "keys": {half}, "commands": 5}}"#
         )
     };
@@ -244,7 +244,7 @@ impl Shape {
             r#""pace": {"closed": {"workers": 1, "think": "100ms"}}, "#
         };
         let group = format!(
-            r#""count": {clients}, "policy": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#
+            r#""count": {clients}, "library": "warm", "arrive": {arrive}, "workload": {{{pace}{workload}}}"#
         );
         run(name, &[group], timeline, "").events
     }

@@ -84,7 +84,7 @@ fn scenario_of(topology: Topology, replicas: usize, preset: &str, settings: &[Va
         "nodes": nodes(topology, replicas),
         "config": settings.map(|(name, value)| (name.clone(), value.clone())).collect::<Value>(),
         "clients": [{
-            "name": "app", "count": 3, "policy": preset, "arrive": "0s",
+            "name": "app", "count": 3, "library": preset, "arrive": "0s",
             "workload": {
                 "mix": {"get": 3, "set": 3, "incr": 1, "eval_set": 1},
                 "pace": {"closed": {"workers": 1, "think": "100ms"}},
@@ -126,7 +126,7 @@ fn healthy_scenario() -> impl Strategy<Value = Value> {
         );
         choices.prop_map(move |(preset, settings, version, latency)| {
             let mut scenario = scenario_of(topology, replicas, preset, &settings);
-            scenario["behaviour"] = json!(VERSIONS[version].name);
+            scenario["version"] = json!(VERSIONS[version].name);
             scenario["network"] = json!({"latency": latency});
             scenario
         })

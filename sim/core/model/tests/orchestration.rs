@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 fn run(fields: Value) -> (Vec<StepReport>, Vec<Record>) {
     let mut file = json!({
         "name": "orchestration",
-        "behaviour": "8.1",
+        "version": "8.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         "phases": {"faults_until": "20s", "load_until": "20s"},
     });
@@ -158,7 +158,7 @@ fn a_restart_changes_the_version() {
         ("8.1", StepOutcome::Rejected),
         ("9.1", StepOutcome::Applied),
     ] {
-        let mut timeline = replace("b", json!({"behaviour": version}));
+        let mut timeline = replace("b", json!({"version": version}));
         timeline.push(command("b", &["CONFIG SET shutdown-on-sigterm safe"]));
         assert_eq!(
             outcomes(json!({"timeline": timeline}))[3],

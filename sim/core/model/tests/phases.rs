@@ -39,7 +39,7 @@ impl PhaseCase {
             .map(|action| json!({"at": format!("{shift}ms"), "do": action}))
             .collect();
         file["name"] = json!("phases");
-        file["behaviour"] = json!("8.1");
+        file["version"] = json!("8.1");
         file["phases"] = json!({"faults_until": end, "load_until": end, "settle_within": "1ms"});
         let plan = scenario::parse(&file.to_string(), "phases.json")
             .unwrap_or_else(|error| panic!("{error}"));

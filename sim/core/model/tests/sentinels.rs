@@ -75,8 +75,8 @@ fn two_stopped_sentinels_hold_up_the_third() {
 #[test]
 fn clients_believe_the_sentinel_that_they_ask() {
     let (report, trace) = run(r#""clients": [
-            {"name": "here", "start": "sentinel/0", "policy": {"preset": "sentinel-aware", "refresh": "100ms"}},
-            {"name": "there", "start": "sentinel/1", "policy": {"preset": "sentinel-aware", "refresh": "100ms"}}],
+            {"name": "here", "start": "sentinel/0", "library": {"preset": "sentinel-aware", "refresh": "100ms"}},
+            {"name": "there", "start": "sentinel/1", "library": {"preset": "sentinel-aware", "refresh": "100ms"}}],
         "timeline": [{"at": "2s", "do": {"cut": {
             "from": ["a", "sentinel/0"], "to": ["b", "c", "sentinel/1", "sentinel/2"],
             "both_ways": true, "lasts": "8s"}}}],
@@ -102,7 +102,7 @@ fn every_library_finds_the_new_primary() {
         .filter(|preset| preset.policy().sentinel.is_some());
     for name in asking.map(|preset| preset.name) {
         let (report, _) = run(&format!(
-            r#""clients": [{{"name": "app", "policy": "{name}", "workload": {{"mix": {{"set": 1}}}}}}],
+            r#""clients": [{{"name": "app", "library": "{name}", "workload": {{"mix": {{"set": 1}}}}}}],
             "timeline": [{{"at": "2s", "do": {{"crash": {{"node": "a"}}}}}}],
             "phases": {{"faults_until": "3s", "load_until": "30s"}}"#
         ));

@@ -25,7 +25,7 @@ fn run(fields: &str) -> (RunReport, Vec<Record>) {
     run_as("8.0.1", fields)
 }
 
-const FEW: &str = r#""clients": [{"name": "app", "count": 4, "policy": "warm"}]"#;
+const FEW: &str = r#""clients": [{"name": "app", "count": 4, "library": "warm"}]"#;
 
 fn boots(trace: &[Record], node: u16) -> usize {
     let boot = |record: &&Record| matches!(record.event, Event::Node(NodeId(n), ServerEvent::Role { role: Role::Primary, .. }) if n == node);
@@ -82,7 +82,7 @@ fn a_process_that_is_stopped_while_it_boots_starts_when_it_continues() {
 fn a_stopped_process_rejects_connections_beyond_maxclients_when_it_continues() {
     // The replica takes the only connection.
     let (_, trace) = run(r#""config": {"maxclients": 1},
-        "clients": [{"name": "app", "count": 1, "policy": "warm", "start": "old",
+        "clients": [{"name": "app", "count": 1, "library": "warm", "start": "old",
             "arrive": {"from": "1100ms", "to": "1100ms"}}],
         "timeline": [{"at": "1s", "do": {"pause": {"node": "old", "lasts": "500ms"}}}]"#);
     let is_rejection = |record: &&Record| {
@@ -299,22 +299,22 @@ fn a_slow_turn_finishes_at_full_speed_after_the_fault() {
 #[test]
 fn the_end_of_one_loss_leaves_another() {
     let served = |second: &str| {
-        let loss = r#"{"at": "1s", "do": {"loss": {"from": "clients", "to": "nodes", "loss_ppm": 300000, "lasts": "3s"}}}"#;
+        let loss = r#"{"at": "1s", "do": {"loss": {"from": "clients", "to": "nodes", "loss": "30%", "lasts": "3s"}}}"#;
         run(&format!(r#"{FEW}, "timeline": [{loss}{second}]"#))
             .0
             .commands
             .served
     };
-    let short = r#", {"at": "1s", "do": {"loss": {"from": "clients", "to": "nodes", "loss_ppm": 300000, "lasts": "100ms"}}}"#;
+    let short = r#", {"at": "1s", "do": {"loss": {"from": "clients", "to": "nodes", "loss": "30%", "lasts": "100ms"}}}"#;
     assert_eq!(served(""), served(short));
 }
 
 #[test]
 fn groups_of_any_size_share_keys_by_their_kind() {
     let (report, _) = run(r#""clients": [
-            {"name": "counters", "count": 3, "policy": "warm", "workload": {"keys": 100, "mix": {"incr": 1}}},
-            {"name": "strings", "count": 3, "policy": "warm", "workload": {"keys": 150, "mix": {"set": 1}}},
-            {"name": "own", "count": 3, "policy": "warm", "workload": {"keys": 7, "own_keys": true, "mix": {"lpush": 1, "incr": 1}}}]"#);
+            {"name": "counters", "count": 3, "library": "warm", "workload": {"keys": 100, "mix": {"incr": 1}}},
+            {"name": "strings", "count": 3, "library": "warm", "workload": {"keys": 150, "mix": {"set": 1}}},
+            {"name": "own", "count": 3, "library": "warm", "workload": {"keys": 7, "own_keys": true, "mix": {"lpush": 1, "incr": 1}}}]"#);
     assert_eq!(report.errors.get("WRONGTYPE"), None);
     assert_eq!(report.verdict, Verdict::Clean);
 }
@@ -330,7 +330,7 @@ fn redirects_of_commands_without_an_end_are_counted_and_judged() {
     // A third node keeps answering: it redirects to the old primary, which redirects to the dead
     // target; clients that dial in vain stay where they are.
     let text = format!(
-        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single-redirect",
+        r#""clients": [{{"name": "readers", "count": 3, "library": "redisson-single-redirect",
             "workload": {{"mix": {{"get": 1}}}}}}],
            "phases": {{"faults_until": "2s", "load_until": "3s", "settle_within": "2s"}}, {FOR_GOOD}"#
     );
@@ -353,7 +353,7 @@ fn a_run_that_would_run_away_is_stopped_and_says_so() {
     assert_eq!(report.findings_total.get("budget-exceeded"), Some(&1));
     // What was flagged before stays flagged.
     let text = format!(
-        r#""clients": [{{"name": "readers", "count": 3, "policy": "redisson-single-redirect",
+        r#""clients": [{{"name": "readers", "count": 3, "library": "redisson-single-redirect",
             "workload": {{"mix": {{"get": 1}}}}}}], "budget": {{"max_events": 20000}}, {FOR_GOOD}"#
     );
     let (report, _) = run_as("8.0.0-rc1", &text);
@@ -389,7 +389,7 @@ fn a_run_that_does_too_much_in_an_event_is_stopped() {
 #[test]
 fn a_run_that_takes_too_much_memory_is_stopped_alike_in_every_world() {
     let text = r#"{"name": "fills", "nodes": [{"name": "a"}],
-        "clients": [{"name": "app", "count": 20, "policy": "warm",
+        "clients": [{"name": "app", "count": 20, "library": "warm",
                      "workload": {"mix": {"lpush": 1}, "pace": {"closed": {"workers": 5, "think": "0us"}}}}],
         "budget": {"max_memory": 3000000}}"#;
     let plan = Arc::new(scenario::parse(text, "fills.json").expect("a scenario"));
@@ -412,9 +412,9 @@ fn a_turn_whose_fan_out_exceeds_a_budget_ends_the_run() {
     ] {
         let (report, trace) = run(&format!(
             r#""budget": {{{budget}}}, "clients": [
-            {{"name": "reader", "count": 100, "policy": "warm",
+            {{"name": "reader", "count": 100, "library": "warm",
               "workload": {{"mix": {{"subscribe": 1}}, "keys": 1, "commands": 1}}}},
-            {{"name": "writer", "policy": "warm", "arrive": "500ms",
+            {{"name": "writer", "library": "warm", "arrive": "500ms",
               "workload": {{"mix": {{"publish": 1}}, "keys": 1, "pipeline": 500}}}}]"#
         ));
         assert_eq!(report.verdict, Verdict::Inconclusive);
@@ -473,7 +473,7 @@ fn a_host_that_goes_down_loses_the_writes_since_the_last_fsync() {
 fn keepalive_frees_a_client_that_is_blocked_on_a_rebooted_host() {
     let unfinished = |policy: &str| {
         let (report, _) = run(&format!(
-            r#""clients": [{{"name": "worker", "policy": {policy},
+            r#""clients": [{{"name": "worker", "library": {policy},
                 "workload": {{"mix": {{"blpop": 1}}, "blpop_timeout": "5s"}}}}],
             "timeline": [{{"at": "1s", "do": {{"host_down": {{"node": "old", "lasts": "3s"}}}}}}],
             "phases": {{"faults_until": "10s", "load_until": "20s"}}"#
@@ -487,7 +487,7 @@ fn keepalive_frees_a_client_that_is_blocked_on_a_rebooted_host() {
 #[test]
 fn a_server_drops_a_silent_client_after_twice_its_keepalive_time() {
     let (_, trace) = run(r#""config": {"tcp-keepalive": "3s"},
-        "clients": [{"name": "app", "policy": "jedis", "workload": {"commands": 1}}],
+        "clients": [{"name": "app", "library": "jedis", "workload": {"commands": 1}}],
         "timeline": [{"at": "1s", "do": {"cut": {"from": "app", "to": "old", "lasts": "8s"}}}],
         "phases": {"faults_until": "10s", "load_until": "11s"}"#);
     let dropped = trace.iter().filter_map(|record| {
@@ -505,7 +505,7 @@ fn independent_primaries_do_not_share_a_history() {
     let text = r#"{"name": "two", "allow_several_primaries": true,
         "nodes": [{"name": "one"}, {"name": "other"}],
         "timeline": [{"at": "1s", "do": {"command": {"node": "other", "run": ["REPLICAOF one 6379"]}}}],
-        "clients": [{"name": "app", "policy": "warm"}],
+        "clients": [{"name": "app", "library": "warm"}],
         "phases": {"faults_until": "8s", "load_until": "9s"}}"#;
     let plan =
         Arc::new(scenario::parse(text, "two.json").unwrap_or_else(|error| panic!("{error}")));
@@ -525,7 +525,7 @@ fn a_replica_of_one_that_is_behind_goes_back() {
     let text = r#"{"name": "behind",
         "nodes": [{"name": "one"}, {"name": "behind", "replica_of": "one"},
             {"name": "ahead", "replica_of": "one"}],
-        "clients": [{"name": "app", "count": 4, "policy": "warm"}],
+        "clients": [{"name": "app", "count": 4, "library": "warm"}],
         "phases": {"faults_until": "8s", "load_until": "9s"},
         "timeline": [
             {"at": "100ms", "do": {"cut": {"from": "one", "to": "behind", "both_ways": true, "lasts": "7s"}}},
@@ -645,8 +645,8 @@ fn outages(report: &RunReport, group: usize) -> [(u64, u64); 2] {
 #[test]
 fn an_outage_counts_only_for_affected_clients() {
     let clients = r#""clients": [
-        {"name": "writers", "count": 3, "policy": "warm", "workload": {"mix": {"set": 1}}},
-        {"name": "readers", "count": 2, "start": "new", "policy": "no-capa", "readonly": true, "workload": {"mix": {"get": 1}}}
+        {"name": "writers", "count": 3, "library": "warm", "workload": {"mix": {"set": 1}}},
+        {"name": "readers", "count": 2, "start": "new", "library": "no-capa", "readonly": true, "workload": {"mix": {"get": 1}}}
     ]"#;
     let (report, _) = run(clients);
     assert_eq!(outages(&report, 0), [(0, 0), (0, 0)]);
@@ -665,7 +665,7 @@ fn an_outage_counts_only_for_affected_clients() {
 
 #[test]
 fn a_pop_that_waits_for_an_element_is_served() {
-    let waiting = r#""clients": [{"name": "workers", "count": 4, "policy": "warm", "workload": {"mix": {"blpop": 1}, "blpop_timeout": "30s"}}]"#;
+    let waiting = r#""clients": [{"name": "workers", "count": 4, "library": "warm", "workload": {"mix": {"blpop": 1}, "blpop_timeout": "30s"}}]"#;
     let (report, _) = run(waiting);
     assert_eq!(outages(&report, 0), [(0, 0), (0, 0)]);
     assert_eq!(report.groups[0].writes.latency.count, 0);
@@ -695,7 +695,7 @@ fn queueing_in_the_application_counts_as_latency() {
 #[test]
 fn a_redirect_to_nobody_leads_nowhere() {
     let (report, _) = run(
-        r#""clients": [{"name": "app", "count": 4, "policy": "valkey-go"}],
+        r#""clients": [{"name": "app", "count": 4, "library": "valkey-go"}],
             "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["REPLICAOF nowhere 6379"]}}}]"#,
     );
     assert!(report.hops.max_chain > 1);
@@ -720,7 +720,7 @@ fn resynchronizations_are_counted_by_their_reason() {
 #[test]
 fn a_dead_primary_still_delivers_what_it_wrote_during_a_cut() {
     let (report, _) = run(
-        r#""clients": [{"name": "app", "policy": "warm", "workload": {"mix": {"set": 1},
+        r#""clients": [{"name": "app", "library": "warm", "workload": {"mix": {"set": 1},
             "keys": 1000, "commands": 108, "pace": {"closed": {"workers": 1, "think": "10ms"}}}}],
         "timeline": [
             {"at": "1s", "do": {"cut": {"from": "new", "to": "old", "lasts": "150ms"}}},
@@ -737,7 +737,7 @@ fn a_crash_resets_only_the_connections_with_unread_input() {
     let pause = r#"{"at": "900ms", "do": {"pause": {"node": "old", "lasts": "1s"}}},"#;
     for (first_step, expected) in [("", CloseReason::Fin), (pause, CloseReason::Reset)] {
         let (_, trace) = run(&format!(
-            r#""clients": [{{"name": "app", "policy": "warm",
+            r#""clients": [{{"name": "app", "library": "warm",
                 "workload": {{"pace": {{"closed": {{"workers": 1, "think": "50ms"}}}}}}}}],
             "timeline": [{first_step} {{"at": "1s", "do": {{"crash": {{"node": "old"}}}}}}]"#
         ));

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 fn run(shards: u32, seconds: &str, timeline: Value) -> (RunReport, BTreeSet<String>) {
     let file = json!({
         "name": "zones",
-        "behaviour": "9.1",
+        "version": "9.1",
         "cluster": {"shards": shards, "zones": 3},
         "config": {"cluster-node-timeout": "1s"},
         "clients": [{"name": "app", "workload": {"keys": 1_000}}],

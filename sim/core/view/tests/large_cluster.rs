@@ -16,7 +16,7 @@ fn plan() -> Arc<Plan> {
     let shard = |n| format!(r#"{{"name": "s{n}"}}, {{"name": "r{n}", "replica_of": "s{n}"}}"#);
     let nodes: Vec<String> = (0..9).map(shard).collect();
     let text = format!(
-        r#"{{"name": "large", "behaviour": "8.1.3", "cluster": {{}}, "nodes": [{}],
+        r#"{{"name": "large", "version": "8.1.3", "cluster": {{}}, "nodes": [{}],
             "config": {{"cluster-node-timeout": "1s"}},
             "timeline": [{{"at": "100ms", "do": {{"crash": {{"node": "s3"}}}}}}],
             "phases": {{"faults_until": "4s", "load_until": "4s"}}}}"#,

@@ -113,8 +113,7 @@ pub(crate) fn usage_of(group: &ClientGroup) -> RecipeUse {
 
 /// Returns the preset of the group at `index`, if the scenario names one.
 pub fn preset_name(plan: &Plan, index: usize) -> Option<&str> {
-    let policy = plan.written_policy(index);
-    policy.as_str().or(policy["preset"].as_str())
+    Some(&plan.library_of(index)?.preset)
 }
 
 /// Returns whether the group at `index` names a library that exists, and not a generic client.
@@ -126,10 +125,7 @@ pub(crate) fn names_real_library(plan: &Plan, index: usize) -> bool {
 /// Returns whether the library of the group at `index` may have all of these parameters. A real
 /// library is known to have only those that the scenario sets itself.
 pub(crate) fn may_have(plan: &Plan, index: usize, parameters: &[SettingEdit]) -> bool {
-    let is_written = |edit: &SettingEdit| {
-        let mut path = edit.key.split('.');
-        path.try_fold(plan.written_policy(index), |part, field| part.get(field))
-            .is_some()
-    };
+    let library = plan.library_of(index);
+    let is_written = |edit: &SettingEdit| library.is_some_and(|library| library.sets(&edit.key));
     !names_real_library(plan, index) || parameters.iter().all(is_written)
 }

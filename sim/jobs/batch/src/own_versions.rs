@@ -161,7 +161,7 @@ fn of_nodes(plan: &Plan, rows: &[&Behaviour]) -> Vec<OwnVersion> {
 fn of_sentinels(plan: &Plan, rows: &[&Behaviour]) -> Option<OwnVersion> {
     let release = plan.sentinel.as_ref()?.config.release;
     let is_older = |row: &&Behaviour| row.base < Base::V9_0 || row.base.is_redis_after_fork();
-    let source = if !plan.written[SENTINEL]["version"].is_null() {
+    let source = if plan.document.sentinel_version_name().is_some() {
         OwnVersionSource::Sentinels
     } else if rows.iter().any(is_older) {
         OwnVersionSource::SentinelDefault

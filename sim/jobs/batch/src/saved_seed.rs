@@ -14,9 +14,9 @@ pub(crate) fn write(scenario: &mut Value, seed: u64, symptom: &str, shown: impl 
 
 /// Returns the seed and the symptom, if `plan` has them.
 pub(crate) fn read(plan: &Plan) -> Option<(u64, &str)> {
-    let saved = &plan.written["reproduces"];
-    let fields = saved["seed"].as_str().zip(saved["symptom"].as_str());
-    let (seed, symptom) =
-        fields.or_else(|| seed_and_symptom(plan.written["description"].as_str()?))?;
+    let (seed, symptom) = match &plan.document.reproduces {
+        Some(saved) => (saved.seed.as_str(), saved.symptom.as_str()),
+        None => seed_and_symptom(plan.document.description.as_deref()?)?,
+    };
     Some((seed.parse().ok()?, symptom))
 }

@@ -12,7 +12,7 @@ use rebound_sim::valkey::InjectedDefect;
 fn plan(expect: &str) -> Arc<Plan> {
     let text = format!(
         r#"{{
-          "name": "small", "behaviour": "8.0.1",
+          "name": "small", "version": "8.0.1",
           "nodes": [{{"name": "old"}}, {{"name": "new", "replica_of": "old"}}],
           "clients": [{{"name": "app", "count": 3, "start": "old"}}],
           "timeline": [

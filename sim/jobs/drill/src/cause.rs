@@ -10,6 +10,7 @@ use rebound_batch::explain::{
 use rebound_engine::Time;
 use rebound_sim::results::{Cause, CheckId, Finding, Owner};
 use rebound_sim::scenario::Plan;
+use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::{NodeId, Persistence, Role};
 use rebound_trial::catalogue::{FailoverKind, StoppedProcesses};
 use rebound_trial::figures::OutageLength;
@@ -128,14 +129,12 @@ pub enum RestartSource {
 impl RestartSource {
     pub(crate) fn of(plan: &Plan, index: usize) -> RestartSource {
         let config = &plan.nodes[index].config;
-        let own = plan.written["nodes"][index]["config"].get("persistence");
-        let persistence = own.unwrap_or(&plan.written["config"]["persistence"]);
         let never_saves = config
             .save
             .as_ref()
             .is_some_and(|points| points.to_string().is_empty());
 
-        if persistence == "no-volume" {
+        if plan.loses_volume(InstanceId::Node(NodeId(index as u16)), false) {
             Self::NoVolume
         } else if config.persistence == Persistence::None {
             Self::NothingSaved

@@ -342,8 +342,11 @@ impl DrillOutcome {
         let judgement = judge(&facts, &settings.policy(drill));
 
         let mut row = DrillOutcome {
-            description: measured.runs[0].plan.written["description"]
-                .as_str()
+            description: measured.runs[0]
+                .plan
+                .document
+                .description
+                .as_deref()
                 .map(Into::into),
             verdict: Some(report.verdict),
             judgement: Some(RowJudgement::from(&judgement)),
@@ -462,7 +465,7 @@ mod tests {
     fn crash(load_until: &str, budget: Value) -> (DrillOutcome, Verdict) {
         let scenario = json!({
             "name": "drill", "nodes": [{"name": "a"}], "config": {"persistence": "everything"}, "budget": budget,
-            "clients": [{"name": "app-writer", "policy": "ioredis", "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "1s"}}}}],
+            "clients": [{"name": "app-writer", "library": "ioredis", "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": "1s"}}}}],
             "timeline": [{"at": "20s", "do": {"crash": {"node": "a", "restart_after": "10s"}}}],
             "phases": {"faults_until": "31s", "load_until": load_until, "settle_within": "5s"},
         });

@@ -142,7 +142,7 @@ struct DrillNoteCollector<'a> {
 impl DrillNoteCollector<'_> {
     fn prepare(&mut self, drill: FailoverKind) -> Result<(Trial, Vec<AssumedRange>), DrillError> {
         let (mut built, mut notes) = self.rehearsal.build(drill, &[])?;
-        self.guesses_library = guesses_library(&built.plan.written);
+        self.guesses_library = guesses_library(&built.plan);
         if self.rehearsal.options.has_scripts {
             let scripted = rebound_import::scripts::export(self.rehearsal.deployment, &built)?;
             built.plan = scripted.plan;

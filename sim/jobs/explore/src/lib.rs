@@ -13,7 +13,7 @@
 //! let text = r#"{
 //!     "name": "failover",
 //!     "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
-//!     "clients": [{"name": "app", "policy": "warm"}],
+//!     "clients": [{"name": "app", "library": "warm"}],
 //!     "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER"]}}}]
 //! }"#;
 //! let plan = Arc::new(rebound_sim::scenario::parse(text, "failover.json")?);

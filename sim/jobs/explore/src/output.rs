@@ -27,13 +27,13 @@ impl TimedInterleaving<'_> {
         let stem: String = plan.name.chars().take(80).collect();
         let name = format!("{stem}-{}", check.name());
         let expected = json!([{
-            "behaviours": [version.name],
+            "versions": [version.name],
             "findings": [check.name()],
             "verdict": "flagged"
         }]);
 
         fields.insert("name".to_owned(), json!(name));
-        fields.insert("behaviour".to_owned(), json!(version.name));
+        fields.insert("version".to_owned(), json!(version.name));
         fields.insert("network".to_owned(), json!({"latency": LATENCY}));
         fields.insert("clients".to_owned(), self.clients_json(written));
         fields.insert("timeline".to_owned(), self.timeline_json(written));
@@ -85,8 +85,8 @@ impl TimedInterleaving<'_> {
                 "arrive": at.since(Time::ZERO)
             });
             let given = &written["clients"][explored.group];
-            if let Some(policy) = given.get("policy") {
-                group["policy"] = policy.clone();
+            if let Some(policy) = given.get("library") {
+                group["library"] = policy.clone();
             }
 
             // The search has reduced the workload in the same way (`group_specs`).

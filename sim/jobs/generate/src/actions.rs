@@ -1,6 +1,7 @@
 //! Generates the operator commands and faults of a random scenario.
 
 use rebound_sim::scenario::ActionKind;
+use rebound_sim::scenario::{Chance, LossRate};
 use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
@@ -50,7 +51,7 @@ pub(crate) fn random_faults(
             let lasts = draw.between(1, 400);
             let action = random_fault(servers, draw);
             let mut may = json!({});
-            may["chance_ppm"] = json!(draw.between(0, 1_000_000));
+            may["chance"] = json!(Chance::from_ppm(draw.between(0, 1_000_000)));
             may["between"] = json!([format!("{from}ms"), format!("{to}ms")]);
             if duration_field(&action).is_some() {
                 let longest = lasts + draw.between(0, 400);
@@ -216,7 +217,10 @@ pub(crate) fn fault_of(
             action
         }
         "spike" => json!({"spike": {"from": from, "to": to, "extra": draw.duration_text(1, 300)}}),
-        "loss" => json!({"loss": {"from": from, "to": to, "loss_ppm": draw.between(0, 500_000)}}),
+        "loss" => {
+            let loss = LossRate::from_ppm(draw.between(0, 500_000));
+            json!({"loss": {"from": from, "to": to, "loss": loss}})
+        }
         "reset" => json!({"reset": {"from": from, "to": to}}),
         "slow" => json!({"slow": {"node": node, "factor": draw.between(2, 3_000)}}),
         kind => json!({kind: {"node": node}}),

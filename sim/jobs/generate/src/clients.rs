@@ -25,7 +25,7 @@ fn random_group(index: u64, servers: &GeneratedDeployment, draw: &mut Draw) -> V
     let mut group = json!({});
     group["name"] = json!(format!("g{index}"));
     group["count"] = json!(draw.between(1, 4));
-    group["policy"] = json!(draw.one_of(&names));
+    group["library"] = json!(draw.one_of(&names));
     if draw.once_in(2) {
         group["start"] = json!(servers.random_node(draw));
     }

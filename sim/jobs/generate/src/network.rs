@@ -1,5 +1,6 @@
 //! Generates the network settings of a random scenario.
 
+use rebound_sim::scenario::LossRate;
 use serde_json::{Value, json};
 
 use crate::ScenarioBackend;
@@ -18,7 +19,7 @@ pub(crate) fn random_network(servers: &GeneratedDeployment, draw: &mut Draw) -> 
         network["latency"] = random_latency(servers.backend, draw);
     }
     if is_simulated && draw.once_in(3) {
-        network["loss_ppm"] = json!(draw.entry(&[100, 5_000, 60_000]));
+        network["loss"] = json!(draw.entry(&["0.01%", "0.5%", "6%"]));
     }
     let paths = (0..draw.between(0, 2)).map(|_| path(servers, draw));
     network["paths"] = paths.collect();
@@ -70,7 +71,7 @@ fn path(servers: &GeneratedDeployment, draw: &mut Draw) -> Value {
         let latency = random_latency(servers.backend, draw);
         path["backward"] = match servers.backend {
             ScenarioBackend::Model | ScenarioBackend::Hosted => {
-                json!({"latency": latency, "loss_ppm": draw.between(0, 9_000)})
+                json!({"latency": latency, "loss": LossRate::from_ppm(draw.between(0, 9_000))})
             }
             ScenarioBackend::RealServers => json!({"latency": latency}),
         };

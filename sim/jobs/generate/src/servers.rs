@@ -48,7 +48,7 @@ impl GeneratedDeployment {
         let mut shared = json!({});
         let config = match backend {
             ScenarioBackend::Model => {
-                shared["behaviour"] = json!(random_version(draw).name);
+                shared["version"] = json!(random_version(draw).name);
                 random_config(kind, draw)
             }
             ScenarioBackend::RealServers => Some(real_config(kind, draw)),
@@ -167,7 +167,7 @@ fn random_node(
             && version.client_guard == RedirectLoopGuard::AsLibrary
             && !version.remedies.has(Remedy::ExpireDownReports)
         {
-            overrides["behaviour"] = json!(version.name);
+            overrides["version"] = json!(version.name);
         }
         if draw.once_in(6)
             && let Some(config) = random_config(kind, draw)

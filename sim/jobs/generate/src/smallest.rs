@@ -72,8 +72,8 @@ mod tests {
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}, {"name": "c", "replica_of": "a"}],
             "config": {"hz": 100, "repl-timeout": "2s"},
             "clients": [
-                {"name": "x", "count": 5, "policy": "warm", "workload": {"mix": {"get": 1, "set": 1}}},
-                {"name": "y", "policy": "warm"},
+                {"name": "x", "count": 5, "library": "warm", "workload": {"mix": {"get": 1, "set": 1}}},
+                {"name": "y", "library": "warm"},
             ],
             "timeline": [
                 {"at": "1s", "do": {"command": {"node": "a", "run": ["PING", "FAILOVER", "ROLE"]}}},

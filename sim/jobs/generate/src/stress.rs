@@ -176,7 +176,7 @@ fn mixed_versions(scenario: &mut Value, draw: &mut Draw) -> bool {
         return false;
     };
 
-    replicas[draw.between(0, last as u64) as usize]["behaviour"] = json!(version.name);
+    replicas[draw.between(0, last as u64) as usize]["version"] = json!(version.name);
     true
 }
 

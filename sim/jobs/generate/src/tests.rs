@@ -54,7 +54,7 @@ fn hosted_scenarios_are_valid_and_have_every_stress() {
         }
         texts += &text;
     }
-    let fields = ["cluster", "sentinel", "faults", "behaviour", "slots"];
+    let fields = ["cluster", "sentinel", "faults", "version", "slots"];
     let stresses = super::stress::STRESSES.map(|(name, _)| name);
     let fields = fields.map(|field| format!("\"{field}\":"));
     for wanted in fields.iter().map(String::as_str).chain(stresses) {
@@ -115,11 +115,11 @@ fn everything_that_the_format_has_is_drawn() {
     let policies = rebound_sim::client::presets_of_random_scenarios()
         .iter()
         .map(|preset| preset.name);
-    wanted.extend(policies.map(|name| format!("\"policy\":\"{name}\"")));
+    wanted.extend(policies.map(|name| format!("\"library\":\"{name}\"")));
     let remedies = rebound_sim::valkey::Remedy::ALL.iter();
     wanted.extend(remedies.map(|remedy| format!("+{}", remedy.name())));
     let versions = rebound_sim::valkey::VERSIONS.iter();
-    wanted.extend(versions.map(|version| format!("\"behaviour\":\"{}", version.name)));
+    wanted.extend(versions.map(|version| format!("\"version\":\"{}", version.name)));
     let missing: Vec<_> = wanted
         .iter()
         .filter(|field| !texts.contains(field.as_str()))

@@ -184,7 +184,7 @@ mod tests {
     #[test]
     fn a_run_is_verified_concurrently_or_afterwards() {
         let text = r#"{"name": "calm", "nodes": [{"name": "old"}],
-                       "clients": [{"name": "app", "count": 10, "start": "old", "policy": "warm"}]}"#;
+                       "clients": [{"name": "app", "count": 10, "start": "old", "library": "warm"}]}"#;
         let plan = Arc::new(rebound_sim::scenario::parse(text, "calm.json").expect("a scenario"));
         let case = |seed| RunSpec {
             plan: Arc::clone(&plan),

@@ -34,7 +34,7 @@ pub fn has_coordinated_failover(plan: &Plan, version: &Behaviour) -> bool {
         return false;
     };
 
-    let is_named = version.binaries().is_none() && !plan.written["sentinel"]["version"].is_null();
+    let is_named = version.binaries().is_none() && plan.document.sentinel_version_name().is_some();
     sentinel.config.release.coordinates()
         && (is_named || oldest_version(plan, version) >= Base::V9_0)
 }

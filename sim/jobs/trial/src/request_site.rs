@@ -66,7 +66,7 @@ impl<'a> FailoverSite<'a> {
             fault_length: downtime.unwrap_or(fault_length(plan, failover)),
             downtime,
             restart_policy: RestartPolicy::Unstated,
-            name: name.and_then(|index| plan.written["names"][index]["name"].as_str()),
+            name: name.map(|index| plan.document.names[index].name.as_str()),
             has_operator: is_manual && name.is_some(),
             rollout: Rollout::default(),
         }

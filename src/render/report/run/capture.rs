@@ -108,10 +108,9 @@ pub fn capture_with_focus(
     let (explanation, chart) = sink.chart.finish(case, &report)?;
 
     let client = diagram::explained_client(case, &report).or_else(|| sink.affected.client(case));
-    let written = |field: &str| case.plan.written[field].as_str().map(str::to_owned);
     let details = RunPageDetails {
-        description: written("description"),
-        source: written("source"),
+        description: case.plan.document.description.clone(),
+        source: case.plan.document.source.clone(),
         warnings: warnings::of_run(case, None, &report),
         story: story(case, (client, focus.as_ref()), &report)?,
         timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,

@@ -71,13 +71,13 @@ const LIMITS: &[ModelLimit] = &[
         |plan| {
             let mut commands = plan.operators_commands();
             plan.nodes.len() > 2
-                && plan.written["network"]["paths"].is_array()
+                && !plan.document.network.paths.is_empty()
                 && commands.any(|command| matches!(command, Command::Failover { to: None, .. }))
         },
     ),
     (
         "its new Sentinels can miss a replica for the first 10s",
-        |plan| plan.written["sentinel"]["new"] == true,
+        |plan| plan.sentinel.as_ref().is_some_and(|sentinel| sentinel.new),
     ),
     (
         "its servers neither announce nor resolve host names",
@@ -216,8 +216,8 @@ const VERSION_LIMITS: &[(&[&str], ModelLimit)] = &[
         (
             "it ignores hostname, with which Redis 6.2 does not start",
             |plan| {
-                let mut nodes = plan.written["nodes"].as_array().into_iter().flatten();
-                nodes.any(|node| node["hostname"].is_string())
+                let mut nodes = plan.document.nodes.iter();
+                nodes.any(|node| node.hostname.is_some())
             },
         ),
     ),
@@ -345,7 +345,7 @@ mod tests {
             .map(|action| json!({"at": "1s", "do": action}));
         let replica = |name| json!({"name": name, "replica_of": "a"});
         let mut scenario = json!({
-            "name": "s", "behaviour": "9.1", "timeline": steps.collect_vec(),
+            "name": "s", "version": "9.1", "timeline": steps.collect_vec(),
             "nodes": [{"name": "a"}, replica("b"), replica("c")],
         });
         for (name, value) in fields.as_object().unwrap() {
@@ -395,17 +395,17 @@ mod tests {
             ),
             (
                 "newer snapshot",
-                json!({"behaviour": "8.1"}),
-                json!([{"crash": {"node": "a"}}, {"restart": {"node": "a", "behaviour": "9.1"}}]),
+                json!({"version": "8.1"}),
+                json!([{"crash": {"node": "a"}}, {"restart": {"node": "a", "version": "9.1"}}]),
             ),
             (
                 "scripts obey",
-                json!({"behaviour": "redis-6.2", "config": {"min-replicas-to-write": 1}, "clients": [{"name": "app", "workload": {"mix": {"eval_set": 1}}}]}),
+                json!({"version": "redis-6.2", "config": {"min-replicas-to-write": 1}, "clients": [{"name": "app", "workload": {"mix": {"eval_set": 1}}}]}),
                 json!([]),
             ),
             (
                 "keep their timeout",
-                json!({"behaviour": "redis-8.0", "clients": [{"name": "app", "workload": {"mix": {"blpop": 1}}}]}),
+                json!({"version": "redis-8.0", "clients": [{"name": "app", "workload": {"mix": {"blpop": 1}}}]}),
                 json!([{"command": {"node": "a", "run": ["FAILOVER"]}}]),
             ),
             (

@@ -7,12 +7,12 @@ use rebound_batch::verify::RunSpec;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::{ClientLibraryPreset, preset};
 use rebound_sim::results::{Cause, CheckId, ClientGroupReport, RunReport, WriteCounts};
+use rebound_sim::scenario::default_preset;
 use rebound_sim::scenario::{Action, ClientGroup, Plan, floating_version_notice};
 use rebound_sim::valkey::{
     Behaviour, Command, Config, Persistence, is_newer_than_model, nearest_version,
 };
 use rebound_view::join_names;
-use serde_json::Value;
 
 use crate::library::BuiltInScenario;
 use crate::output::{Output, Style};
@@ -114,12 +114,8 @@ pub fn of_result(plan: &Plan, groups: &[ClientGroupReport], writes: &WriteCounts
             ));
         }
 
-        let written = plan.written_policy(index);
-        let is_overridden = |name: &str| {
-            written
-                .pointer(&format!("/{}", name.replace('.', "/")))
-                .is_some()
-        };
+        let library = plan.library_of(index);
+        let is_overridden = |name: &str| library.is_some_and(|library| library.sets(name));
         let used = used_parameters(plan, report, writes);
         let mut names = preset.not_looked_up();
         names.retain(|name| used.contains(&name.as_str()) && !is_overridden(name));
@@ -146,17 +142,10 @@ pub fn text(out: &Output, warning: &str) -> String {
 /// Returns the preset of a simulated group of clients.
 fn preset_of(plan: &Plan, group: usize) -> Option<&'static ClientLibraryPreset> {
     plan.modelled_groups().get(group)?;
-    let written = plan.written_policy(group);
-    let default = if plan.cluster.is_some() {
-        "valkey-go-cluster"
-    } else {
-        "valkey-go"
-    };
+    let default = default_preset(plan.cluster.is_some());
     preset(
-        written
-            .as_str()
-            .or(written["preset"].as_str())
-            .unwrap_or(default),
+        plan.library_of(group)
+            .map_or(default, |library| &library.preset),
     )
 }
 
@@ -167,14 +156,13 @@ fn assumed_options(plan: &Plan) -> impl Iterator<Item = String> {
     let overrides = plan.override_texts();
 
     (0..plan.modelled_groups().len()).filter_map(move |group| {
-        let written = plan.written_policy(group);
-        let name = written.as_str().or(written["preset"].as_str())?;
+        let library = plan.library_of(group)?;
+        let name = library.preset.as_str();
 
         let is_built_in =
             built_in.is_some_and(|scenario| scenario.json.contains(&format!("\"{name}\"")));
         let is_users_choice = !is_built_in || overrides.iter().any(|text| text.contains(name));
-        let states_capability = !written["capa"].is_null();
-        if !is_users_choice || states_capability {
+        if !is_users_choice || library.sets("capa") {
             return None;
         }
         preset(name)?.option_notice()
@@ -214,7 +202,7 @@ fn ignored_sentinels(plan: &Plan) -> impl Iterator<Item = String> {
 
 /// Warns if neither the scenario nor the command line chose the version.
 pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
-    let is_default = plan.written["behaviour"].is_null()
+    let is_default = plan.document.version.is_none()
         && versions.requested.is_empty()
         && versions.simulated == [plan.version]
         && plan.nodes.iter().any(|node| node.version.is_none());
@@ -228,7 +216,7 @@ pub fn default_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<S
 }
 
 fn sentinel_version(plan: &Plan, versions: SimulatedVersions<'_>) -> Option<String> {
-    if plan.sentinel.is_none() || !plan.written["sentinel"]["version"].is_null() {
+    if plan.sentinel.is_none() || plan.document.sentinel_version_name().is_some() {
         return None;
     }
     let of_nodes = plan.nodes.iter().filter_map(|node| node.version);
@@ -261,12 +249,12 @@ fn substituted_versions(plan: &Plan, versions: SimulatedVersions<'_>) -> Vec<Str
     let uses_scenario_version =
         versions.requested.is_empty() && versions.simulated == [plan.version];
     let of_scenario = if uses_scenario_version {
-        plan.written["behaviour"].as_str()
+        plan.document.version_name()
     } else {
         None
     };
-    let nodes = plan.written["nodes"].as_array().into_iter().flatten();
-    let of_nodes = nodes.filter_map(|node: &Value| node["behaviour"].as_str());
+    let nodes = plan.document.nodes.iter();
+    let of_nodes = nodes.filter_map(|node| Some(node.version.as_ref()?.as_str()));
     let requested = versions.requested.iter().map(|name| name.trim());
 
     let mut warnings = Vec::new();

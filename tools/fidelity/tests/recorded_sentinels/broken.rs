@@ -169,7 +169,7 @@ fn script(name: &str) -> String {
     format!(
         r#"{{"name": "{name}",
         "nodes": [{{"name": "a"}}, {{"name": "b", "replica_of": "a"}}, {{"name": "c", "replica_of": "a"}}],
-        "clients": [{{"name": "app", "count": 3, "start": "a", "policy": "sentinel-aware", "workload": {{"mix": {{"set": 1}}}}}}],
+        "clients": [{{"name": "app", "count": 3, "start": "a", "library": "sentinel-aware", "workload": {{"mix": {{"set": 1}}}}}}],
         "sentinel": {{"version": "9.1.0", "count": {count}, "quorum": 2, "down_after": "1500ms", "failover_timeout": "6s"}},
         "timeline": [{done}], "phases": {{"faults_until": "{lasts}s", "load_until": "{lasts}s"}}}}"#
     )

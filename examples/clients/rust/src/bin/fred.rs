@@ -21,7 +21,7 @@ async fn main() -> Result<(), Error> {
             }
         })
         // Without a policy, fred never reconnects.
-        .set_policy(ReconnectPolicy::default())
+        .set_library(ReconnectPolicy::default())
         .build()?;
     client.init().await?;
 

@@ -112,7 +112,7 @@ mod tests {
             ),
             (
                 PAIR,
-                r#"{"name": "reader", "count": 100, "policy": "warm",
+                r#"{"name": "reader", "count": 100, "library": "warm",
                     "workload": {"mix": {"subscribe": 1}, "keys": 1, "commands": 1}},
                    {"name": "writer", "workload": {"mix": {"publish": 1}, "keys": 1}}"#,
             ),

@@ -510,7 +510,7 @@ mod tests {
             commands in prop::collection::vec((0_usize..3, 0..8, 0_u64..20), 0..12)
         ) {
             let text = r#"{"name": "one", "nodes": [{"name": "a"}],
-                           "clients": [{"name": "app", "count": 1, "policy": "warm"}]}"#;
+                           "clients": [{"name": "app", "count": 1, "library": "warm"}]}"#;
             let plan = Arc::new(rebound_scenario::scenario::parse(text, "one").unwrap());
             let [with, without] = [true, false].map(|short| {
                 let (mut felt, client, mut now) = (ClientMetrics::new(&plan), ClientId(0), Time(1_000));

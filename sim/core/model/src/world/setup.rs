@@ -134,7 +134,7 @@ fn modelled_sentinels(
 
         let sentinel_plan = plan.sentinel_plan(id).expect("the plan has Sentinels");
         let mut sentinel = ModelledSentinel::new(id, &sentinel_plan, known, chooser);
-        sentinel.apply_version(version, !plan.written["sentinel"]["version"].is_null());
+        sentinel.apply_version(version, plan.document.sentinel_version_name().is_some());
         sentinel
     };
     plan.sentinels().map(create).collect()

@@ -157,7 +157,7 @@ impl Plan {
     /// Returns whether a node requires a password that the scenario does not name.
     pub(super) fn leaves_password_open(&self) -> bool {
         // With any access setting, validation has stored the default in `password`.
-        self.written["password"].is_null()
+        self.document.password.is_none()
             && self.shared_password() == DEFAULT_PASSWORD
             && self.nodes.iter().any(|node| node.config.requirepass)
     }

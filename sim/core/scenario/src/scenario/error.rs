@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use super::field_names::RENAMED_FIELDS;
 use rebound_server::text::hint;
 use rebound_server::text::{escape, truncate};
 
@@ -107,21 +106,9 @@ impl FieldError {
         let serde = error.inner().to_string();
         FieldError {
             concerns_key: serde.starts_with(UNKNOWN_FIELD) || serde.starts_with(DUPLICATE_FIELD),
-            ..FieldError::new(path, reword(&use_documented_names(&serde), range))
+            ..FieldError::new(path, reword(&serde, range))
         }
     }
-}
-
-/// Renames the fields that serde expects in a scenario. The field that it found stays as written.
-fn use_documented_names(serde: &str) -> String {
-    let start = serde.rfind(", expected ").unwrap_or(0);
-    let (found, expected) = serde.split_at(start);
-
-    let mut expected = expected.to_owned();
-    for (stored, documented) in RENAMED_FIELDS {
-        expected = expected.replace(&format!("`{stored}`"), &format!("`{documented}`"));
-    }
-    format!("{found}{expected}")
 }
 
 /// Rewords a serde error in the terms of JSON, on one line of bounded length.
@@ -159,11 +146,11 @@ const SYNONYMS: [&str; 18] = [
     "pause freeze hang",
     "partition isolate split netsplit",
     "latency delay rtt spike extra network",
-    "loss loss_ppm network drop packet_loss",
-    "chance chance_ppm probability",
-    "behaviour version versions release image",
+    "loss network drop packet_loss",
+    "chance probability",
+    "version versions release image",
     "config settings conf",
-    "policy clients client library driver",
+    "clients client library driver",
     "run command commands cmd failover",
 ];
 
@@ -194,21 +181,11 @@ fn reword_unknown_name(text: &str, start: &str, kind: &str, plural: &str) -> Opt
     // Every second part stands between backticks.
     let names: Vec<&str> = expected.split('`').skip(1).step_by(2).collect();
 
-    // The list has only one name of a renamed field, but the other can be misspelt too.
-    let renamed = [
-        "behaviour",
-        "version",
-        "policy",
-        "library",
-        "loss_ppm",
-        "chance_ppm",
-    ];
-    let corrected = rebound_server::text::nearest(found, &renamed).unwrap_or(found);
     // If the name has a synonym that is valid here, the hint is based on that synonym.
     let groups = SYNONYMS
         .iter()
         .map(|group| group.split(' '))
-        .filter(|group| group.clone().any(|word| word == corrected));
+        .filter(|group| group.clone().any(|word| word == found));
     let meant = groups
         .flatten()
         .find(|word| names.contains(word))

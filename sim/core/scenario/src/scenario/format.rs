@@ -5,7 +5,8 @@
 //! become the schema's descriptions.
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
+use serde::de::value::StrDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use super::action::ActionKind;
 use super::check_config::ChecksConfig;
@@ -15,6 +16,7 @@ use super::dns_format::ProxyHealthCheck;
 use super::exercise::CommandFamily;
 use super::lifecycle::{AwaitedState, VacatedAddressMode};
 use super::managed_service::ManagedService;
+use super::percentage::{Chance, LossRate};
 use super::plan::{ExpectedVerdict, TriggerMessage};
 use super::programs::requests::RequestStage;
 use super::string_or_object::{
@@ -60,16 +62,13 @@ pub struct SavedLimits {
 #[serde(rename = "Scenario")]
 pub struct ScenarioFile {
     /// The location of this schema, for editors. Ignored.
-    #[expect(dead_code, reason = "for editors and readers")]
     #[serde(rename = "$schema")]
     pub schema: Option<String>,
     /// The scenario's name, as in reports.
     pub name: String,
     /// A description for readers. Ignored.
-    #[expect(dead_code, reason = "for editors and readers")]
     pub description: Option<String>,
     /// The origin, such as an issue, a report or a measurement. Ignored.
-    #[expect(dead_code, reason = "for editors and readers")]
     pub source: Option<String>,
     /// The run for which an audit or a fault search saved the scenario. `check --keep` keeps it.
     pub reproduces: Option<SavedRun>,
@@ -78,7 +77,6 @@ pub struct ScenarioFile {
     #[serde(default)]
     pub live: bool,
     /// The servers' version, with any remedies. Default `8.0.0-rc1`.
-    #[serde(rename = "behaviour")]
     pub version: Option<VersionName>,
     /// The servers: 1 to 2,000. Optional with `cluster.shards`.
     pub nodes: Vec<NodeSection>,
@@ -159,6 +157,18 @@ pub struct ScenarioFile {
     pub expect: Vec<ExpectationSpec>,
 }
 
+impl ScenarioFile {
+    /// Returns the servers' version as the scenario names it.
+    pub fn version_name(&self) -> Option<&str> {
+        self.version.as_ref().map(VersionName::as_str)
+    }
+
+    /// Returns the Sentinels' version as the scenario names it.
+    pub fn sentinel_version_name(&self) -> Option<&str> {
+        Some(&self.sentinel.as_ref()?.version.as_ref()?.name)
+    }
+}
+
 /// The settings of a cluster.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(
@@ -212,7 +222,6 @@ pub struct NodeSection {
     /// (`cluster-announce-hostname`). Default: its own name.
     pub hostname: Option<String>,
     /// Its version, if it differs from that of the other nodes.
-    #[serde(rename = "behaviour")]
     pub version: Option<VersionName>,
     /// Its configuration; overrides the scenario's field by field.
     pub config: Option<ConfigOverrides>,
@@ -270,12 +279,31 @@ pub struct NetworkSection {
     /// One-way delay of a segment on every path. Default: log-normal, median 120us, p99 400us
     /// (round trips of 0.2 to 0.5 ms, as within an availability zone).
     pub latency: Option<LatencySpec>,
-    /// Segments lost on every path, in parts per million. Default 0.
-    pub loss_ppm: u32,
+    /// Segments lost on every path, at most 50%. Default 0.
+    pub loss: Option<LossRate>,
     /// Paths with other settings. Later entries override earlier ones.
     pub paths: Vec<NetworkPathSpec>,
     /// The kernel's TCP timers. Defaults are Linux's.
     pub tcp: TcpTimersSection,
+}
+
+impl NetworkSection {
+    /// Returns whether the network or any of its paths has a `latency`.
+    pub fn states_latency(&self) -> bool {
+        self.settings().any(|(latency, _)| latency.is_some())
+    }
+
+    /// Returns whether the network or any of its paths has a `loss`.
+    pub fn states_loss(&self) -> bool {
+        self.settings().any(|(_, loss)| loss.is_some())
+    }
+
+    fn settings(&self) -> impl Iterator<Item = (&Option<LatencySpec>, Option<LossRate>)> {
+        let forward = self.paths.iter().map(|path| (&path.latency, path.loss));
+        let backward = self.paths.iter().flat_map(|path| &path.backward);
+        let backward = backward.map(|path| (&path.latency, path.loss));
+        forward.chain(backward).chain([(&self.latency, self.loss)])
+    }
 }
 
 /// The connections that some hosts open to others, in both directions.
@@ -292,8 +320,8 @@ pub struct NetworkPathSpec {
     pub to: PathEndHosts,
     /// One-way delay from `from` to `to`. Default: the network's.
     pub latency: Option<LatencySpec>,
-    /// Segments lost, in parts per million. Default: the network's.
-    pub loss_ppm: Option<u32>,
+    /// Segments lost, at most 50%. Default: the network's.
+    pub loss: Option<LossRate>,
     /// The opposite direction, if it differs.
     pub backward: Option<ReversePathSpec>,
 }
@@ -309,8 +337,8 @@ pub struct NetworkPathSpec {
 pub struct ReversePathSpec {
     /// One-way delay. Default: the path's.
     pub latency: Option<LatencySpec>,
-    /// Segments lost, in parts per million. Default: the path's.
-    pub loss_ppm: Option<u32>,
+    /// Segments lost, at most 50%. Default: the path's.
+    pub loss: Option<LossRate>,
 }
 
 /// The kernel's TCP timers; defaults are Linux's.
@@ -363,7 +391,7 @@ pub struct ClientGroupSection {
     pub arrive: Option<ClientStartWindow>,
     /// The client library: its name, or an object with `preset` and overrides. Default
     /// `valkey-go`; in a cluster `valkey-go-cluster`.
-    pub policy: Option<ClientPolicySpec>,
+    pub library: Option<ClientPolicySpec>,
     /// Sends READONLY on each connection. Default: the library's setting.
     pub readonly: Option<bool>,
     /// The commands that the applications issue.
@@ -392,7 +420,8 @@ pub struct SentinelSection {
     #[serde(default)]
     pub new: bool,
     /// Their release. Default: `9.1` if the servers' version is 9.1 or later, and otherwise `9.0`.
-    pub version: Option<Release>,
+    #[schemars(with = "Option<Release>")]
+    pub version: Option<SentinelVersion>,
     /// `down-after-milliseconds`: the silence after which a node is considered down. Default 30s.
     pub down_after: Option<Duration>,
     /// `failover-timeout`. Default 180s.
@@ -415,6 +444,22 @@ pub struct SentinelSection {
     /// The settings of `sentinel/0`, `sentinel/1` and so on, where they differ from the above.
     #[serde(default)]
     pub instances: Vec<SentinelInstanceSection>,
+}
+
+/// The version of Sentinels.
+#[derive(Clone, Debug)]
+pub struct SentinelVersion {
+    /// The name in the scenario, which can be more exact than the release.
+    pub name: String,
+    pub release: Release,
+}
+
+impl<'de> Deserialize<'de> for SentinelVersion {
+    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
+        let name = String::deserialize(from)?;
+        let release = Release::deserialize(StrDeserializer::<D::Error>::new(&name))?;
+        Ok(SentinelVersion { name, release })
+    }
 }
 
 /// The settings of one Sentinel. Each defaults to that of all Sentinels.
@@ -601,8 +646,8 @@ pub enum ActionSpec {
         /// Also affects connections opened in the opposite direction. Default false.
         #[serde(default)]
         both_ways: bool,
-        /// The loss rate in parts per million, at most 500,000.
-        loss_ppm: u32,
+        /// The loss rate, at most 50%.
+        loss: LossRate,
         /// The duration. Not allowed in a fault, which has its own `lasts`.
         lasts: Option<Duration>,
     },
@@ -667,7 +712,6 @@ pub enum ActionSpec {
         /// The node or Sentinel, or `zone/ZONE` for all nodes of a zone.
         node: String,
         /// The version that it runs from now on. Default: unchanged.
-        #[serde(rename = "behaviour")]
         version: Option<VersionName>,
         /// Its new host name or IP address. Default: unchanged.
         address: Option<String>,
@@ -900,8 +944,8 @@ pub struct RandomFaultsSection {
 #[serde(deny_unknown_fields, expecting = "a fault, which is an object")]
 #[serde(rename = "May")]
 pub struct RandomFaultSpec {
-    /// The probability that a run has it, in parts per million. Default 1,000,000: always.
-    pub chance_ppm: Option<u32>,
+    /// The probability that a run has it. Default 100%.
+    pub chance: Option<Chance>,
     /// The interval from which its start is drawn uniformly.
     pub between: (Duration, Duration),
     /// Its duration is drawn uniformly between these two. Everything heals at
@@ -975,7 +1019,6 @@ impl From<TieBreakSpec> for TieBreak {
 #[serde(rename = "Expected")]
 pub struct ExpectationSpec {
     /// The versions it applies to. Default: the scenario's.
-    #[serde(rename = "behaviours")]
     pub versions: Option<Vec<VersionName>>,
     /// The real servers it applies to, in place of all other expectations: a product such as
     /// `valkey`, a version such as `redis-7.0`, or a range such as `valkey-9.0 to 9.1.2`.

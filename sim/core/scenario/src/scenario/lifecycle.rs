@@ -71,9 +71,9 @@ pub enum VacatedAddressMode {
 /// The version that a restart names.
 #[derive(Clone, Debug)]
 pub struct RestartVersion {
-    /// The name as the scenario has it, which can be more exact than that of the behaviour.
+    /// The name as the scenario has it, which can be more exact than that of the modelled version.
     pub name: String,
-    /// The modelled behaviour.
+    /// The modelled version.
     pub version: &'static Behaviour,
 }
 
@@ -89,7 +89,10 @@ pub struct RestartChanges {
 impl Plan {
     /// Returns the name under which Sentinels monitor the primary.
     pub fn sentinel_service(&self) -> &str {
-        (self.written["sentinel"]["service"].as_str()).unwrap_or(MONITORED)
+        let sentinel = self.document.sentinel.as_ref();
+        sentinel
+            .and_then(|sentinel| sentinel.service.as_deref())
+            .unwrap_or(MONITORED)
     }
 
     /// Returns the actions of the timeline, then those of the random faults. An action on a zone

@@ -54,7 +54,7 @@ fn check_names(plan: &Plan, refuse: &mut impl FnMut(String, &str)) {
     }
 }
 
-/// Returns everything in `plan` that prevents a live run. The scenario's behaviour is ignored,
+/// Returns everything in `plan` that prevents a live run. The scenario's version is ignored,
 /// since real servers have their own.
 pub fn live_obstacles(plan: &Plan) -> Vec<LiveRunObstacle> {
     let mut obstacles = live_obstacles_except_random_faults(plan);
@@ -89,7 +89,7 @@ pub fn live_obstacles_except_random_faults(plan: &Plan) -> Vec<LiveRunObstacle> 
     }
     check_names(plan, &mut refuse);
 
-    if !plan.known_problems.is_empty() {
+    if !plan.document.known_problems.is_empty() {
         refuse("known_problems".to_owned(), "no run reproduces them");
     }
     if plan.dns.is_configured {

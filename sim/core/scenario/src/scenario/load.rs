@@ -4,10 +4,12 @@ use std::borrow::Cow;
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::Arc;
 
 use rebound_engine::CompactSort;
 use rebound_server::valkey::NodeId;
 use rebound_stored::decode;
+use rebound_stored::migrations::scenario::{hashed_text, stored_hash};
 use serde_json::Value;
 use serde_json::error::Category;
 use xxhash_rust::xxh3::xxh3_128;
@@ -105,13 +107,13 @@ pub fn parse(text: &str, path_for_messages: &str) -> Result<Plan, ScenarioError>
     .map_err(|mut all| all.swap_remove(0))
 }
 
-/// Validates a scenario that is already in memory. The plan, including its hash, is the one that
-/// [`parse`] returns for the document's compact JSON text.
+/// Validates a scenario that is already in memory. Apart from its hash, the plan is the one that
+/// [`parse`] returns for the document's JSON text.
 ///
 /// # Errors
 /// The first mistake, if the scenario is invalid.
 pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Plan, ScenarioError> {
-    let text = document.to_string();
+    let text = hashed_text(document);
     let mut normalized = document.clone();
     let spelling = normalize(&mut normalized);
     let hash = scenario_hash(text.as_bytes(), &normalized, &spelling);
@@ -124,16 +126,16 @@ pub fn validate_document(document: &Value, path_for_messages: &str) -> Result<Pl
     }
 
     // An error has a position in the text, which only the parser knows.
-    parse(&text, path_for_messages)
+    parse(&document.to_string(), path_for_messages)
 }
 
 /// Returns the hash of a scenario's `bytes`, or that of its `normalized` document if it has a
 /// password. Reports show the hash, and it must not allow guessing a password.
 fn scenario_hash(bytes: &[u8], normalized: &Value, spelling: &NormalizationResult) -> u128 {
     if spelling.removed_password {
-        xxh3_128(normalized.to_string().as_bytes())
+        xxh3_128(hashed_text(normalized).as_bytes())
     } else {
-        xxh3_128(bytes)
+        stored_hash(xxh3_128(bytes))
     }
 }
 
@@ -260,9 +262,12 @@ pub(super) fn validate_for(
         let error = FieldError::new(path, "found a list, expected an object");
         return Err(ValidationError::Structure(error));
     }
-    let mut plan = resolve::plan(&scenario, file, (hash, document.clone()))
+    let mut plan = resolve::plan(&Arc::new(scenario), file, (hash, document.clone()))
         .map_err(ValidationError::Meaning)?;
-    plan.request_names = names.clone();
+    if !names.is_empty() {
+        plan.request_names = names.clone();
+        plan.document = Arc::new(read(document).map_err(ValidationError::Structure)?);
+    }
     Ok(plan)
 }
 
@@ -313,7 +318,7 @@ fn range_at(document: &Value, path: &str) -> Option<[u64; 2]> {
             *json_path::get_mut(&mut document, path)? = largest.into();
             deserialize(&document).ok()
         })?;
-    let error = resolve::plan(&scenario, "", (0, document)).err()?;
+    let error = resolve::plan(&Arc::new(scenario), "", (0, document)).err()?;
     error.range.filter(|_| error.path == path)
 }
 
@@ -331,7 +336,6 @@ fn read(document: &Value) -> Result<ScenarioFile, FieldError> {
 
 /// Fields that are lists.
 const LISTS: &[&str] = &[
-    "behaviours",
     "between",
     "clients",
     "empirical",
@@ -358,6 +362,7 @@ const LISTS: &[&str] = &[
     "to",
     "trouble",
     "unknowns",
+    "versions",
 ];
 
 /// Returns the path of a list that stands where an object belongs. serde would accept it as the

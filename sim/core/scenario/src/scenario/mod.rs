@@ -1,6 +1,6 @@
 //! Scenarios: the file format, its validation, and the resolved form that the simulator runs.
 //!
-//! [`load`] parses a file (`syntax`), converts alternative spellings (`normalize`) and reads the
+//! [`load`] parses a file (`syntax`), migrates it and converts alternative spellings (`normalize`), and reads the
 //! fields in `format`. `resolve` then looks up every name and checks every number, and returns a
 //! [`Plan`]. Code builds and changes scenarios through `draft`.
 
@@ -20,7 +20,6 @@ mod error;
 mod exercise;
 pub mod external_clients;
 mod fault_names;
-mod field_names;
 mod format;
 mod identity;
 pub mod intervention;
@@ -35,6 +34,7 @@ mod normalize;
 mod nulls;
 mod overrides;
 mod passwords;
+mod percentage;
 mod plan;
 pub mod programs;
 mod real;
@@ -68,7 +68,7 @@ pub use dns::{DnsFault, DnsPlan, DnsRecord, DnsTarget};
 pub use error::{ScenarioError, reword_serde_error};
 pub use exercise::{CommandFamily, ExercisePlan};
 pub use fault_names::fault_names;
-pub use format::RestartRole;
+pub use format::{RestartRole, ScenarioFile};
 pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, VacatedAddressMode};
 pub use live_support::{
     LIVE_FALLBACK, LiveRunObstacle, live_obstacles, live_obstacles_except_random_faults,
@@ -80,6 +80,7 @@ pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};
 pub use overrides::ScenarioOverride;
 pub use passwords::mask_passwords;
+pub use percentage::{Chance, LossRate, Percentage};
 pub use plan::{
     ClientGroup, ClusterPlan, ExecutionOptions, Expectation, ExpectedVerdict, HostSelector,
     NetworkPathPlan, NetworkPlan, NodePlan, PathFault, Paths, Plan, RandomFaultPlan,
@@ -89,6 +90,7 @@ pub use plan::{
 pub use rebound_server::text::QuotedName;
 pub use rebound_server::valkey::codec::{MONITORED, parse as parse_command};
 pub use rebound_server::valkey::{defect_named, version_named};
+pub use string_or_object::ClientPolicySpec;
 pub use syntax::to_yaml::to_yaml;
 pub use validation_status::floating_version_notice;
 
@@ -103,7 +105,7 @@ pub use rebound_server::text::{
 pub use removal::Removal;
 pub use replay_command::{replay_command, scenario_arguments};
 pub use reshard::{Resharding, describe_slot_ranges};
-pub use resolve::{MAX_NODES, can_send, is_access_setting, server_config_refusal};
+pub use resolve::{MAX_NODES, can_send, default_preset, is_access_setting, server_config_refusal};
 pub use schema::schema;
 pub use server_expectation::ServerExpectation;
 pub use syntax::ManifestNode;

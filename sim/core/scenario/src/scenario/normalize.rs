@@ -1,7 +1,7 @@
 //! Rewrites alternative spellings of a scenario's keys and values to the canonical ones.
 //!
-//! Everything after this step, including stored copies of the document, sees only canonical keys
-//! and values, and no password.
+//! It begins with the migration of stored scenarios. Everything after this step, including stored
+//! copies of the document, sees only canonical keys and values, and no password.
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -15,6 +15,7 @@ use rebound_server::text::quoted;
 use rebound_server::valkey::{
     Behaviour, Config, ConfigSetting, Parameter, canonical_version, parse_bytes,
 };
+use rebound_stored::migrations::scenario::migrate;
 
 type JsonObject = Map<String, Value>;
 
@@ -50,10 +51,17 @@ pub(super) struct NormalizationResult {
 
 /// Rewrites `document` in canonical form. It leaves invalid values for validation to report.
 pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
-    let mut state = NormalizationResult {
-        removed_password: mask_passwords(document),
-        ..NormalizationResult::default()
-    };
+    let mut state = NormalizationResult::default();
+    for field in migrate(document) {
+        state.record_renaming(
+            &field.parent,
+            field.former,
+            field.current,
+            field.is_duplicate,
+        );
+    }
+
+    state.removed_password = mask_passwords(document);
     let Some(root) = document.as_object_mut() else {
         return state;
     };
@@ -66,19 +74,16 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
         }
     }
 
-    for (path, expectation) in list_entries(root, "expect") {
-        state.rename(&path, expectation, "behaviors", "behaviours");
-        state.rename(&path, expectation, "versions", "behaviours");
-        if let Some(Value::Array(names)) = expectation.get_mut("behaviours") {
+    for (_, expectation) in list_entries(root, "expect") {
+        if let Some(Value::Array(names)) = expectation.get_mut("versions") {
             names.iter_mut().for_each(version);
         }
     }
 
-    for (path, group) in list_entries(root, "clients") {
-        state.rename(&path, group, "library", "policy");
-        let preset = match group.get_mut("policy") {
-            Some(Value::Object(policy)) => policy.get_mut("preset"),
-            policy => policy,
+    for (_, group) in list_entries(root, "clients") {
+        let preset = match group.get_mut("library") {
+            Some(Value::Object(library)) => library.get_mut("preset"),
+            library => library,
         };
         if let Some(Value::String(name)) = preset
             && rebound_client::preset(name).is_some()
@@ -87,10 +92,8 @@ pub(super) fn normalize(document: &mut Value) -> NormalizationResult {
         }
     }
 
-    for list in ["timeline", "faults", "network"] {
-        if let Some(steps) = root.get_mut(list) {
-            state.normalize_nested(list, steps);
-        }
+    for list in ["timeline", "faults"] {
+        root.get_mut(list).into_iter().for_each(nested_versions);
     }
 
     if let Some(Value::Object(sentinel)) = root.get_mut("sentinel") {
@@ -139,7 +142,13 @@ impl NormalizationResult {
         let Some(value) = object.remove(written) else {
             return;
         };
-        if object.contains_key(canonical) {
+        self.record_renaming(path, written, canonical, object.contains_key(canonical));
+        object.entry(canonical).or_insert(value);
+    }
+
+    /// Notes that the object at `path` had a field under another name, or under both.
+    fn record_renaming(&mut self, path: &str, written: &str, canonical: &str, has_both: bool) {
+        if has_both {
             let message = format!(
                 "duplicate field: it also stands here as {}",
                 quoted(canonical)
@@ -147,76 +156,14 @@ impl NormalizationResult {
             self.errors
                 .push(FieldError::in_key(join(path, written), message));
         } else {
-            object.insert(canonical.to_owned(), value);
             self.renamed_paths
                 .push((join(path, canonical), join(path, written)));
         }
     }
 
-    fn normalize_version(&mut self, path: &str, object: &mut JsonObject) {
-        self.rename(path, object, "behavior", "behaviour");
-        self.rename(path, object, "version", "behaviour");
-        object.get_mut("behaviour").into_iter().for_each(version);
-    }
-
-    /// Normalizes each version and each rate in steps, faults or paths.
-    fn normalize_nested(&mut self, path: &str, value: &mut Value) {
-        if let Value::Array(items) = value {
-            for (index, item) in items.iter_mut().enumerate() {
-                self.normalize_nested(&format!("{path}[{index}]"), item);
-            }
-        } else if let Value::Object(fields) = value {
-            self.normalize_version(path, fields);
-            for name in ["loss", "chance"] {
-                self.normalize_percentage(path, fields, name);
-            }
-            for (key, inner) in fields {
-                self.normalize_nested(&join(path, key), inner);
-            }
-        }
-    }
-
-    /// Replaces a field such as `loss: 2%` with `loss_ppm: 20000`. In `do`, `loss` is the action.
-    fn normalize_percentage(&mut self, path: &str, object: &mut JsonObject, name: &str) {
-        if path.ends_with(".do") {
-            return;
-        }
-        if object.get(name).is_some_and(Value::is_null) {
-            self.rename(path, object, name, &format!("{name}_ppm"));
-            return;
-        }
-        let Some(text) = object.get(name).and_then(scalar_text) else {
-            return;
-        };
-
-        // Only zero may be written without a percent sign.
-        let digits = if text == "0" {
-            Some("0")
-        } else {
-            text.strip_suffix('%')
-        };
-        let number = digits.and_then(|digits| digits.trim().parse::<f64>().ok());
-        let most = if name == "loss" { 50.0 } else { 100.0 };
-        let percent = match number {
-            Some(percent) if (0.0..=most).contains(&percent) => percent,
-            Some(_) | None => {
-                let message = format!(
-                    "found {}, expected a percentage from 0% to {most}%, such as 2%",
-                    quoted(&text)
-                );
-                self.errors.push(FieldError::new(join(path, name), message));
-                // A valid stand-in keeps validation from reporting this field again.
-                1.0
-            }
-        };
-
-        object[name] = ((percent * 10_000.0).round() as u64).into();
-        self.rename(path, object, name, &format!("{name}_ppm"));
-    }
-
     /// Normalizes the fields that a scenario and a node have in common.
     fn normalize_server_fields(&mut self, path: &str, section: &mut JsonObject) {
-        self.normalize_version(path, section);
+        section.get_mut("version").into_iter().for_each(version);
         self.reject_pasted_files(path, section);
         let Some(Value::Object(config)) = section.get_mut("config") else {
             return;
@@ -372,6 +319,16 @@ fn version(value: &mut Value) {
         && Behaviour::named(&canonical).is_some()
     {
         *name = canonical;
+    }
+}
+
+/// Normalizes each version in steps or faults.
+fn nested_versions(value: &mut Value) {
+    if let Value::Array(items) = value {
+        items.iter_mut().for_each(nested_versions);
+    } else if let Value::Object(fields) = value {
+        fields.get_mut("version").into_iter().for_each(version);
+        fields.values_mut().for_each(nested_versions);
     }
 }
 

@@ -21,7 +21,7 @@ pub(super) fn without_rejected_null(document: &Value, error: &FieldError) -> Opt
     let keys: Vec<&str> = error.path.split('.').map(without_indices).collect();
 
     // Taking the preset's value where the author asked for no limit would change the client.
-    let is_library_option = matches!(keys[..], ["clients", "policy", _, ..]);
+    let is_library_option = matches!(keys[..], ["clients", "library", _, ..]);
     // An action without arguments is a mistake in that action, and not a step without one.
     let is_action = matches!(keys[..], [.., "do", _]);
     let is_list_entry = error.path.ends_with(']');

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use rebound_stored::migrations::scenario::current_name;
 use schemars::JsonSchema;
 use serde_json::{Map, Value, json};
 use xxhash_rust::xxh3::xxh3_128;
@@ -10,7 +11,6 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::account_secrets::{AccountSecret, conceal_sentinel_password, conceal_user};
 use super::config_line::split_config_line;
 use super::error::{FieldError, ScenarioError};
-use super::field_names::documented_path;
 use super::format::{ClientGroupSection, SentinelSection};
 use super::load::validate;
 use super::normalize::{
@@ -34,7 +34,7 @@ const SENTINEL_SUBCOMMANDS: [&str; 3] =
 /// A change to one setting of a scenario, written `[TARGET:]KEY=VALUE`.
 ///
 /// `KEY` is a setting of valkey.conf or sentinel.conf, a field of `config` or `sentinel`, or a field
-/// of a client group, its policy or its workload. Dots reach nested fields. `TARGET` is a node, a
+/// of a client group, its library or its workload. Dots reach nested fields. `TARGET` is a node, a
 /// client group, `sentinel` or one Sentinel; without it, the change applies to all of them.
 ///
 /// Its text never has a password: `requirepass=secret` parses as `requirepass=yes`, and the password
@@ -62,7 +62,7 @@ enum OverrideField {
     /// A key of `config`.
     Config(String),
     /// The servers' version.
-    Behaviour,
+    Version,
     /// A field of `sentinel`, or its name in sentinel.conf.
     Sentinel(String),
     /// A path in a client group.
@@ -156,10 +156,11 @@ fn sentinel_field(key: &str) -> Option<OverrideField> {
 }
 
 fn client_field(key: &str) -> Option<OverrideField> {
-    let key = if key == "library" { "preset" } else { key }.replace('-', "_");
+    let key = key.replace('-', "_");
     let mut path: Vec<String> = key.split('.').map(str::to_owned).collect();
+    path[0] = current_name(&path[0]).to_owned();
     if path[0] == "preset" || field_names::<Policy>().contains(&path[0]) && path[0] != "readonly" {
-        path.insert(0, "policy".to_owned());
+        path.insert(0, "library".to_owned());
     } else if field_names::<Workload>().contains(&path[0]) {
         path.insert(0, "workload".to_owned());
     } else if path[0] == "name" || !field_names::<ClientGroupSection>().contains(&path[0]) {
@@ -246,14 +247,18 @@ impl ScenarioOverride {
         if field_names::<Config>().contains(&setting) {
             return OverrideField::Config(setting);
         }
-        if matches!(key, "behaviour" | "behavior" | "version") {
-            return OverrideField::Behaviour;
+        if current_name(key) == "version" {
+            return OverrideField::Version;
         }
-        if self.target.is_none() && matches!(key, "loss" | "loss_ppm" | "latency") {
+        if self.target.is_none() && matches!(current_name(key), "loss" | "latency") {
             return OverrideField::Network;
         }
         if self.target.is_none() && setting == "slow-machine" {
             return OverrideField::SlowMachine;
+        }
+        // Another library keeps the scenario's changes to the parameters, unless it has its own.
+        if key == "library" && !self.json_value().is_object() {
+            return OverrideField::Client(vec![key.to_owned(), "preset".to_owned()]);
         }
         (key.strip_prefix("sentinel.").and_then(sentinel_field))
             .or_else(|| client_field(key))
@@ -325,12 +330,9 @@ impl ScenarioOverride {
         let is_subcommand = SENTINEL_SUBCOMMANDS.contains(&&*self.key);
         match self.field() {
             OverrideField::Config(key) => self.set_on_nodes(document, &["config", &key], value)?,
-            OverrideField::Behaviour => self.set_on_nodes(document, &["behaviour"], value)?,
+            OverrideField::Version => self.set_on_nodes(document, &["version"], value)?,
             OverrideField::Network => {
-                // `loss` is another spelling of `loss_ppm`, so the old value must go.
-                if self.key == "loss" {
-                    remove(document, &["network", "loss_ppm"]);
-                }
+                remove(document, &["network", current_name(&self.key)]);
                 // Live runs cannot drop packets, and `live` would make that an error in every command.
                 if self.key != "latency" {
                     remove(document, &["live"]);
@@ -512,9 +514,9 @@ impl ScenarioOverride {
             self.selected_entries(document, "clients", ("client group", "client groups"))?
         {
             match path[..] {
-                ["policy", _, ..] if !group["policy"].is_object() => {
-                    let policy = json!({"preset": group["policy"].as_str().unwrap_or(preset)});
-                    set(group, &["policy"], policy);
+                ["library", _, ..] if !group["library"].is_object() => {
+                    let library = json!({"preset": group["library"].as_str().unwrap_or(preset)});
+                    set(group, &["library"], library);
                 }
                 // The other parts of the field keep their defaults.
                 ["workload", field, _, ..] if group["workload"][field].is_null() => {
@@ -609,7 +611,7 @@ impl Plan {
             ScenarioError {
                 file: format!("{} with{}", self.path, options.collect::<String>()),
                 position: None,
-                path: documented_path(&path),
+                path,
                 message,
             }
         };

@@ -6,14 +6,14 @@ use super::check_id::CheckId;
 use super::dns::DnsPlan;
 use super::dns_format::ProxyHealthCheck;
 use super::external_clients::RecordedClients;
-use super::format::SavedLimits;
+use super::format::{SavedLimits, ScenarioFile};
 use super::lifecycle::StepWait;
 use super::managed_service::ManagedService;
 use super::overrides::ScenarioOverride;
 use super::programs::ProgramPlan;
 use super::programs::requests::{RequestNames, RequestTrigger};
 use super::real::RealServerPlan;
-use super::unknowns::ScenarioUnknown;
+use super::string_or_object::ClientPolicySpec;
 use super::zones::{ZoneId, ZoneLayout};
 use rebound_client::{ClientId, Policy, Workload};
 use rebound_engine::{Duration, Probability, ReplayFallback, RunLimits, Schedule, TieBreak, Time};
@@ -39,11 +39,14 @@ pub struct Plan {
     pub overrides: Vec<ScenarioOverride>,
     /// Hash of the scenario file's contents and of the overrides.
     pub hash: u128,
-    /// The scenario's JSON document in canonical spelling, with the overrides applied.
+    /// The scenario as its author stated it, with the overrides applied.
+    pub document: Arc<ScenarioFile>,
+    /// The same as JSON, which keeps the spelling of values and omits the defaults. It is only for
+    /// copying, changing and saving the scenario.
     pub written: Arc<Value>,
     /// `true` if `rebound conform` also runs it on real servers.
     pub live: bool,
-    /// The behaviour of nodes that name none of their own.
+    /// The version of nodes that name none of their own.
     pub version: &'static Behaviour,
     /// The servers. Node `n` is host `n`.
     pub nodes: Vec<NodePlan>,
@@ -107,14 +110,10 @@ pub struct Plan {
     pub unnamed: ReplayFallback,
     /// The checks.
     pub checks: ChecksConfig,
-    /// The expected results of a sweep, by behaviour.
+    /// The expected results of a sweep, by version.
     pub expect: Vec<Expectation>,
     /// The value of `reproduces.limits`.
     pub saved_limits: SavedLimits,
-    /// See [`Plan::describe_unknowns`].
-    pub(super) unknowns: Vec<ScenarioUnknown>,
-    /// See [`Plan::describe_known_problems`].
-    pub(super) known_problems: Vec<String>,
     /// The settings and trigger conditions that only real servers use.
     pub real: RealServerPlan,
     /// The options that a job sets, and no scenario file.
@@ -142,7 +141,7 @@ pub struct NodePlan {
     pub name: String,
     /// The node that it replicates at the start.
     pub replica_of: Option<NodeId>,
-    /// Its own behaviour, which overrides the run's.
+    /// Its own version, which overrides the run's.
     pub version: Option<&'static Behaviour>,
     /// Its configuration.
     pub config: Config,
@@ -397,7 +396,7 @@ pub struct RandomFaultPlan {
 /// The expected result of a sweep.
 #[derive(Clone, Debug)]
 pub struct Expectation {
-    /// The behaviours it applies to.
+    /// The versions it applies to.
     pub versions: Vec<&'static Behaviour>,
     /// The expected verdict.
     pub verdict: ExpectedVerdict,
@@ -473,12 +472,12 @@ impl Plan {
         plan
     }
 
-    /// Returns the `policy` field of the group at this index, or null. Programs reorder the groups, so
-    /// the index may not be the file's.
-    pub fn written_policy(&self, group: usize) -> &Value {
-        let mut entries = self.written["clients"].as_array().into_iter().flatten();
-        let entry = entries.find(|entry| entry["name"] == self.groups[group].name);
-        entry.map_or(&Value::Null, |entry| &entry["policy"])
+    /// Returns the `library` field of the group at this index. Programs reorder the groups, so the
+    /// index may not be the file's.
+    pub fn library_of(&self, group: usize) -> Option<&ClientPolicySpec> {
+        let mut entries = self.document.clients.iter();
+        let entry = entries.find(|entry| entry.name == self.groups[group].name)?;
+        entry.library.as_ref()
     }
 
     /// Returns the number of clients.

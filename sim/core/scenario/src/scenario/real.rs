@@ -261,7 +261,7 @@ impl Plan {
 
     /// Describes the scenario's `known_problems`, which keep every run from being judged.
     pub fn describe_known_problems(&self) -> Option<String> {
-        let problems = &self.known_problems;
+        let problems = &self.document.known_problems;
         (!problems.is_empty()).then(|| {
             format!(
                 "{} No run reproduces this. Once it is fixed or ruled out, run `rebound init` again \

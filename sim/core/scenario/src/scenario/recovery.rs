@@ -38,7 +38,7 @@ impl ValidationError {
 /// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
 /// The first match counts, and the empty path is the whole scenario.
 const DEPENDENTS: [(&str, &[&str]); 23] = [
-    ("behaviour", &["expect"]),
+    ("version", &["expect"]),
     ("checks", &["expect"]),
     ("config", &["password"]),
     ("budget", &["clients"]),

@@ -157,7 +157,7 @@ fn remove_choices(document: &mut Value, is_removed: impl Fn(&RandomChoiceName) -
 
 fn remove_own_versions(document: &mut Value) {
     for node in objects_at(document, "/nodes") {
-        node.remove("behaviour");
+        node.remove("version");
     }
 
     for list in ["/timeline", "/faults/may"] {
@@ -166,7 +166,7 @@ fn remove_own_versions(document: &mut Value) {
                 .get_mut("do")
                 .and_then(|action| action.get_mut("restart"));
             if let Some(Value::Object(restart)) = restart {
-                restart.remove("behaviour");
+                restart.remove("version");
             }
         }
     }

@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 
-use super::field_names::RENAMED_FIELDS;
 use super::format::ScenarioFile;
 use super::identity::NO_VOLUME;
 use super::normalize::{PASSWORD_SETTINGS, SENTINEL_SETTINGS};
@@ -11,7 +10,6 @@ use rebound_server::valkey::Parameter;
 /// Returns the JSON Schema of scenario files, for editors.
 pub fn schema() -> Value {
     let mut schema = schemars::schema_for!(ScenarioFile).to_value();
-    add_field_aliases(&mut schema);
     let generates_nodes =
         json!({"properties": {"cluster": {"required": ["shards"]}}, "required": ["cluster"]});
     schema["required"] = json!(["name"]);
@@ -37,37 +35,6 @@ pub fn schema() -> Value {
     );
     widen_config(&mut types["Config"]);
     schema
-}
-
-/// Adds the other names of a field wherever that field occurs.
-fn add_field_aliases(schema: &mut Value) {
-    if let Value::Array(items) = schema {
-        items.iter_mut().for_each(add_field_aliases);
-    } else if let Value::Object(fields) = schema {
-        fields.values_mut().for_each(add_field_aliases);
-    }
-
-    let american = [("behaviour", "behavior"), ("behaviours", "behaviors")];
-    for (field, alias) in american.into_iter().chain(RENAMED_FIELDS) {
-        if schema["properties"].get(field).is_none() {
-            continue;
-        }
-        add_alias(schema, field, alias);
-        if field.ends_with("_ppm") {
-            schema["properties"][alias] = json!({
-                "description": format!("The {alias} as a percentage, such as 2%."),
-                "anyOf": [{"type": "string", "pattern": r"^([0-9]*\.?[0-9]+ *%|0)$"}, {"const": 0}],
-            });
-        }
-
-        // Either name satisfies a required field.
-        if let Some(Value::Array(required)) = schema.get_mut("required")
-            && required.contains(&field.into())
-        {
-            required.retain(|name| name != field);
-            schema["oneOf"] = json!([{"required": [field]}, {"required": [alias]}]);
-        }
-    }
 }
 
 fn digits_schema() -> Value {

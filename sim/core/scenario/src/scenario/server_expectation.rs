@@ -3,7 +3,7 @@
 use rebound_server::valkey::ServerBuild;
 
 /// The real servers to which an entry of [`Plan::expect`](super::Plan::expect) applies. Such an
-/// entry has no behaviours.
+/// entry has no versions.
 #[derive(Clone, Debug)]
 pub struct ServerExpectation {
     /// The index of the entry.

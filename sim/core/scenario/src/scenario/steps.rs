@@ -1,7 +1,6 @@
 //! The steps of a timeline as a file states them, for code that builds or edits scenarios.
 
 use rebound_engine::Duration;
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::Plan;
@@ -11,11 +10,9 @@ pub use super::format::{
 };
 pub use super::string_or_object::{NameList, PathEndHosts, VersionName};
 
-/// Returns the steps in the file of `plan`.
+/// Returns a copy of the steps in the file of `plan`, for editing.
 pub fn read(plan: &Plan) -> Vec<StepSpec> {
-    Option::deserialize(&plan.written["timeline"])
-        .expect("the plan was resolved from these steps")
-        .unwrap_or_default()
+    plan.document.timeline.clone()
 }
 
 /// Returns the `timeline` field of a scenario, without the fields that are not set.
@@ -34,6 +31,15 @@ pub fn write(steps: &[StepSpec]) -> Value {
 }
 
 impl StepSpec {
+    /// Returns the commands of a `command` step. Any other step has none.
+    pub fn commands(&self) -> &[String] {
+        if let Some(ActionSpec::Command { run, .. }) = &self.action {
+            run
+        } else {
+            &[]
+        }
+    }
+
     /// Returns whether it runs in the moment of a program's request.
     pub fn runs_at_request(&self) -> bool {
         let request = self.when.as_ref().and_then(|when| when.request.as_ref());

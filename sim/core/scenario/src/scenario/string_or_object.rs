@@ -270,6 +270,15 @@ pub struct ClientPolicySpec {
     pub overrides: Map<String, Value>,
 }
 
+impl ClientPolicySpec {
+    /// Returns whether the scenario overrides a parameter, such as `redirect_delay.high`.
+    pub fn sets(&self, parameter: &str) -> bool {
+        let mut keys = parameter.split('.');
+        let outer = keys.next().and_then(|key| self.overrides.get(key));
+        outer.is_some_and(|outer| keys.try_fold(outer, |part, key| part.get(key)).is_some())
+    }
+}
+
 impl<'de> Deserialize<'de> for ClientPolicySpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
         struct PolicyVisitor;
@@ -376,10 +385,16 @@ impl JsonSchema for ConfigOverrides {
     }
 }
 
-/// A behaviour's name or alias.
+/// A version's name or alias.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
 pub struct VersionName(pub String);
+
+impl VersionName {
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
 
 impl JsonSchema for VersionName {
     fn schema_name() -> Cow<'static, str> {

@@ -73,7 +73,7 @@ impl Plan {
     }
 
     fn open_unknowns(&self, version: &Behaviour) -> impl Iterator<Item = &ScenarioUnknown> {
-        let unknowns = self.unknowns.iter();
+        let unknowns = self.document.unknowns.iter();
         unknowns.filter(|unknown| !unknown.is_answered_by(version))
     }
 }

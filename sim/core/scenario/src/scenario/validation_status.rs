@@ -101,7 +101,7 @@ mod tests {
     #[test]
     fn a_single_node_of_another_version_counts() {
         let text = r#"{"name": "two", "nodes": [{"name": "a"},
-            {"name": "b", "replica_of": "a", "behaviour": "9.2"}]}"#;
+            {"name": "b", "replica_of": "a", "version": "9.2"}]}"#;
         let plan = parse(text, "two.json").expect("a scenario");
         let version = Behaviour::named("9.1").expect("a behaviour");
         assert_eq!(plan.not_compared(version).as_deref(), Some("9.2"));

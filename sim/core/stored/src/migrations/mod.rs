@@ -16,4 +16,5 @@ pub mod checkpoint;
 pub mod figures;
 pub mod outage;
 pub mod reproducer;
+pub mod scenario;
 pub mod schedule;

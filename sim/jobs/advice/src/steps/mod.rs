@@ -18,5 +18,5 @@ pub use rollout::PendingRollout;
 pub(crate) use runbook::{MODULE_CAVEAT, await_replication, manual};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};
 pub use site::{ChangeSite, CommandRename, ModuleArguments, PlatformSteps, RestartNeed};
+pub(crate) use topology::lacks_volume;
 pub use topology::{PROMPT_RISE, TopologyChange, readiness_command, sentinel_majority};
-pub(crate) use topology::{lacks_volume, written_nodes};

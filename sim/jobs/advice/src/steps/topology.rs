@@ -3,7 +3,6 @@
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::InstanceId;
 use rebound_sim::valkey::NodeId;
-use serde_json::Value;
 
 use super::checks::DeploymentCheck;
 use super::rollout::PendingRollout;
@@ -78,13 +77,8 @@ impl TopologyChange {
 }
 
 pub(crate) fn lacks_volume(plan: &Plan) -> bool {
-    written_nodes(plan)
-        .chain([&*plan.written])
-        .any(|section| section["config"]["persistence"] == "no-volume")
-}
-
-pub(crate) fn written_nodes(plan: &Plan) -> impl Iterator<Item = &Value> {
-    plan.written["nodes"].as_array().into_iter().flatten()
+    let mut nodes = plan.addresses.nodes();
+    nodes.any(|(node, _)| plan.loses_volume(InstanceId::Node(node), false))
 }
 
 fn close_proxy_sessions(site: &ChangeSite, runbook: &mut Runbook) {
@@ -189,7 +183,8 @@ fn add_sentinels(plan: &Plan, site: &ChangeSite, runbook: &mut Runbook) {
         let monitor = format!("SENTINEL MONITOR {service} <primary-ip> <primary-port> {quorum}");
         runbook.add(NewSentinel, [run(monitor)]);
 
-        let has_user = !plan.written["sentinel"]["server_config"]["sentinel auth-user"].is_null();
+        let mut settings = plan.real.sentinel_settings.iter();
+        let has_user = settings.any(|(name, _)| name == "sentinel auth-user");
         let access = plan.access_of(InstanceId::Node(NodeId(0)));
         if has_user {
             runbook.add(NewSentinel, [set("auth-user <user>")]);

@@ -4,6 +4,7 @@ use rebound_diagnosis::report::GoverningSetting;
 use rebound_engine::Duration;
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::steps::ActionSpec;
 use rebound_sim::valkey::{Base, Config, Persistence};
 use rebound_trial::features::{has_shutdown_failover, oldest_version};
 
@@ -393,8 +394,8 @@ fn waits_for_loading_primary(at: &Situation<'_>) -> bool {
 }
 
 fn terminates_node(plan: &Plan) -> bool {
-    let mut steps = plan.written["timeline"].as_array().into_iter().flatten();
-    steps.any(|step| step["do"]["terminate"].is_object())
+    let mut steps = plan.document.timeline.iter();
+    steps.any(|step| matches!(step.action, Some(ActionSpec::Terminate { .. })))
 }
 
 fn client_limit(plan: &Plan) -> u64 {

@@ -20,7 +20,7 @@ fn pair(fields: &str) -> Plan {
 
 fn with_client(section: &str, policy: &str, workload: &str) -> Plan {
     pair(&format!(
-        "{section}\nclients: [{{name: app, start: b, policy: {policy}, workload: {workload}}}]"
+        "{section}\nclients: [{{name: app, start: b, library: {policy}, workload: {workload}}}]"
     ))
 }
 

@@ -11,7 +11,7 @@ use crate::remedy::Property::*;
 use crate::remedy::Text::{Built, Fixed};
 use crate::remedy::{Edit, Remedy, Steps};
 use crate::setting_edit::SettingEdit;
-use crate::steps::{PROMPT_RISE, TopologyChange, lacks_volume, sentinel_majority, written_nodes};
+use crate::steps::{PROMPT_RISE, TopologyChange, lacks_volume, sentinel_majority};
 use crate::symptom::Symptom::*;
 
 const REPLICA_SENTENCE: &str = "Add a replica that can stand in for a failed node.";
@@ -328,11 +328,9 @@ fn unchain_replicas(plan: &Plan) -> Vec<NodeFieldEdit> {
     let mut edits = Vec::new();
     for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
         let root = plan.root_of(id);
-        if node.replica_of.is_some_and(|primary| primary != root)
-            && let Some(index) = written_nodes(plan).position(|entry| entry["name"] == *node.name)
-        {
+        if node.replica_of.is_some_and(|primary| primary != root) {
             edits.push(NodeFieldEdit {
-                node: index,
+                node: id.0.into(),
                 field: "replica_of".to_owned(),
                 value: Some(plan.node_name(root).to_owned()),
             });
@@ -343,9 +341,8 @@ fn unchain_replicas(plan: &Plan) -> Vec<NodeFieldEdit> {
 
 /// Returns the edits that remove each host name which several nodes announce.
 fn remove_shared_hostnames(plan: &Plan) -> Vec<NodeFieldEdit> {
-    let hostnames: Vec<Option<&str>> = written_nodes(plan)
-        .map(|entry| entry["hostname"].as_str())
-        .collect();
+    let nodes = plan.document.nodes.iter();
+    let hostnames: Vec<Option<&str>> = nodes.map(|node| node.hostname.as_deref()).collect();
 
     let mut edits = Vec::new();
     for (index, hostname) in hostnames.iter().enumerate() {

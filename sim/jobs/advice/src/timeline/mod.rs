@@ -9,6 +9,8 @@ mod tests;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
+use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
+use rebound_sim::sentinel::FailoverMode;
 use rebound_sim::valkey::{AddressBook, NodeId};
 use serde_json::{Value, json};
 
@@ -65,10 +67,8 @@ fn pause(node: &str) -> ActionInsertedBeforeStep {
 
 /// Returns the position of the step's first command that starts with `prefix`, and its words in
 /// upper case.
-fn find_command(step: &Value, prefix: &[&str]) -> Option<(usize, Vec<String>)> {
-    let commands = step["do"]["command"]["run"].as_array()?;
-    for (position, command) in commands.iter().enumerate() {
-        let text = command.as_str().unwrap_or_default();
+fn find_command(step: &StepSpec, prefix: &[&str]) -> Option<(usize, Vec<String>)> {
+    for (position, text) in step.commands().iter().enumerate() {
         let words: Vec<String> = text
             .split_whitespace()
             .map(str::to_ascii_uppercase)
@@ -83,47 +83,53 @@ fn find_command(step: &Value, prefix: &[&str]) -> Option<(usize, Vec<String>)> {
     None
 }
 
-fn runs_command(step: &Value, prefix: &[&str]) -> bool {
+fn runs_command(step: &StepSpec, prefix: &[&str]) -> bool {
     find_command(step, prefix).is_some()
 }
 
-fn stops_node(step: &Value) -> bool {
-    step["do"]["terminate"].is_object() || runs_command(step, &["SHUTDOWN"])
+fn stops_node(step: &StepSpec) -> bool {
+    matches!(step.action, Some(ActionSpec::Terminate { .. })) || runs_command(step, &["SHUTDOWN"])
 }
 
 /// Returns the time of a step that has `at` and no further delay.
-fn fixed_time(step: &Value) -> Option<Duration> {
-    if !step["after"].is_null() {
-        return None;
-    }
-    Duration::parse(step["at"].as_str()?).ok()
+fn fixed_time(step: &StepSpec) -> Option<Duration> {
+    step.at.filter(|_| step.after.is_none())
 }
 
-fn is_classic_failover(step: &Value) -> bool {
-    step["do"]["sentinel"]["failover"] == "classic"
-        || find_command(step, &["SENTINEL", "FAILOVER"]).is_some_and(|(_, words)| words.len() == 3)
+fn is_classic_failover(step: &StepSpec) -> bool {
+    matches!(
+        step.action,
+        Some(ActionSpec::Sentinel {
+            failover: FailoverMode::Classic
+        })
+    ) || find_command(step, &["SENTINEL", "FAILOVER"]).is_some_and(|(_, words)| words.len() == 3)
 }
 
 /// A scenario's timeline, as its file writes it.
 pub(crate) struct TimelineJson<'a> {
     plan: &'a Plan,
-    steps: &'a [Value],
+    steps: &'a [StepSpec],
 }
 
 impl<'a> TimelineJson<'a> {
     pub fn of(plan: &'a Plan) -> TimelineJson<'a> {
-        let steps = plan.written["timeline"].as_array();
-        TimelineJson {
-            plan,
-            steps: steps.map_or(&[], Vec::as_slice),
-        }
+        let steps = &plan.document.timeline;
+        TimelineJson { plan, steps }
+    }
+
+    /// Returns a copy of a step in its author's spelling, for an edit.
+    fn copy_step(&self, index: usize) -> Value {
+        self.plan.written["timeline"][index].clone()
     }
 
     /// Returns the node that a step terminates or sends commands to.
-    fn node_of(&self, step: &Value) -> Option<NodeId> {
-        let action = &step["do"];
-        let name = (action["command"]["node"].as_str()).or(action["terminate"]["node"].as_str())?;
-        let index = self.plan.nodes.iter().position(|node| node.name == name)?;
+    fn node_of(&self, step: &StepSpec) -> Option<NodeId> {
+        let (ActionSpec::Command { node: name, .. } | ActionSpec::Terminate { node: name, .. }) =
+            step.action.as_ref()?
+        else {
+            return None;
+        };
+        let index = self.plan.nodes.iter().position(|node| node.name == *name)?;
         Some(NodeId(index as u16))
     }
 
@@ -134,8 +140,9 @@ impl<'a> TimelineJson<'a> {
     }
 
     /// Returns the initial primary of the nodes that a step fails over.
-    fn fails_over(&self, step: &Value) -> Option<NodeId> {
-        if step["do"]["sentinel"].is_object() || runs_command(step, &["SENTINEL", "FAILOVER"]) {
+    fn fails_over(&self, step: &StepSpec) -> Option<NodeId> {
+        let asks_sentinel = matches!(step.action, Some(ActionSpec::Sentinel { .. }));
+        if asks_sentinel || runs_command(step, &["SENTINEL", "FAILOVER"]) {
             return Some(self.plan.sentinel.as_ref()?.primary);
         }
 
@@ -205,12 +212,12 @@ impl<'a> TimelineJson<'a> {
                 time += duration.as_nanos().min((at.as_nanos() - time) / 2);
             }
 
-            steps.push(original.clone());
+            steps.push(self.copy_step(index));
             return TimelineStepEdit { index, steps };
         }
 
         // `next` has the timing of the step that is added next, and gets its action later.
-        let mut next = original.clone();
+        let mut next = self.copy_step(index);
         for preceding in actions {
             next["do"] = preceding.action;
             steps.push(next);
@@ -223,8 +230,8 @@ impl<'a> TimelineJson<'a> {
             }
         }
 
-        next["do"] = original["do"].clone();
-        if original["may_fail"] == true {
+        next["do"] = self.copy_step(index)["do"].take();
+        if original.may_fail {
             next["may_fail"] = true.into();
         }
         steps.push(next);
@@ -240,7 +247,7 @@ impl<'a> TimelineJson<'a> {
     ) -> impl Iterator<Item = TimelineStepEdit> {
         (self.steps.iter().enumerate()).filter_map(move |(index, step)| {
             let (position, words) = find_command(step, prefix)?;
-            let mut step = step.clone();
+            let mut step = self.copy_step(index);
             step["do"]["command"]["run"][position] = rewrite(index, &words)?.into();
             let steps = vec![step];
             Some(TimelineStepEdit { index, steps })
@@ -340,15 +347,15 @@ impl<'a> TimelineJson<'a> {
                 continue;
             }
 
-            let mut step = step.clone();
-            match find_command(&step, &["SENTINEL", "FAILOVER"]) {
+            let mut edited = self.copy_step(index);
+            match find_command(step, &["SENTINEL", "FAILOVER"]) {
                 Some((position, _)) => {
-                    let text = &mut step["do"]["command"]["run"][position];
-                    *text = format!("{} COORDINATED", text.as_str().unwrap_or_default()).into();
+                    let text = format!("{} COORDINATED", step.commands()[position]);
+                    edited["do"]["command"]["run"][position] = text.into();
                 }
-                None => step["do"]["sentinel"]["failover"] = "coordinated".into(),
+                None => edited["do"]["sentinel"]["failover"] = "coordinated".into(),
             }
-            let steps = vec![step];
+            let steps = vec![edited];
             edits.push(TimelineStepEdit { index, steps });
         }
         edits

@@ -35,7 +35,7 @@ fn procedures(plan: &Plan) -> Vec<(String, Plan)> {
 fn baseline(version: &str, topology: &str, step: &Value) -> Plan {
     let scenario = json!({
         "name": "drill",
-        "behaviour": version,
+        "version": version,
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
         topology: {},
         "phases": {"faults_until": "60s"},
@@ -158,7 +158,7 @@ fn rewritten_with(label: &str, fields: &Value, commands: &[&str]) -> Option<Vec<
     let replica_of = fields["cluster"].is_null().then_some("a");
     let mut scenario = json!({
         "name": "s",
-        "behaviour": "9.1",
+        "version": "9.1",
         "phases": {"faults_until": "9s", "load_until": "10s"},
         "nodes": [
             {"name": "a"},
@@ -308,7 +308,7 @@ fn a_script_under_sentinel_becomes_the_failover_that_the_version_has() {
         &["a: FAILOVER"],
     ];
     let new = json!({"sentinel": {}});
-    let old = json!({"sentinel": {}, "behaviour": "8.1"});
+    let old = json!({"sentinel": {}, "version": "8.1"});
     let coordinated = "coordinated failover instead of the script";
 
     for script in scripts {

@@ -11,6 +11,7 @@ use rebound_sim::real::catalog::BuildCatalog;
 use rebound_sim::real::{ServerError, launcher_for};
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::valkey::{Behaviour, ServerBuild};
+use rebound_stored::migrations::scenario::hashed_text;
 use serde_json::Value;
 use xxhash_rust::xxh3::{Xxh3Default, xxh3_64};
 
@@ -142,7 +143,7 @@ impl AuditSetups {
         let plans = if self.user.is_empty() {
             // One sample stands for the generator, whose setups depend on the release.
             let sample = setup::generate(0, self.release, &self.inputs);
-            hasher.update(sample.scenario.to_string().as_bytes());
+            hasher.update(hashed_text(&sample.scenario).as_bytes());
             hasher.update(self.inputs.preferred_names().join(",").as_bytes());
             &self.library
         } else {

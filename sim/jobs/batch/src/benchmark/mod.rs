@@ -293,7 +293,7 @@ impl BenchmarkOptions {
     }
 
     fn row(&self, case: &PreparedCase, runs: &CaseRuns, new: usize) -> BenchmarkRow {
-        let description = case.trials[0].plan.written["description"].as_str();
+        let description = case.trials[0].plan.document.description.as_deref();
         let result = self.compare(case, runs, new);
         BenchmarkRow {
             case: case.name.clone(),

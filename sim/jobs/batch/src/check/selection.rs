@@ -186,7 +186,7 @@ fn for_servers(
         let RegressionTaskKind::Expectation(index, _) = task.what else {
             return false;
         };
-        let is_for_any = task.plan.written["expect"][index]["behaviours"].is_null();
+        let is_for_any = task.plan.document.expect[index].versions.is_none();
         task.server_expectation().is_none() && (is_for_any || task.version.name == nearest)
     };
     let general: Vec<RegressionTask> = tasks.iter().filter(applies).map(retarget).collect();

@@ -133,7 +133,7 @@ pub(super) fn required_steps(
     case: &RunSpec,
     report: &RunReport,
 ) -> Result<Vec<RequiredSteps>, Error> {
-    let count = case.plan.written["timeline"].as_array().map_or(0, Vec::len);
+    let count = case.plan.document.timeline.len();
     // The requests of real clients do not fit another timeline.
     if case.plan.visit.is_some() || count != report.steps.len() {
         return Ok(Vec::new());

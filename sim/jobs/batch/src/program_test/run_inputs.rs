@@ -11,6 +11,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::text::{mask_secrets, shell_word};
 use rebound_sim::valkey::{Architecture, Behaviour};
+use rebound_stored::migrations::scenario::hashed_text;
 use rebound_trial::observation::TrialRun;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
@@ -135,7 +136,7 @@ impl RunInputs {
             architecture: Architecture::CURRENT,
             servers: version.name.to_owned(),
             seed: seed.to_string(),
-            scenario_hash: format!("{:016x}", xxh3_64(plan.written.to_string().as_bytes())),
+            scenario_hash: format!("{:016x}", xxh3_64(hashed_text(&plan.written).as_bytes())),
             address_map: program.address_map.join(" "),
             variables: named_variables(&program),
             inherits_all: program.variables.iter().any(|name| name == ALL_VARIABLES),

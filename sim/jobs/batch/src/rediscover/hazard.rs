@@ -31,15 +31,17 @@ impl KnownFailureSignature {
         let faults = plan.faults.specs.iter().map(|fault| &fault.action);
         let mut by: BTreeSet<_> = timeline.chain(faults).flat_map(action_kinds).collect();
         // A search can only reach a scenario's initial settings by injecting them later.
-        let written = &plan.written;
-        let mut nodes = written["nodes"].as_array().into_iter().flatten();
-        if written["config"].is_object() || nodes.any(|node| node["config"].is_object()) {
+        let document = &plan.document;
+        if document.config.is_some() || document.nodes.iter().any(|node| node.config.is_some()) {
             by.insert(CommandKind::ConfigSet.name());
         }
-        let network = written["network"].to_string();
-        let lasting = [("\"latency\"", "spike"), ("\"loss_ppm\"", "loss")];
-        let lasting = lasting.iter().filter(|(field, _)| network.contains(field));
-        by.extend(lasting.map(|(_, fault)| fault));
+        if document.network.states_latency() {
+            by.insert("spike");
+        }
+        if document.network.states_loss() {
+            by.insert("loss");
+        }
+
         KnownFailureSignature {
             check: check.to_owned(),
             cause: cause.to_owned(),

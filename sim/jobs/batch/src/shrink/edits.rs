@@ -76,7 +76,7 @@ impl ChoicesToReset {
 }
 
 /// The top-level fields that are never edited.
-const FIXED_FIELDS: [&str; 2] = ["name", "behaviour"];
+const FIXED_FIELDS: [&str; 2] = ["name", "version"];
 
 fn member(step: &JsonPathSegment) -> Option<&str> {
     match step {

@@ -199,7 +199,7 @@ fn story(
 fn strip_scenario(case: &RunSpec) -> Value {
     let mut fields = case.plan.runnable_fields();
     fields.remove("choices");
-    fields.insert("behaviour".to_owned(), case.version.name.into());
+    fields.insert("version".to_owned(), case.version.name.into());
     Value::Object(fields)
 }
 

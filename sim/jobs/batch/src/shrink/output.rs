@@ -17,7 +17,7 @@ const ORDER: [&str; 20] = [
     "reproduces",
     "unknowns",
     "known_problems",
-    "behaviour",
+    "version",
     "platform",
     "nodes",
     "names",
@@ -52,13 +52,13 @@ pub(super) fn minimised_scenario(
         "Shrunk from {origin}, seed {seed}, under {version}."
     ));
     scenario["choices"] = json!(*run.choices);
-    scenario["behaviour"] = json!(case.version.name_in_scenarios());
+    scenario["version"] = json!(case.version.name_in_scenarios());
 
     // An expectation would also apply to the model, which may not have the defect of a real server
     // or of a program.
     if case.version.binaries().is_none() && case.plan.programs().is_none() {
         scenario["expect"] = json!([{
-            "behaviours": [version],
+            "versions": [version],
             "verdict": "flagged",
             "findings": [same.check.name()],
         }]);
@@ -201,7 +201,7 @@ fn describe_action(kind: &str, fields: &Value, spell: fn(&str) -> String) -> Str
         text.push_str(" in one direction");
     }
     for (field, lead) in [
-        ("behaviour", "as"),
+        ("version", "as"),
         ("address", "at"),
         ("lasts", "for"),
         ("restart_after", "and restart it after"),

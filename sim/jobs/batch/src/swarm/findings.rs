@@ -368,7 +368,7 @@ fn annotate(
     scenario["source"] = json!(format!(
         "Found by rebound sweep --swarm in {origin}, under {version}."
     ));
-    scenario["behaviour"] = json!(options.version.name_in_scenarios());
+    scenario["version"] = json!(options.version.name_in_scenarios());
     scenario
 }
 

@@ -277,9 +277,9 @@ mod tests {
     fn a_pause_whose_trigger_is_late_causes_no_finding() {
         let text = r#"{
             "name": "late",
-            "behaviour": "9.1",
+            "version": "9.1",
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-            "clients": [{"name": "app", "policy": "valkey-go",
+            "clients": [{"name": "app", "library": "valkey-go",
                 "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
             "timeline": [{"at": "1500ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
             "phases": {"faults_until": "3s", "load_until": "4s"},

@@ -13,7 +13,7 @@ pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> FaultSearchOpt
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-        "clients": [{"name": "app", "count": 2, "policy": "warm",
+        "clients": [{"name": "app", "count": 2, "library": "warm",
             "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
         "timeline": [{"at": "300ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
         "phases": {"faults_until": "3s", "load_until": "4s", "settle_within": "2s"},

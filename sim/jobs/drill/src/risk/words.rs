@@ -49,7 +49,10 @@ impl RiskExample<'_> {
     fn has_guessed_path(&self, plan: &Plan) -> bool {
         let evidence = self.row.evidence.iter();
         let mut runs = evidence.filter_map(|evidence| evidence.run.as_ref());
-        let has_assumed_name = runs.any(|run| run.plan.written["names"][0]["name"] == SERVICE);
+        let has_assumed_name = runs.any(|run| {
+            let first = run.plan.document.names.first();
+            first.is_some_and(|entry| entry.name == SERVICE)
+        });
         has_assumed_name && Platform::of(plan).is_none()
     }
 

@@ -81,7 +81,7 @@ pub fn generate(number: u64, release: ValkeyRelease, inputs: &BuildInputs) -> Ge
     let (name, write_script) =
         deployment.scripts[(number / 3 % deployment.scripts.len() as u64) as usize];
     scenario["name"] = json!(format!("{kind}-{name}"));
-    scenario["behaviour"] = json!("9.1");
+    scenario["version"] = json!("9.1");
     scenario["budget"] = json!({"max_events": MAX_EVENTS});
     scenario["clients"] = client_groups(deployment.policy);
     let workload = (draw("workload").once_in(deployment.workload_once_in))
@@ -149,7 +149,7 @@ fn client_groups(policy: &str) -> Value {
         "transaction_size": 1,
         "pace": {"closed": {"workers": 1, "think": "80ms"}},
     });
-    json!([{"name": "app", "count": 2, "policy": policy, "workload": workload}])
+    json!([{"name": "app", "count": 2, "library": policy, "workload": workload}])
 }
 
 /// Returns the step that sends every kind of command for `millis`.

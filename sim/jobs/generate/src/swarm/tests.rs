@@ -77,7 +77,7 @@ fn pair(clients: u32) -> Arc<Plan> {
     plan(&json!({
         "name": "pair",
         "nodes": [{"name": "a", "port": 7000}, {"name": "b", "port": 7001, "replica_of": "a"}],
-        "clients": [{"name": "newcomer-1", "count": clients, "policy": "valkey-java"}],
+        "clients": [{"name": "newcomer-1", "count": clients, "library": "valkey-java"}],
     }))
 }
 
@@ -237,7 +237,7 @@ fn on_real_servers_setslot_moves_no_keys() {
         "name": "keys",
         "cluster": {},
         "nodes": [{"name": "a"}, {"name": "b"}, {"name": "c"}],
-        "clients": [{"name": "app", "policy": "warm-cluster", "workload": {"keys": 5_000}}],
+        "clients": [{"name": "app", "library": "warm-cluster", "workload": {"keys": 5_000}}],
     }));
     let keys_per_tag = own.cluster.as_ref().expect("a cluster").keys_per_tag;
     let used: BTreeSet<String> = (0..5_000)

@@ -275,7 +275,8 @@ impl ImportedSettings {
         // A minimal scenario tests the value against the model's limits. It has the newest version,
         // which accepts every value. The drill is validated later with its own version.
         let config = json!({&name: value});
-        let scenario = json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
+        let scenario =
+            json!({"name": "probe", "version": "9.2", "nodes": [{"name": "a"}], "config": config});
         let Err(error) = validate_document(&scenario, "") else {
             self.server_config.remove(&name);
             self.config.insert(name, value);

@@ -98,7 +98,7 @@ pub fn groups(
         if count > 0 {
             let mut group = ClientGroupDraft::new(&name);
             group.set_count(count);
-            group.set_policy(policy.into());
+            group.set_library(policy.into());
             groups.push(group);
         }
         left -= count;
@@ -308,16 +308,16 @@ pub fn probes(
     deployment: &ImportedDeployment,
     options: &ImportOptions,
 ) -> [ClientGroupDraft; 2] {
-    let policy = match prompt_policy(group.policy(), deployment) {
+    let policy = match prompt_policy(group.library(), deployment) {
         Some(prompt) if options.client.is_none() => prompt,
-        _ => group.policy().clone(),
+        _ => group.library().clone(),
     };
 
     [("writer", "set"), ("reader", "get")].map(|(role, command)| {
         let mut probe = group.clone();
         probe.set_name(&format!("{}-{role}", group.name()));
         probe.set_count(1);
-        probe.set_policy(policy.clone());
+        probe.set_library(policy.clone());
         probe.set_only_command(command);
         probe.set_think_time(PROBE_THINK);
         probe

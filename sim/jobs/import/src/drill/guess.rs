@@ -1,31 +1,32 @@
 //! The clients of a drill whose library is only a guess.
 
+use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_trial::measure::Trial;
-use serde_json::Value;
 
-/// Returns the index of the guessed group and the policy of its probes. Only such a group has probes
-/// with another preset, which retries promptly.
-fn guessed_group(scenario: &Value) -> Option<(usize, &Value)> {
-    let groups = scenario["clients"].as_array()?;
+/// Returns the indices of the guessed group and of its probe. Only such a group has probes with
+/// another preset, which retries promptly.
+fn guessed_group(plan: &Plan) -> Option<(usize, usize)> {
+    let groups = &plan.document.clients;
 
     groups.iter().enumerate().find_map(|(index, group)| {
-        let name = format!("{}-writer", group["name"].as_str()?);
-        let probe = groups.iter().find(|other| other["name"] == name)?;
-        (probe["policy"] != group["policy"]).then_some((index, &probe["policy"]))
+        let name = format!("{}-writer", group.name);
+        let probe = groups.iter().position(|other| other.name == name)?;
+        (groups[probe].library != group.library).then_some((index, probe))
     })
 }
 
-/// Returns whether a drill's `scenario` has clients whose library no input names.
-pub fn guesses_library(scenario: &Value) -> bool {
-    guessed_group(scenario).is_some()
+/// Returns whether a drill has clients whose library no input names.
+pub fn guesses_library(plan: &Plan) -> bool {
+    guessed_group(plan).is_some()
 }
 
 /// Returns the drill in which those clients retry promptly, so that it shows the servers' own outage.
 pub fn with_prompt_clients(drill: &Trial) -> Option<Trial> {
-    let (index, policy) = guessed_group(&drill.plan.written)?;
+    let (index, probe) = guessed_group(&drill.plan)?;
     let mut scenario = ScenarioDraft::of(&drill.plan);
-    scenario.edit_client_group(index, |group| group.set_policy(policy.clone()));
+    let library = scenario.client_groups()[probe].library().clone();
+    scenario.edit_client_group(index, |group| group.set_library(library));
 
     let plan = scenario.validate(&drill.plan.path).ok()?;
     Some(Trial {

@@ -59,11 +59,11 @@ pub fn with_sparse_load(drill: &Trial) -> Option<Trial> {
         group.set_think_time(PAUSE);
 
         // A library keeps its own retries.
-        let mut policy = group.policy().clone();
+        let mut policy = group.library().clone();
         if policy["preset"] == super::clients::PROMPT_SENTINEL_PRESET {
             let backoff = json!({"low": PAUSE, "base": PAUSE, "high": PAUSE, "factor": 1});
             policy["on_disconnect"] = json!({"rediscover": {"attempts": 60, "backoff": backoff}});
-            group.set_policy(policy);
+            group.set_library(policy);
         }
     });
 

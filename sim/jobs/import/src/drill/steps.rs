@@ -131,7 +131,7 @@ pub fn timeline(
     let is_hand_over = drill.properties().is_hand_over;
     let moves_service =
         is_hand_over && failover == 0 && plan.names.is_empty() && !parameters.has_pinned_service;
-    let zone = plan.written["nodes"][usize::from(primary.0)]["zone"].as_str();
+    let zone = plan.document.nodes[usize::from(primary.0)].zone.as_deref();
     let (rollout, rollout_seconds) = rollout::of_deployment(plan, drill, parameters);
 
     // A managed service builds a new replica, which takes longer than a drill.

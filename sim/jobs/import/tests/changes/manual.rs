@@ -109,7 +109,7 @@ fn page_rows(title: &str, mode: FailoverMode) -> Vec<ProcedureRow> {
 fn runbook_steps(mode: FailoverMode) -> Vec<RunbookStep> {
     let mut scenario = json!({
         "name": "pair",
-        "behaviour": "9.1",
+        "version": "9.1",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
     });
     let procedure = match mode {

@@ -591,7 +591,7 @@ impl FailoverSite<'_> {
             return Err("needs a scenario with a timeline");
         }
 
-        let description = plan.written["description"].as_str();
+        let description = plan.document.description.as_deref();
         let mut script = FailoverScript::new(
             description.unwrap_or("The scenario's own timeline runs."),
             steps::read(plan),

@@ -22,7 +22,7 @@ fn shard_name(plan: &Plan, node: NodeId) -> Option<&str> {
     if endpoint != plan.addresses.endpoint(plan.root_of(node)) {
         return None;
     }
-    plan.written["names"][plan.dns_name_at(endpoint)?]["name"].as_str()
+    Some(&plan.document.names[plan.dns_name_at(endpoint)?].name)
 }
 
 /// Returns whether the nodes of each shard announce one host name.

@@ -155,7 +155,9 @@ pub fn endpoint_failover_time(plan: &Plan) -> Option<Duration> {
 
 /// Returns the TTL of the clients' endpoint, which the user may have changed, if its record moves.
 fn endpoint_ttl(plan: &Plan) -> Option<Duration> {
-    plan.written["dns"]["records"].as_array()?;
+    if plan.document.dns.as_ref()?.records.is_empty() {
+        return None;
+    }
     let record = plan.dns.record_at(plan.groups.first()?.start[0])?;
     Some(plan.dns.records[record].ttl)
 }

@@ -47,7 +47,7 @@ fn with(unit: ComparedMetricUnit, value: u64) -> ComparedRunMetrics {
 fn hand_over(real: &str, model: &str) -> DistributionComparison {
     let text = r#"{"name": "held", "network": {"latency": "5ms"},
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-        "clients": [{"name": "app", "policy": "warm",
+        "clients": [{"name": "app", "library": "warm",
             "workload": {"mix": {"get": 1}, "pace": {"closed": {"workers": 1, "think": "20ms"}}}}],
         "timeline": [{"at": "200ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}},
             {"when": {"node": "a", "failover_state": "failover-in-progress"},

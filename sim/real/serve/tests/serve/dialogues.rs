@@ -25,7 +25,7 @@ fn written(bytes: &[u8]) -> String {
 
 /// The first reply that differs on each connection.
 fn differences(dialogue: &str, mut scenario: Value, version: &str) -> Vec<String> {
-    scenario["behaviour"] = json!(version);
+    scenario["version"] = json!(version);
     let (mut script, mut connections) = (Script::of(scenario), BTreeMap::new());
     let (mut expected, mut request) = (Vec::new(), "");
     for line in dialogue.lines() {

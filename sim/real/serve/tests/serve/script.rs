@@ -29,7 +29,7 @@ impl Script {
     pub fn in_group(changes: Value, group: Option<&str>) -> Script {
         let mut scenario = json!({
             "name": "test",
-            "behaviour": "8.0.1",
+            "version": "8.0.1",
             "nodes": [{"name": "old"}, {"name": "new", "replica_of": "old"}],
         });
         for (field, value) in changes.as_object().expect("an object") {

@@ -70,7 +70,7 @@ fn a_cluster_reports_its_election() {
 #[test]
 fn keys_go_with_their_slots() {
     let mut script = Script::of(json!({
-        "behaviour": "9.0",
+        "version": "9.0",
         "cluster": {},
         "nodes": [{"name": "a"}, {"name": "b"}],
         "timeline": [operator("1s", "a", "CLUSTER MIGRATESLOTS SLOTSRANGE 5000 5100 NODE b")],
@@ -129,7 +129,7 @@ fn commands_say_where_their_keys_are() {
 fn blocked_clients_meet_the_rules_of_their_version() {
     for (version, reply) in [("8.0.1", "-UNBLOCKED"), ("9.0", "-REDIRECT 127.0.0.1:6380")] {
         let timeline = [operator("1s", "old", "FAILOVER")];
-        let mut script = Script::of(json!({"behaviour": version, "timeline": timeline}));
+        let mut script = Script::of(json!({"version": version, "timeline": timeline}));
         let on = script.open(0, "CLIENT CAPA redirect\nBRPOP a b 0");
         assert_in_order(&script.at(3_000).heard(on), &[reply]);
     }

@@ -387,7 +387,7 @@ fn client_groups(recording: &[RecordingFileLine], begins: Millis, end: Millis) -
         "count": MAX_ARRIVALS,
         "start": nodes.collect::<Vec<String>>(),
         "arrive": {"from": -100.0},
-        "policy": one_shot_policy(),
+        "library": one_shot_policy(),
         "workload": {"keys": 1, "own_keys": true, "commands": 1},
     });
     groups.chain([anywhere]).collect()
@@ -458,7 +458,7 @@ fn client_group(name: &str, mut client: RecordedClientStats<'_>) -> Value {
             // Arrivals are spread from 100 ms before the first action to the end of the run.
             "arrive": {"from": -100.0},
             "readonly": client.readonly,
-            "policy": one_shot_policy(),
+            "library": one_shot_policy(),
             "workload": {"keys": 1, "own_keys": true, "commands": 1, "mix": mix},
         });
     }
@@ -471,7 +471,7 @@ fn client_group(name: &str, mut client: RecordedClientStats<'_>) -> Value {
         // Each client has one key, so several are needed to cover whichever slots fail.
         "count": if think < BUSY_THINK_TIME { 1 } else { 6 },
         "start": first,
-        "policy": {"preset": "warm-cluster", "command_timeout": "1s"},
+        "library": {"preset": "warm-cluster", "command_timeout": "1s"},
         "workload": {
             "keys": 1,
             "own_keys": true,

@@ -14,7 +14,7 @@ use crate::observe::statistics::kuiper::{p_value, scaled_statistic};
 const SCENARIO: &str = r#"{
     "name": "restart",
     "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
-    "clients": [{"name": "r", "count": 1, "start": "a", "policy": "no-capa", "workload": {"mix": {"get": 1}}}],
+    "clients": [{"name": "r", "count": 1, "start": "a", "library": "no-capa", "workload": {"mix": {"get": 1}}}],
     "timeline": [{"at": "1s", "do": {"crash": {"node": "a", "restart_after": "AFTER"}}}],
     "phases": {"faults_until": "3s", "load_until": "3s", "settle_within": "500ms"}
 }"#;

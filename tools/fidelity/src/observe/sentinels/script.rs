@@ -359,7 +359,7 @@ impl RecordedSentinelScenario {
     fn client_groups(&self) -> Vec<Value> {
         let group = |name: &str, count: usize, policy: Value, begun: Millis, think: &str| {
             json!({
-                "name": name, "count": count, "start": "a", "policy": policy,
+                "name": name, "count": count, "start": "a", "library": policy,
                 "arrive": format!("{:.0}ms", (self.uptime + begun).max(0.0)),
                 "workload": {"mix": {"set": 1}, "pace": {"closed": {"workers": 1, "think": think}}},
             })

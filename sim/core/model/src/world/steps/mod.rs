@@ -619,7 +619,7 @@ mod tests {
 
     #[test]
     fn a_sentinels_error_rejects_the_step_that_sent_the_command() {
-        let text = r#"{"name": "test", "behaviour": "9.1", "sentinel": {},
+        let text = r#"{"name": "test", "version": "9.1", "sentinel": {},
             "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
             "timeline": [
                 {"at": "1s", "do": {"command": {"node": "sentinel/0", "run": ["SENTINEL FAILOVER mymaster COORDINATED"]}}},

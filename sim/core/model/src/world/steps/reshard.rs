@@ -96,7 +96,7 @@ fn advise_more_time(plan: &Plan, arguments: &Resharding) -> String {
     }
 
     let end = plan.limits.load_until;
-    if plan.written["phases"]["load_until"].is_null() {
+    if plan.document.phases.load_until.is_none() {
         format!(
             "The load ends at {end} by default. Set a later phases.load_until, or move fewer slots."
         )

@@ -15,12 +15,9 @@ pub(super) fn describe_step(plan: &Plan, index: usize) -> String {
         && commands
             .iter()
             .any(|command| matches!(command, Command::FailoverMalformed(_)))
-        && let Some(written) = plan.written["timeline"][index]["do"]["command"]["run"].as_array()
+        && let Some(written) = plan.document.timeline.get(index)
     {
-        let texts: Vec<_> = written
-            .iter()
-            .filter_map(|command| command.as_str())
-            .collect();
+        let texts = written.commands();
         return format!("{} on {}", escape(&texts.join("; ")), plan.node_name(*node));
     }
 

@@ -37,12 +37,12 @@ impl ClientGroupDraft {
     }
 
     /// Returns the name of a preset, an object with changes to a preset, or null.
-    pub fn policy(&self) -> &Value {
-        &self.fields["policy"]
+    pub fn library(&self) -> &Value {
+        &self.fields["library"]
     }
 
-    pub fn set_policy(&mut self, policy: Value) {
-        self.fields["policy"] = policy;
+    pub fn set_library(&mut self, library: Value) {
+        self.fields["library"] = library;
     }
 
     /// Sets the nodes or names to which the clients connect first.

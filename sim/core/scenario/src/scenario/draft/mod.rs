@@ -146,7 +146,7 @@ impl ScenarioDraft {
 /// The servers.
 impl ScenarioDraft {
     pub fn set_version(&mut self, name: &str) {
-        self.document["behaviour"] = name.into();
+        self.document["version"] = name.into();
     }
 
     /// Adds a replica of the node `replica_of`, or else a primary.

@@ -1,5 +1,7 @@
 //! Tests that a draft gives the same plan as the text of its document.
 
+use rebound_stored::migrations::scenario::hashed_text;
+
 use super::*;
 use crate::scenario::parse;
 
@@ -16,7 +18,7 @@ fn pair() -> ScenarioDraft {
 /// Returns the plan of a valid draft, after comparing it with the plan of the draft's text.
 fn validate_like_text(draft: &ScenarioDraft) -> Plan {
     let plan = draft.validate(PATH).expect("a valid draft");
-    let parsed = parse(&draft.document.to_string(), PATH).expect("a valid text");
+    let parsed = parse(&hashed_text(&draft.document), PATH).expect("a valid text");
 
     assert_eq!(plan.hash, parsed.hash);
     assert_eq!(format!("{plan:?}"), format!("{parsed:?}"));
@@ -92,8 +94,7 @@ fn a_draft_is_normalized_like_a_file() {
 
     let plan = validate_like_text(&draft);
 
-    assert!(plan.written["version"].is_null());
-    assert!(plan.written["behaviour"].is_string());
+    assert_eq!(plan.written["version"], "9.1");
 }
 
 #[test]
@@ -116,7 +117,7 @@ fn an_invalid_draft_has_the_error_of_its_text() {
     // Only normalization notices that two spellings name the same field.
     let mut duplicate_field = pair();
     duplicate_field.set_version("9.1");
-    duplicate_field.document_mut()["version"] = "9.1".into();
+    duplicate_field.document_mut()["behaviour"] = "9.1".into();
 
     for draft in [unknown_primary, duplicate_field] {
         let error = draft.validate(PATH).expect_err("an invalid draft");

@@ -8,9 +8,6 @@ use crate::scenario::format::ScenarioFile;
 use rebound_engine::Duration;
 use rebound_server::text::{is_unprintable, quoted};
 
-/// The maximum loss rate in parts per million. Above it, nothing gets through.
-pub(crate) const MAX_LOSS_PPM: u32 = 500_000;
-
 /// Requires one line of text.
 pub(crate) fn scenario_name(name: &str) -> Result<()> {
     if name.trim().is_empty() || name.chars().count() > 100 || name.contains(is_unprintable) {
@@ -113,19 +110,6 @@ pub fn ordered(path: impl Into<String>, low: Duration, high: Duration) -> Result
         );
     }
     not_longer_than_a_run(path, high)
-}
-
-pub fn loss_ppm(path: impl Into<String>, ppm: u32) -> Result<()> {
-    if ppm > MAX_LOSS_PPM {
-        let message = format!(
-            "{ppm} parts per million: expected {MAX_LOSS_PPM} at most (a \"cut\" loses everything)"
-        );
-        return Err(FieldError {
-            range: Some([0, MAX_LOSS_PPM.into()]),
-            ..FieldError::new(path, message)
-        });
-    }
-    Ok(())
 }
 
 /// Returns `base` with the fields of `changes` replaced. Nested objects are merged field by field.

@@ -87,8 +87,8 @@ fn resolve_group(
     check::between(format!("{path}.count"), count, 1, MAX_CLIENTS)?;
 
     let mut policy = resolve_policy(
-        &format!("{path}.policy"),
-        group.policy.as_ref(),
+        &format!("{path}.library"),
+        group.library.as_ref(),
         cluster,
         names,
     )?;
@@ -130,7 +130,7 @@ fn resolve_group(
     })
 }
 
-/// Returns the preset of a group without a `policy`.
+/// Returns the preset of a group without a `library`.
 pub fn default_preset(in_cluster: bool) -> &'static str {
     if in_cluster {
         "valkey-go-cluster"

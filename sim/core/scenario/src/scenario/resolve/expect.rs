@@ -8,8 +8,8 @@ use crate::scenario::quoted;
 use crate::scenario::server_expectation::{ReleaseRange, ServerExpectation};
 use rebound_server::valkey::Behaviour;
 
-/// Resolves the entries of `expect`. One that names neither behaviours nor servers applies to the
-/// behaviour `default`.
+/// Resolves the entries of `expect`. One that names neither versions nor servers applies to the
+/// version `default`.
 pub(crate) fn resolve_expectations(
     written: &[ExpectationSpec],
     default: &'static Behaviour,
@@ -128,7 +128,7 @@ fn verdict(path: &str, expected: &ExpectationSpec) -> Result<ExpectedVerdict> {
     }
 }
 
-/// Returns the behaviours that an entry applies to: none if it names real servers. A behaviour may
+/// Returns the versions that an entry applies to: none if it names real servers. A version may
 /// have only one entry, so it must not occur in an `earlier` one.
 fn resolve_versions(
     path: &str,
@@ -147,21 +147,21 @@ fn resolve_versions(
     };
     let Some(written) = &expected.versions else {
         if has_entry(default) {
-            return Err(duplicate_error(format!("{path}.behaviours"), default));
+            return Err(duplicate_error(format!("{path}.versions"), default));
         }
         return Ok(vec![default]);
     };
     if written.is_empty() {
         bail!(
-            format!("{path}.behaviours"),
+            format!("{path}.versions"),
             "an empty list: expected at least one version"
         );
     }
 
     let mut versions = Vec::new();
     for (index, name) in written.iter().enumerate() {
-        let at = format!("{path}.behaviours[{index}]");
-        let version = names::behaviour(&at, name)?;
+        let at = format!("{path}.versions[{index}]");
+        let version = names::version(&at, name)?;
         if versions.contains(&version) || has_entry(version) {
             return Err(duplicate_error(at, version));
         }

@@ -233,7 +233,7 @@ fn reserve(
     Ok(addr)
 }
 
-/// Resolves a restart that names a behaviour or an address.
+/// Resolves a restart that names a version or an address.
 pub(super) fn restart_with(
     path: &str,
     name: &str,
@@ -246,8 +246,8 @@ pub(super) fn restart_with(
 
     let version = version.map(|name| -> Result<RestartVersion> {
         let behaviour = match process {
-            InstanceId::Node(_) => nodes::node_version(at("behaviour"), name)?,
-            InstanceId::Sentinel(_) => names::behaviour(at("behaviour"), name)?,
+            InstanceId::Node(_) => nodes::node_version(at("version"), name)?,
+            InstanceId::Sentinel(_) => names::version(at("version"), name)?,
         };
         Ok(RestartVersion {
             name: name.0.clone(),

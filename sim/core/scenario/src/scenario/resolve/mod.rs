@@ -30,7 +30,7 @@ mod zones;
 
 pub use self::access::is_access_setting;
 pub(super) use self::check::require_identifier;
-pub(super) use self::clients::default_preset;
+pub use self::clients::default_preset;
 pub use self::names::MAX_NODES;
 pub(super) use self::network::is_default_latency;
 pub use self::raw_commands::can_send;
@@ -64,7 +64,11 @@ const MAX_MEMORY: u64 = 1 << 40;
 type Result<T> = std::result::Result<T, FieldError>;
 
 /// Resolves a scenario. `hash` and `written` are the hash and the JSON document of its file.
-pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value)) -> Result<Plan> {
+pub fn plan(
+    scenario: &Arc<ScenarioFile>,
+    path: &str,
+    (hash, written): (u128, Value),
+) -> Result<Plan> {
     let written = Arc::new(written);
     let resolve = |phases: &RunPhasesSection| {
         plan_with_phases(scenario, path, (hash, Arc::clone(&written)), phases)
@@ -86,14 +90,14 @@ pub fn plan(scenario: &ScenarioFile, path: &str, (hash, written): (u128, Value))
 
 /// Resolves a scenario with these phases. The order of the sections decides which error is reported.
 fn plan_with_phases(
-    scenario: &ScenarioFile,
+    scenario: &Arc<ScenarioFile>,
     path: &str,
     (hash, written): (u128, Arc<Value>),
     phases: &RunPhasesSection,
 ) -> Result<Plan> {
     check::scenario_name(&scenario.name)?;
     let default = VersionName("8.0.0-rc1".into());
-    let version = names::behaviour("behaviour", scenario.version.as_ref().unwrap_or(&default))?;
+    let version = names::version("version", scenario.version.as_ref().unwrap_or(&default))?;
     let limits = resolve_limits(phases)?;
 
     // The processes, their addresses and the network between them.
@@ -135,6 +139,7 @@ fn plan_with_phases(
         path: path.to_owned(),
         overrides: Vec::new(),
         hash,
+        document: Arc::clone(scenario),
         written,
         live: scenario.live,
         version,
@@ -165,8 +170,6 @@ fn plan_with_phases(
             .as_ref()
             .map(|run| run.limits)
             .unwrap_or_default(),
-        unknowns: scenario.unknowns.clone(),
-        known_problems: scenario.known_problems.clone(),
         real,
         // `complete` resolves these.
         dns: DnsPlan::default(),

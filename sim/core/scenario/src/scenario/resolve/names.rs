@@ -1,4 +1,4 @@
-//! Resolution of the names of nodes, client groups, sets of hosts and behaviours.
+//! Resolution of the names of nodes, client groups, sets of hosts and versions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -486,8 +486,8 @@ fn sentinel_names(scenario: &ScenarioFile) -> Vec<String> {
     std::iter::once(SENTINEL.to_owned()).chain(each).collect()
 }
 
-/// Resolves a behaviour's name, alias or combination.
-pub fn behaviour(path: impl Into<String>, name: &VersionName) -> Result<&'static Behaviour> {
+/// Resolves a version's name, alias or combination.
+pub fn version(path: impl Into<String>, name: &VersionName) -> Result<&'static Behaviour> {
     version_named(&name.0).map_err(|problem| FieldError::new(path, problem))
 }
 

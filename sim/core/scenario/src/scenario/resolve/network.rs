@@ -3,9 +3,10 @@
 use super::names::ScenarioNameTable;
 use super::{FieldError, Result, check};
 use crate::scenario::format::{NetworkSection, TcpTimersSection};
+use crate::scenario::percentage::LossRate;
 use crate::scenario::plan::{HostSelector, NetworkPathPlan, NetworkPlan};
 use crate::scenario::string_or_object::{DelayDistributionShape, LatencySpec};
-use rebound_engine::{Distribution, Duration, Probability};
+use rebound_engine::{Distribution, Duration};
 use rebound_net::{LatencyLossProfile, TcpTimers};
 
 const MAX_PATHS: usize = 1_000;
@@ -28,7 +29,7 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
             Some(latency) => resolve_distribution("network.latency", latency)?,
             None => resolve_shape("network.latency", &DEFAULT_LATENCY)?,
         },
-        loss: resolve_probability("network.loss_ppm", written.loss_ppm)?,
+        loss: written.loss.unwrap_or_default().probability(),
     };
     let mut profiles = vec![default];
     let mut paths = vec![NetworkPathPlan {
@@ -41,14 +42,14 @@ pub fn network(written: &NetworkSection, names: &ScenarioNameTable<'_>) -> Resul
     for (index, path) in written.paths.iter().enumerate() {
         let at = format!("network.paths[{index}]");
         let ends = names.ends(&at, &path.from, &path.to, false)?;
-        let forward = intern_profile(&mut profiles, 0, &at, path.latency.as_ref(), path.loss_ppm)?;
+        let forward = intern_profile(&mut profiles, 0, &at, path.latency.as_ref(), path.loss)?;
         let backward = match &path.backward {
             Some(back) => intern_profile(
                 &mut profiles,
                 forward,
                 &format!("{at}.backward"),
                 back.latency.as_ref(),
-                back.loss_ppm,
+                back.loss,
             )?,
             None => forward,
         };
@@ -81,25 +82,20 @@ fn intern_profile(
     base: usize,
     path: &str,
     latency: Option<&LatencySpec>,
-    loss_ppm: Option<u32>,
+    loss: Option<LossRate>,
 ) -> Result<usize> {
     let mut profile = profiles[base].clone();
     if let Some(latency) = latency {
         profile.latency = resolve_distribution(&format!("{path}.latency"), latency)?;
     }
-    if let Some(ppm) = loss_ppm {
-        profile.loss = resolve_probability(&format!("{path}.loss_ppm"), ppm)?;
+    if let Some(loss) = loss {
+        profile.loss = loss.probability();
     }
     if let Some(index) = profiles.iter().position(|known| *known == profile) {
         return Ok(index);
     }
     profiles.push(profile);
     Ok(profiles.len() - 1)
-}
-
-fn resolve_probability(path: &str, ppm: u32) -> Result<Probability> {
-    check::loss_ppm(path, ppm)?;
-    Ok(Probability::per_million(ppm))
 }
 
 pub(super) fn resolve_distribution(path: &str, latency: &LatencySpec) -> Result<Distribution> {

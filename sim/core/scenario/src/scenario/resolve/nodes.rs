@@ -1,4 +1,4 @@
-//! Validation of the nodes: replication topology, behaviours and configuration.
+//! Validation of the nodes: replication topology, versions and configuration.
 
 use std::collections::BTreeMap;
 
@@ -31,7 +31,7 @@ pub fn nodes(scenario: &ScenarioFile) -> Result<(Vec<NodePlan>, AddressBook)> {
             name: node.name.clone(),
             replica_of: primary_of(&path, node, written, &ids)?,
             version: match &node.version {
-                Some(name) => Some(node_version(format!("{path}.behaviour"), name)?),
+                Some(name) => Some(node_version(format!("{path}.version"), name)?),
                 None => None,
             },
             config: resolve_config(&format!("{path}.config"), &shared, node.config.as_ref())?,
@@ -266,9 +266,9 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     Ok(config)
 }
 
-/// Resolves one node's behaviour, which cannot include a remedy for clients or Sentinels.
+/// Resolves one node's version, which cannot include a remedy for clients or Sentinels.
 pub(super) fn node_version(path: String, name: &VersionName) -> Result<&'static Behaviour> {
-    let version = names::behaviour(&path, name)?;
+    let version = names::version(&path, name)?;
     if version.remedies.has(Remedy::ExpireDownReports) {
         bail!(
             path,

@@ -39,7 +39,11 @@ pub fn sentinel(
         },
     ));
     let config = SentinelConfig {
-        release: written.version.unwrap_or_default(),
+        release: written
+            .version
+            .as_ref()
+            .map(|version| version.release)
+            .unwrap_or_default(),
         quorum: written.quorum.unwrap_or(count / 2 + 1),
         down_after: written.down_after.unwrap_or(default.down_after),
         failover_timeout: written.failover_timeout.unwrap_or(default.failover_timeout),

@@ -16,8 +16,8 @@ use crate::scenario::plan::{
     StepTiming, TimelineStep, Trigger,
 };
 use crate::scenario::programs::requests::RequestTrigger;
-use crate::scenario::{AwaitedState, DiskFault, DnsFault, DnsPlan, RealServerPlan};
-use rebound_engine::{Duration, Probability, RunLimits, Time};
+use crate::scenario::{AwaitedState, Chance, DiskFault, DnsFault, DnsPlan, RealServerPlan};
+use rebound_engine::{Duration, RunLimits, Time};
 use rebound_net::Direction;
 use rebound_server::sentinel::{FailoverMode, SentinelCommand, SentinelId};
 use rebound_server::valkey::codec;
@@ -265,9 +265,6 @@ fn resolve_random_fault(
     may: &RandomFaultSpec,
     context: &mut ActionResolveContext<'_>,
 ) -> Result<RandomFaultPlan> {
-    let ppm = may.chance_ppm.unwrap_or(1_000_000);
-    check::between(format!("{path}.chance_ppm"), ppm, 0, 1_000_000)?;
-
     let (first, last) = may.between;
     check::ordered(format!("{path}.between"), first, last)?;
     check_start(
@@ -295,7 +292,10 @@ fn resolve_random_fault(
     }
 
     Ok(RandomFaultPlan {
-        odds: Probability::per_million(ppm),
+        odds: may
+            .chance
+            .unwrap_or(Chance::from_ppm(1_000_000))
+            .probability(),
         between: (Time::ZERO + first, Time::ZERO + last),
         lasts: may.lasts.unwrap_or_default(),
         action,
@@ -467,13 +467,11 @@ fn single_action(
             from,
             to,
             both_ways,
-            loss_ppm,
+            loss,
             lasts,
         } => {
             let paths = paths(from, to, *both_ways)?;
-            check::loss_ppm(at("loss_ppm"), *loss_ppm)?;
-            let odds = Probability::per_million(*loss_ppm);
-            Action::Paths(paths, PathFault::Loss(odds), duration(lasts)?)
+            Action::Paths(paths, PathFault::Loss(loss.probability()), duration(lasts)?)
         }
         ActionSpec::Reset { orderly: true, .. } if !matches!(length, FaultDurationSource::Own) => {
             bail!(

@@ -1,4 +1,4 @@
-//! Conversion of a scenario from JSON to YAML, in the layout and with the field names of the manual.
+//! Conversion of a scenario from JSON to YAML, in the layout of the manual.
 //!
 //! It works on the syntax tree, which keeps the order of the fields.
 
@@ -6,7 +6,6 @@ use serde_json::Value;
 
 use super::yaml::plain_scalar;
 use super::{SyntaxField, SyntaxNode, SyntaxNodeValue, json};
-use crate::scenario::field_names::documented_name;
 
 /// The length of the longest list or object that stays on one line.
 const MAX_FLOW_LENGTH: usize = 80;
@@ -14,54 +13,13 @@ const MAX_FLOW_LENGTH: usize = 80;
 /// Returns the scenario as YAML, or `None` if `text` is not a JSON object, or if the YAML would be
 /// too large to be read again.
 pub fn to_yaml(text: &str) -> Option<String> {
-    let SyntaxNodeValue::Object(mut sections) = json::parse(text).ok()?.content else {
+    let SyntaxNodeValue::Object(sections) = json::parse(text).ok()?.content else {
         return None;
     };
-
-    for section in &mut sections {
-        // These are the places in which `normalize` accepts the documented names.
-        let levels = match section.key.as_str() {
-            "nodes" | "clients" | "expect" => 1,
-            "network" | "timeline" | "faults" => usize::MAX,
-            _ => 0,
-        };
-        rename_field(section);
-        rename_within(&mut section.value, levels);
-    }
 
     let lines = sections.iter().flat_map(field_lines);
     let yaml: String = lines.map(|line| line + "\n").collect();
     (yaml.len() <= super::yaml::MAX_SCENARIO_BYTES).then_some(yaml)
-}
-
-/// Renames the fields of the outermost `levels` of objects.
-fn rename_within(node: &mut SyntaxNode, levels: usize) {
-    match &mut node.content {
-        SyntaxNodeValue::List(items) => {
-            for item in items {
-                rename_within(item, levels);
-            }
-        }
-        SyntaxNodeValue::Object(fields) if levels > 0 => {
-            for field in fields {
-                rename_field(field);
-                rename_within(&mut field.value, levels - 1);
-            }
-        }
-        SyntaxNodeValue::Object(_) | SyntaxNodeValue::Scalar(_) => {}
-    }
-}
-
-fn rename_field(field: &mut SyntaxField) {
-    if matches!(field.key.as_str(), "loss_ppm" | "chance_ppm")
-        && let SyntaxNodeValue::Scalar(rate) = &mut field.value.content
-    {
-        let Some(ppm) = rate.as_f64() else {
-            return;
-        };
-        *rate = format!("{}%", ppm / 10_000.0).into();
-    }
-    field.key = documented_name(&field.key).to_owned();
 }
 
 fn field_lines(field: &SyntaxField) -> Vec<String> {

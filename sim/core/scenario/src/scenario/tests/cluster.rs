@@ -92,13 +92,13 @@ fn an_override_keeps_the_other_fields_of_the_preset() {
     cluster.on_trouble = rebound_client::RefreshPolicy::AtOnce;
     cluster.every = None;
     let mut document = base();
-    set(&mut document, "/clients/0/policy", changes.clone());
+    set(&mut document, "/clients/0/library", changes.clone());
     let error = parse_value(&document).expect_err("no single primary");
     assert!(error.message.contains("rediscover"), "{error}");
     let mut without = changes;
     without["on_readonly"] = json!("surface");
     expected.on_readonly = rebound_client::ErrorAction::Surface;
-    let plan = plan_with("/clients/0/policy", without);
+    let plan = plan_with("/clients/0/library", without);
     assert_eq!(plan.groups[0].policy, expected);
 }
 
@@ -119,9 +119,9 @@ fn an_invalid_override_is_reported_with_its_path() {
     ] {
         let mut document = base();
         let changes = json!({"preset": "warm-cluster", "cluster": cluster});
-        set(&mut document, "/clients/0/policy", changes);
+        set(&mut document, "/clients/0/library", changes);
         let error = parse_value(&document).expect_err(path);
-        assert_eq!(error.path, format!("clients[0].policy.cluster.{path}"));
+        assert_eq!(error.path, format!("clients[0].library.cluster.{path}"));
         assert!(error.message.contains(part), "{error}");
     }
 }
@@ -130,7 +130,7 @@ fn an_invalid_override_is_reported_with_its_path() {
 fn the_default_policy_in_a_cluster_is_cluster_aware() {
     let plan = parse_value(&base()).expect("right");
     assert!(plan.groups[0].policy.cluster.is_some());
-    let plan = plan_with("/clients/0/policy", json!("jedis-cluster"));
+    let plan = plan_with("/clients/0/library", json!("jedis-cluster"));
     assert_eq!(plan.groups[0].policy.max_redirects, Some(4));
 }
 
@@ -332,8 +332,8 @@ fn clients_that_do_not_fit_a_cluster() {
     let group = |value: Value| json!([value]);
     rejects(
         "/clients",
-        group(json!({"name": "app", "policy": "valkey-go"})),
-        "clients[0].policy",
+        group(json!({"name": "app", "library": "valkey-go"})),
+        "clients[0].library",
         &["does not support clusters", "\"jedis-cluster\""],
     );
     for (workload, part) in [
@@ -369,7 +369,7 @@ fn clients_that_do_not_fit_a_cluster() {
     assert!(parse_value(&document).is_ok());
     rejects(
         "/clients",
-        group(json!({"name": "app", "policy": {"preset": "warm-cluster", "scope": "client"}})),
+        group(json!({"name": "app", "library": {"preset": "warm-cluster", "scope": "client"}})),
         "clients[0]",
         &["library.scope"],
     );
@@ -391,9 +391,9 @@ fn standalone_servers_reject_cluster_features() {
         "\"cluster\": {}",
     );
     standalone(
-        "/clients/0/policy",
+        "/clients/0/library",
         json!("jedis-cluster"),
-        "clients[0].policy",
+        "clients[0].library",
         "is for clusters",
     );
     standalone(
@@ -418,7 +418,7 @@ fn a_policy_that_contradicts_itself_is_a_mistake() {
     let mut document = super::base();
     set(
         &mut document,
-        "/clients/0/policy",
+        "/clients/0/library",
         json!({"preset": "valkey-go", "scope": "command"}),
     );
     let error = parse_value(&document).expect_err("a new connection moves the whole client");
@@ -435,7 +435,7 @@ fn if_empty_needs_9_2_and_is_inherited_by_nodes() {
     rejects("/config", json!({key: "if-empty"}), path, &["new in 9.2"]);
     rejects("/config", json!({key: "never"}), path, &["\"if-empty\""]);
     let mut document = base();
-    set(&mut document, "/behaviour", json!("9.2"));
+    set(&mut document, "/version", json!("9.2"));
     set(&mut document, "/config", json!({key: "if-empty"}));
     set(&mut document, "/nodes/0/config", json!({"hz": 20}));
     set(&mut document, "/nodes/1/config", json!({key: true}));

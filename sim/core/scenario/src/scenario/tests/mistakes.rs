@@ -45,14 +45,14 @@ fn names_that_do_not_exist() {
     check_mistakes(
         r#"
         /nam | 1 | nam | unknown field "nam" & nearest: "name"
-        /behaviour | "8.0.0-rc11" | behaviour | no version & nearest: "8.0.0-rc1"
+        /version | "8.0.0-rc11" | version | no version & nearest: "8.0.0-rc1"
         /nodes/1/replica_off | "old" | nodes[1].replica_off | nearest: "replica_of"
         /nodes/1/replica_of | "odl" | nodes[1].replica_of | no node "odl" (nearest: "old"; nodes are "old", "new")
-        /behaviour | "8.0.1+target-hold" | behaviour | no remedy "target-hold" & nearest: "target-holds"
-        /behaviour | "8.0.1+merged" | behaviour | 8.0.1 includes "merged"
-        /nodes/1/behaviour | "8.0.1+bounce-guard" | nodes[1].behaviour | a client rule
-        /expect/- | {"verdict": "clean", "behaviours": ["none+state-check+pause-first", "combined"]} | expect[0].behaviours[1] | second expectation for "combined"
-        /nodes/1/behaviour | "pause" | nodes[1].behaviour | nearest: "pause-first"
+        /version | "8.0.1+target-hold" | version | no remedy "target-hold" & nearest: "target-holds"
+        /version | "8.0.1+merged" | version | 8.0.1 includes "merged"
+        /nodes/1/version | "8.0.1+bounce-guard" | nodes[1].version | a client rule
+        /expect/- | {"verdict": "clean", "versions": ["none+state-check+pause-first", "combined"]} | expect[0].versions[1] | second expectation for "combined"
+        /nodes/1/version | "pause" | nodes[1].version | nearest: "pause-first"
         /nodes/1/config | {"repl_timeout": "1s"} | nodes[1].config.repl_timeout | nearest: "repl-timeout"
         /config | {"maxclient": 1} | config.maxclient | unknown field "maxclient" & nearest: "maxclients"
         /clients/0/start | "nwe" | clients[0].start | nearest: "new"
@@ -61,12 +61,12 @@ fn names_that_do_not_exist() {
         /nodes/1/hostname | "db" | nodes[1].hostname | only cluster nodes announce a hostname
         /timeline/- | {"at": "1s", "do": {"point": {"name": "db", "to": "new"}}} | timeline[0].do.point.name | no name "db"
         /clients/0/start | ["old", "app"] | clients[0].start[1] | no node "app"
-        /clients/0/policy | "valkey_goo" | clients[0].policy | no library & nearest: "valkey-go"
-        /clients/0/policy | {"preset": "warm", "max_redirect": 5} | clients[0].policy.max_redirect | nearest: "max_redirects"
-        /clients/0/policy | {"preset": "warm", "redirect_delay": {"hig": "1s"}} | clients[0].policy.redirect_delay.hig | nearest: "high"
-        /clients/0/policy | {"preset": "warm", "on_readonly": {"retri": {"attempts": 1}}} | clients[0].policy.on_readonly | unknown value "retri" & nearest: "retry"
-        /clients/0/policy | {"preset": "warm", "scope": "clients"} | clients[0].policy.scope | nearest: "client"
-        /clients/0/policy | {"max_redirects": 5} | clients[0].policy | missing field "preset"
+        /clients/0/library | "valkey_goo" | clients[0].library | no library & nearest: "valkey-go"
+        /clients/0/library | {"preset": "warm", "max_redirect": 5} | clients[0].library.max_redirect | nearest: "max_redirects"
+        /clients/0/library | {"preset": "warm", "redirect_delay": {"hig": "1s"}} | clients[0].library.redirect_delay.hig | nearest: "high"
+        /clients/0/library | {"preset": "warm", "on_readonly": {"retri": {"attempts": 1}}} | clients[0].library.on_readonly | unknown value "retri" & nearest: "retry"
+        /clients/0/library | {"preset": "warm", "scope": "clients"} | clients[0].library.scope | nearest: "client"
+        /clients/0/library | {"max_redirects": 5} | clients[0].library | missing field "preset"
         /clients/0/workload | {"mix": {"gett": 1}} | clients[0].workload.mix.gett | nearest: "get"
         /timeline/- | {"at": "1s", "do": {"crash": {"node": "odl"}}} | timeline[0].do.crash.node | no node "odl" & nearest: "old"
         /timeline/- | {"at": "1s", "do": {"cut": {"from": "ap", "to": "old", "lasts": "1s"}}} | timeline[0].do.cut.from | nearest: "app"
@@ -78,7 +78,7 @@ fn names_that_do_not_exist() {
         /checks | {"bouce": {}} | checks.bouce | nearest: "bounce"
         /expect/- | {"verdict": "flagged", "findings": ["bounces"]} | expect[0].findings[0] | nearest: "bounce"
         /expect/- | {"verdict": "flaged"} | expect[0].verdict | nearest: "flagged"
-        /expect/- | {"verdict": "clean", "behaviours": ["8.3.9"]} | expect[0].behaviours[0] | no version "8.3.9"
+        /expect/- | {"verdict": "clean", "versions": ["8.3.9"]} | expect[0].versions[0] | no version "8.3.9"
         /tie_break | "fifi" | tie_break | nearest: "fifo"
         /network/tcp | {"rto": "1s"} | network.tcp.rto | unknown field "rto" & rto_min
         "#,
@@ -94,8 +94,8 @@ fn values_of_the_wrong_kind() {
         /nodes/- | {"replica_of": "old"} | nodes[2] | missing field "name"
         /nodes/- | ["old"] | nodes[2] | found a list, expected a node, which is an object
         /config | {"tcp-keepalive": "500ms"} | config.tcp-keepalive | at least 1s
-        /clients/0/policy | {"preset": "ioredis", "keepalive": {"idle": "1500ms"}} | clients[0].policy.keepalive | whole seconds from 1 to 32767
-        /clients/0/policy | {"preset": "jedis", "keepalive": {"lookup_every": "0"}} | clients[0].policy.keepalive | at least 100ms
+        /clients/0/library | {"preset": "ioredis", "keepalive": {"idle": "1500ms"}} | clients[0].library.keepalive | whole seconds from 1 to 32767
+        /clients/0/library | {"preset": "jedis", "keepalive": {"lookup_every": "0"}} | clients[0].library.keepalive | at least 100ms
         /config | {"hz": "fast"} | config.hz | found string "fast", expected a whole number
         /config | {"dataset-load": 5} | config.dataset-load | found integer 5, expected a duration such as "20ms", or an object with "size"
         /config | {"dataset-load": {"size": 5}} | config.dataset-load | missing field "rate"
@@ -107,13 +107,13 @@ fn values_of_the_wrong_kind() {
         /network/latency | {"lognormal": {}} | network.latency.lognormal | nearest: "log_normal"
         /network/latency | {"uniform": {"low": "1ms"}} | network.latency.uniform | missing field "high"
         /network/latency | {"empirical": [], "uniform": {}} | network.latency | exactly one key
-        /network/loss_ppm | -1 | network.loss_ppm | found integer -1, expected a whole number from 0 to 500000
-        /network/loss_ppm | 0.5 | network.loss_ppm | found floating point 0.5
+        /network/loss | -1 | network.loss | found "-1", expected a percentage from 0% to 50%
+        /network/loss | 0.5 | network.loss | found "0.5", expected a percentage
         /clients/0/arrive | [] | clients[0].arrive | expected a time such as "100ms"
         /clients/0/arrive | {"from": "0"} | clients[0].arrive | missing field "to"
         /clients/0/start | 0 | clients[0].start | expected a node's name
-        /clients/0/policy | true | clients[0].policy | expected a library's name
-        /clients/0/policy | {"preset": "warm", "linger": 5} | clients[0].policy.linger | expected a duration as a string
+        /clients/0/library | true | clients[0].library | expected a library's name
+        /clients/0/library | {"preset": "warm", "linger": 5} | clients[0].library.linger | expected a duration as a string
         /clients/0/count | 5000000000 | clients[0].count | a whole number from 1 to 100000
         /timeline/- | {"at": "-1s", "do": {"crash": {"node": "old"}}} | timeline[0].at | negative duration
         /timeline/- | {"at": "1s", "do": {"pause": {"node": "old"}, "crash": {"node": "old"}}} | timeline[0].do | exactly one key
@@ -124,7 +124,7 @@ fn values_of_the_wrong_kind() {
         /phases | [] | phases | found a list, expected an object
         /phases | ["1s", "2s", "3s"] | phases | found a list, expected an object
         /nodes/- | ["third", "old", null, null, null, null, null, null] | nodes[2] | found a list, expected an object
-        /clients/0/policy | {"preset": "warm", "redirect_delay": ["0", "0", "0", 1]} | clients[0].policy.redirect_delay | found a list, expected an object
+        /clients/0/library | {"preset": "warm", "redirect_delay": ["0", "0", "0", 1]} | clients[0].library.redirect_delay | found a list, expected an object
         /phases | {"load_until": "soon"} | phases.load_until | has unit "soon"
         "#,
     );
@@ -180,7 +180,7 @@ fn contradictions() {
         /expect/- | {"verdict": "clean", "findings": ["bounce"]} | expect[0].findings[0] | a clean run has no findings
         /expect/- | {"verdict": "flagged", "findings": ["bounce"], "never": ["bounce"]} | expect[0].findings[0] | in "never" as well
         /expect/- | {"verdict": "flagged", "max_chain": 1, "min_max_chain": 3} | expect[0].min_max_chain | no sweep can satisfy both
-        /expect/- | {"verdict": "clean", "behaviours": ["8.0.1", "8.0"]} | expect[0].behaviours[1] | second expectation for "8.0.1"
+        /expect/- | {"verdict": "clean", "versions": ["8.0.1", "8.0"]} | expect[0].versions[1] | second expectation for "8.0.1"
         /expect/- | {"verdict": {"share": {"least_per_mille": 9, "most_per_mille": 8}}} | expect[0].verdict.share.least_per_mille | expected 0 to 8
         "#,
     );
@@ -199,7 +199,7 @@ fn numbers_out_of_range() {
         /config | {"dataset-load": {"size": 5, "rate": 0}} | config.dataset-load | rate 0: expected at least one byte a second
         /config | {"snapshot-load": {"size": 1000000000, "rate": 1}} | config.snapshot-load | an hour (60m) at most
         /config | {"hz": 501} | config.hz | expected 1 to 500
-        /network/loss_ppm | 500001 | network.loss_ppm | expected 500000 at most
+        /network/loss_ppm | 500001 | network.loss_ppm | found "50.0001%", expected a percentage from 0% to 50%
         /network/latency | "61m" | network.latency | an hour
         /network/tcp | {"syn_retries": 31} | network.tcp.syn_retries | expected 0 to 30
         /network/tcp | {"mtu": 575} | network.tcp.mtu | expected 576 to 65536
@@ -214,13 +214,13 @@ fn numbers_out_of_range() {
         /clients/0/workload | {"pace": {"open": {"every": "0", "max_open": 1}}} | clients[0].workload.pace.open.every | too short
         /clients/- | {"name": "more", "count": 1000, "workload": {"pipeline": 1000, "pace": {"closed": {"workers": 100, "think": "0"}}}} | clients[1] | commands open at once
         /clients/- | {"name": "more", "count": 1001, "workload": {"own_keys": true, "keys": 10000}} | clients[1] | keys with this group
-        /clients/0/policy | {"preset": "warm", "command_timeout": "0"} | clients[0].policy.command_timeout | too short
-        /clients/0/policy | {"preset": "warm", "unsent_timeout": "0"} | clients[0].policy.unsent_timeout | too short
+        /clients/0/library | {"preset": "warm", "command_timeout": "0"} | clients[0].library.command_timeout | too short
+        /clients/0/library | {"preset": "warm", "unsent_timeout": "0"} | clients[0].library.unsent_timeout | too short
         /timeline/- | {"at": "1s", "do": {"slow": {"node": "old", "factor": 1, "lasts": "1s"}}} | timeline[0].do.slow.factor | expected 2
         /timeline/- | {"at": "1s", "do": {"command": {"node": "old", "run": []}}} | timeline[0].do.command.run | 0 commands
         /timeline/- | {"at": "1s", "do": {"pause": {"node": "old", "lasts": "0"}}} | timeline[0].do.pause.lasts | too short
-        /timeline/- | {"at": "1s", "do": {"loss": {"from": "old", "to": "new", "loss_ppm": 900000, "lasts": "1s"}}} | timeline[0].do.loss.loss_ppm | "cut"
-        /faults/may/- | {"chance_ppm": 1000001, "between": ["1s", "2s"], "do": {"crash": {"node": "old"}}} | faults.may[0].chance_ppm | expected 0 to 1000000
+        /timeline/- | {"at": "1s", "do": {"loss": {"from": "old", "to": "new", "loss": "90%", "lasts": "1s"}}} | timeline[0].do.loss.loss | from 0% to 50%
+        /faults/may/- | {"chance": "100.0001%", "between": ["1s", "2s"], "do": {"crash": {"node": "old"}}} | faults.may[0].chance | from 0% to 100%
         /phases | {"load_until": "60m"} | phases | an hour
         /checks | {"thundering-herd": {"within": "0"}} | checks.thundering-herd.within | 0 is too short & expected a longer
         /phases | {"load_until": "0"} | phases.load_until | too short

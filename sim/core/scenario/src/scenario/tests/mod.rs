@@ -103,16 +103,16 @@ fn a_scenario_of_a_few_lines_has_sensible_defaults() {
 fn a_scenario_with_everything_is_resolved() {
     let text = r#"{
         "$schema": "scenario.schema.json", "name": "all", "description": "d", "source": "s",
-        "behaviour": "8.0",
+        "version": "8.0",
         "config": {"hz": 100, "repl-timeout": "5s"},
         "nodes": [
-            {"name": "old", "behaviour": null, "config": {"repl-timeout": "4s"}},
-            {"name": "new", "replica_of": "old", "port": 6380, "behaviour": "none"}
+            {"name": "old", "version": null, "config": {"repl-timeout": "4s"}},
+            {"name": "new", "replica_of": "old", "port": 6380, "version": "none"}
         ],
         "network": {
-            "latency": {"uniform": {"low": "80us", "high": "200us"}}, "loss_ppm": 10,
+            "latency": {"uniform": {"low": "80us", "high": "200us"}}, "loss": "0.001%",
             "paths": [
-                {"from": "old", "to": "new", "latency": "75ms", "loss_ppm": 100,
+                {"from": "old", "to": "new", "latency": "75ms", "loss": "0.01%",
                  "backward": {"latency": {"log_normal": {"median": "1ms", "p99": "4ms"}}}},
                 {"from": "app", "to": "nodes",
                  "latency": {"empirical": [{"ppm": 0, "is": "1ms"}, {"ppm": 1000000, "is": "2ms"}]}}
@@ -121,9 +121,9 @@ fn a_scenario_with_everything_is_resolved() {
         },
         "clients": [
             {"name": "app", "count": 20, "start": ["old", "new"], "arrive": {"from": "0", "to": "1s"},
-             "policy": {"preset": "valkey-go", "max_redirects": 5}, "readonly": true,
+             "library": {"preset": "valkey-go", "max_redirects": 5}, "readonly": true,
              "workload": {"pace": {"open": {"every": "5ms", "max_open": 10}}, "mix": {"get": 3, "set": 1}}},
-            {"name": "other", "policy": "warm", "arrive": "1s"}
+            {"name": "other", "library": "warm", "arrive": "1s"}
         ],
         "timeline": [
             {"at": "1s", "do": {"command": {"node": "old", "run": ["FAILOVER TO new 6380", "FAILOVER ABORT NOW"]}}},
@@ -133,13 +133,13 @@ fn a_scenario_with_everything_is_resolved() {
             {"when": {"node": "new", "becomes": "primary"}, "do": {"restart": {"node": "new"}}},
             {"at": "2s", "do": {"cut": {"from": "nodes", "to": "nodes", "direction": "backward", "both_ways": true, "lasts": "1s"}}},
             {"at": "2s", "do": {"spike": {"from": "clients", "to": "old", "extra": "5ms", "lasts": "1s"}}},
-            {"at": "2s", "do": {"loss": {"from": "all", "to": "all", "loss_ppm": 1000, "lasts": "1s"}}},
+            {"at": "2s", "do": {"loss": {"from": "all", "to": "all", "loss": "0.1%", "lasts": "1s"}}},
             {"at": "2s", "do": {"slow": {"node": "old", "factor": 10, "lasts": "1s"}}},
             {"at": "2s", "do": {"pause": {"node": "old", "lasts": "1s"}}},
             {"at": "2s", "do": {"host_down": {"node": "old", "lasts": "1s"}}}
         ],
         "faults": {"budget": 2, "may": [
-            {"chance_ppm": 300000, "between": ["500ms", "2s"], "lasts": ["10ms", "800ms"], "do": {"cut": {"from": "old", "to": "new"}}},
+            {"chance": "30%", "between": ["500ms", "2s"], "lasts": ["10ms", "800ms"], "do": {"cut": {"from": "old", "to": "new"}}},
             {"between": ["1s", "2s"], "do": {"crash": {"node": "new"}}},
             {"between": ["1s", "2s"], "do": {"reset": {"from": "app", "to": "old"}}}
         ]},
@@ -148,8 +148,8 @@ fn a_scenario_with_everything_is_resolved() {
         "tie_break": "seeded",
         "checks": {"bounce": {"max_hops": 2}, "error-surfaced": {"ignore": ["READONLY"]}},
         "expect": [
-            {"behaviours": ["8.0.0-rc1"], "verdict": "flagged", "findings": ["bounce"], "never": ["two-primaries"], "min_max_chain": 3},
-            {"behaviours": ["8.0.1"], "verdict": {"share": {"least_per_mille": 900, "most_per_mille": 1000}}, "max_chain": 1}
+            {"versions": ["8.0.0-rc1"], "verdict": "flagged", "findings": ["bounce"], "never": ["two-primaries"], "min_max_chain": 3},
+            {"versions": ["8.0.1"], "verdict": {"share": {"least_per_mille": 900, "most_per_mille": 1000}}, "max_chain": 1}
         ]
     }"#;
     let plan = parse(text, "all.json").unwrap_or_else(|error| panic!("{error}"));

@@ -15,7 +15,7 @@ fn collect_fields(value: &Value, pointer: &str, fields: &mut Vec<String>) {
     }
     for (key, inner) in value.as_object().into_iter().flatten() {
         let field = format!("{pointer}/{key}");
-        if key != "choices" && key != "policy" {
+        if key != "choices" && key != "library" {
             collect_fields(inner, &field, fields);
         }
         fields.push(field);
@@ -101,7 +101,7 @@ fn null_hides_no_mistake() {
             "do.crash: found null",
         ),
         (
-            "/clients/0/policy",
+            "/clients/0/library",
             json!({"preset": "valkey-go", "capa": null}),
             "capa",
         ),

@@ -18,7 +18,7 @@ fn every_policy_field_can_be_set() {
         } else if expected.sentinel.is_some() {
             document["sentinel"] = json!({});
         }
-        document["clients"][0]["policy"] = written;
+        document["clients"][0]["library"] = written;
         let plan =
             parse_value(&document).unwrap_or_else(|error| panic!("{}: {error}", preset.name));
         assert_eq!(plan.groups[0].policy, expected, "{}", preset.name);

@@ -10,6 +10,7 @@ use rebound_engine::Duration;
 pub(super) fn meaning(mut plan: Plan) -> String {
     (plan.hash, plan.path, plan.overrides) = Default::default();
     plan.written = Value::Null.into();
+    plan.document = with(&json!({})).document;
     format!("{plan:?}")
 }
 
@@ -96,17 +97,14 @@ fn nested_aliases_are_bounded() {
 fn alternative_spellings_give_the_same_plan() {
     let config = |config| json!({"config": config});
     let sentinel = |sentinel| json!({"sentinel": sentinel});
-    let policy = |policy| json!({"clients": [{"name": "app", "policy": policy}]});
+    let policy = |policy| json!({"clients": [{"name": "app", "library": policy}]});
     for (written, canonical) in [
-        (json!({"behavior": 8.1}), json!({"behaviour": "8.1"})),
-        (json!({"behaviour": 9}), json!({"behaviour": "9.1"})),
+        (json!({"behavior": 8.1}), json!({"version": "8.1"})),
+        (json!({"version": 9}), json!({"version": "9.1"})),
+        (json!({"version": "redis 6.2"}), json!({"version": "6.2"})),
         (
-            json!({"behaviour": "redis 6.2"}),
-            json!({"behaviour": "6.2"}),
-        ),
-        (
-            json!({"behaviour": "v8.0.2+target-holds"}),
-            json!({"behaviour": "8.0.1+target-holds"}),
+            json!({"version": "v8.0.2+target-holds"}),
+            json!({"version": "8.0.1+target-holds"}),
         ),
         (
             config(json!({"repl-timeout": 7, "cluster-node-timeout": "900", "HZ": "20"})),
@@ -165,6 +163,32 @@ fn ambiguous_spellings_are_errors_at_the_written_key() {
 }
 
 #[test]
+fn former_fields_and_overrides_give_the_same_plan() {
+    let former = "{name: s, behaviour: '9.1', nodes: [name: a], network: {loss_ppm: 20000}, \
+                  clients: [{name: c, policy: {preset: warm, max_redirects: 2}}]}";
+    let current = "{name: s, version: '9.1', nodes: [name: a], network: {loss: 2%}, \
+                   clients: [{name: c, library: {preset: warm, max_redirects: 2}}]}";
+    let [former, current] = [former, current].map(|text| parse(text, "s.yaml").unwrap());
+    assert_eq!(former.written, current.written);
+
+    let former = overridden(
+        &former,
+        "behaviour=8.1 loss_ppm=5 policy=jedis policy.max_redirects=3",
+    );
+    let current = overridden(
+        &current,
+        r#"version=8.1 loss=0.0005% library={"preset":"jedis"} max_redirects=3"#,
+    );
+    assert_eq!(former.unwrap().written, current.unwrap().written);
+
+    let both = errors("name: a\nnodes: [name: a]\nversion: 9.1\nbehaviour: 9.1");
+    assert!(
+        both[0].starts_with("s:4:1: behaviour: duplicate field"),
+        "{both:?}"
+    );
+}
+
+#[test]
 fn a_password_leaves_no_trace() {
     let plan = |password: &str| {
         let plan = with(&json!({"config": {"requirepass": password}}));
@@ -195,7 +219,7 @@ nodes:
 - {name: new, replica_of: odl}
 config: {hz: 0, timeout: soon}
 clients:
-- {name: app, policy: nope}
+- {name: app, library: nope}
 timeline:
 - {at: 1x, do: {crash: {node: old}}}
 - {at: 1s, do: {crash: {node: new}}}
@@ -211,7 +235,7 @@ timeline:
             "s:4:27 nodes[1].replica_of",
             "s:5:14 config.hz",
             "s:5:26 config.timeout",
-            "s:7:23 clients[0].policy",
+            "s:7:24 clients[0].library",
             "s:9:8 timeline[0].at",
             "s:11:31 timeline[2].do.crash.node",
             "s:12:16 timeline[3].do",
@@ -277,18 +301,18 @@ fn an_override_is_the_same_as_an_edit() {
     let changed = overridden(
         &plan,
         "new:hz=50 hz=20 new:slave-priority=0 down-after-milliseconds=500 sentinel:count=5 count=3 \
-         app:policy=Warm command-timeout=1.5s redirect_delay.high=1s pipeline=2 old:version=v9.0",
+         app:library=Warm command-timeout=1.5s redirect_delay.high=1s pipeline=2 old:version=v9.0",
     );
     let edited = with(&json!({
         "config": {"hz": 20},
         "nodes": [
-            {"name": "old", "behaviour": "9.0"},
+            {"name": "old", "version": "9.0"},
             {"name": "new", "replica_of": "old", "config": {"replica-priority": 0}},
         ],
         "sentinel": {"down_after": "500ms", "count": 5},
         "clients": [{
             "name": "app", "count": 3, "workload": {"pipeline": 2},
-            "policy": {"preset": "warm", "command_timeout": "1500ms", "redirect_delay": {"high": "1s"}},
+            "library": {"preset": "warm", "command_timeout": "1500ms", "redirect_delay": {"high": "1s"}},
         }],
     }));
     assert_eq!(meaning(changed.unwrap()), meaning(edited));

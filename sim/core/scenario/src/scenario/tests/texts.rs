@@ -84,7 +84,7 @@ fn files_that_cannot_be_scenarios() {
 #[test]
 fn long_values_are_not_repeated_at_length() {
     let mut document = base();
-    set(&mut document, "/behaviour", json!("x".repeat(500_000)));
+    set(&mut document, "/version", json!("x".repeat(500_000)));
     assert!(parse_value(&document).expect_err("wrong").to_string().len() < 2_000);
     let mut document = base();
     set(&mut document, "/nodes", json!("x".repeat(500_000)));

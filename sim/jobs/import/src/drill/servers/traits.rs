@@ -272,7 +272,7 @@ fn effect_of(name: &str, value: Option<&Value>) -> String {
         .into_iter()
         .collect();
     let scenario =
-        json!({"name": "probe", "behaviour": "9.2", "nodes": [{"name": "a"}], "config": config});
+        json!({"name": "probe", "version": "9.2", "nodes": [{"name": "a"}], "config": config});
     match validate_document(&scenario, "") {
         Ok(plan) => format!("{:?}", plan.nodes[0].config),
         Err(_) => format!("{value:?}"),

@@ -66,7 +66,7 @@ impl ConfiguredProcess {
         }
 
         // Before 7.0, a new user may use all channels.
-        let version = plan.written["behaviour"].as_str();
+        let version = plan.document.version_name();
         if version.is_some_and(|version| is_before(version, (7, 0))) {
             lines.push((
                 "acl-pubsub-default".to_owned(),

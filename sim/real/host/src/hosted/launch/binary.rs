@@ -395,13 +395,15 @@ impl VerifiedBinarySet {
         process: InstanceId,
     ) -> Arc<VerifiedServerBinary> {
         let name = &plan.names().party(process);
-        let process_version = match process {
-            InstanceId::Node(node) => &plan.written["nodes"][usize::from(node.0)]["behaviour"],
-            InstanceId::Sentinel(_) => &plan.written["sentinel"]["version"],
+        let document = &plan.document;
+        let own_version = match process {
+            InstanceId::Node(node) => {
+                let version = document.nodes[usize::from(node.0)].version.as_ref();
+                version.map(|name| name.as_str())
+            }
+            InstanceId::Sentinel(_) => document.sentinel_version_name(),
         };
-        let version = process_version
-            .as_str()
-            .or(plan.written["behaviour"].as_str());
+        let version = own_version.or(document.version_name());
         let default = self
             .nearest_to_version(version.unwrap_or(plan.version.name))
             .unwrap_or(&self.default);

@@ -2,8 +2,8 @@
 //! those files cannot express.
 
 use rebound_engine::Duration;
-use rebound_sim::scenario::request::request;
 use rebound_sim::scenario::{AccessSettings, Plan, ServerSetting};
+use rebound_sim::scenario::{quote_config_word, request::request};
 use rebound_sim::sentinel::{InstanceId, SentinelId};
 use rebound_sim::valkey::{
     AddressBook, Command, Config, ConfigSetting, NodeId, Parameter, Persistence,
@@ -24,18 +24,6 @@ const ADMIN_CONNECTIONS: u32 = 2;
 /// `exercise` makes data that are varied enough to be worth it.
 pub(crate) fn reloads_aof(plan: &Plan) -> bool {
     !plan.real.exercises.is_empty()
-}
-
-/// Quotes text for a configuration file.
-fn quote(text: &str) -> String {
-    let escape = |byte: u8| {
-        if byte.is_ascii_alphanumeric() {
-            char::from(byte).to_string()
-        } else {
-            format!("\\x{byte:02x}")
-        }
-    };
-    format!("\"{}\"", text.bytes().map(escape).collect::<String>())
 }
 
 /// Returns the settings without which a process cannot run in the simulation.
@@ -166,7 +154,10 @@ fn node_lines(plan: &Plan, node: NodeId, binary: &VerifiedServerBinary) -> Vec<S
         ("masterauth", config.primaryauth),
     ] {
         if is_set {
-            lines.push(format!("{name} {}", quote(plan.shared_password())));
+            lines.push(format!(
+                "{name} {}",
+                quote_config_word(plan.shared_password())
+            ));
         }
     }
     if config.dual_channel_replication_enabled {
@@ -241,7 +232,7 @@ fn sentinel_lines(plan: &Plan, id: SentinelId, incarnation: u32) -> Vec<String> 
     // A Sentinel knows a replica that announces a name only if it can resolve that name.
     let replicas = replicas.filter(|node| !plan.dns.announces_name(InstanceId::Node(*node)));
     let has_password = plan.nodes.iter().any(|node| node.config.requirepass);
-    let password = has_password.then(|| quote(plan.shared_password()));
+    let password = has_password.then(|| quote_config_word(plan.shared_password()));
     let mut lines = vec![format!(
         "sentinel myid {}",
         addresses::process_id(id.0.into(), incarnation)

@@ -35,9 +35,9 @@ fn scenario_json(how: ClusterFailover, paths: &str) -> String {
     let arrivals = ["a", "b", "c", "d"].map(|node| {
         format!(
             r#"{{"name": "at-{node}", "count": 150, "start": "{node}", "arrive": {{"from": "950ms", "to": "2300ms"}},
-                "policy": {POLICY}, "workload": {{"keys": 1, "commands": 1}}}},
+                "library": {POLICY}, "workload": {{"keys": 1, "commands": 1}}}},
                {{"name": "just-then-at-{node}", "count": 60, "start": "{node}", "arrive": {{"from": "999ms", "to": "1003ms"}},
-                "policy": {POLICY}, "workload": {{"keys": 1, "commands": 1}}}}"#
+                "library": {POLICY}, "workload": {{"keys": 1, "commands": 1}}}}"#
         )
     });
     format!(
@@ -45,7 +45,7 @@ fn scenario_json(how: ClusterFailover, paths: &str) -> String {
         "nodes": [{{"name": "a", "slots": ["10923-16383"]}}, {{"name": "b", "replica_of": "a"}},
             {{"name": "c", "slots": ["0-5460"]}}, {{"name": "d", "slots": ["5461-10922"]}}],
         "network": {{"latency": {{"uniform": {{"low": "30us", "high": "100us"}}}}, "paths": [{paths}]}},
-        "clients": [{{"name": "steady", "count": 6, "start": "a", "policy": {POLICY},
+        "clients": [{{"name": "steady", "count": 6, "start": "a", "library": {POLICY},
             "workload": {{"keys": 1}}}}, {}],
         "timeline": [{{"at": "1s", "do": {{"command": {{"node": "b", "run": ["CLUSTER FAILOVER{how}"]}}}}}}],
         "phases": {{"faults_until": "2s", "load_until": "3s"}}}}"#,

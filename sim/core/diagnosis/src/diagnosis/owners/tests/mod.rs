@@ -34,7 +34,7 @@ const WRITE: Demand = Demand {
 };
 
 const STANDALONE: &str = "";
-const LOSSY: &str = r#""network": {"loss_ppm": 1000},"#;
+const LOSSY: &str = r#""network": {"loss": "0.1%"},"#;
 const FULL: &str = r#""config": {"maxclients": 2},"#;
 const CLUSTER: &str = r#""cluster": {},"#;
 const SENTINEL: &str = r#""sentinel": {"down_after": "2s"},"#;
