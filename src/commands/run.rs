@@ -87,8 +87,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         run.explanation.fix.clone_from(&explained.explanation.fix);
         writer::write_report(path, page(&ReportDocument::Run(Box::new(run)), &[]))?;
     }
-    let report = &explained.report;
 
+    // The search for a fix needs the idle time around an outage, which is no part of it.
+    for outage in &mut explained.explanation.outages {
+        *outage = outage.measured_part();
+    }
+
+    let report = &explained.report;
     if out.json_wanted() {
         out.json(&explained)?;
     } else {

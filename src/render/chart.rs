@@ -67,8 +67,8 @@ impl Sink for ChartCollector<'_> {
         self.builder.step(at, index);
     }
 
-    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.outages.active_outages(outages);
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        self.outages.outages(outages);
     }
 
     fn lost_writes(&mut self, lost: &LostWritesByTime) {

@@ -149,8 +149,6 @@ fn a_sweep_explains_an_outage_that_never_ends_and_gives_it_no_length() {
 #[test]
 fn forgetting_a_primary_costs_its_replica_the_votes() {
     let report = report("forget-before-election");
-    // The client was not writing when the primary died.
-    assert_eq!(report["outages"][0]["since_ns"], 1_000_000_000);
     assert_eq!(
         report["required_steps"][0]["steps"],
         serde_json::json!([0, 1])

@@ -1,6 +1,6 @@
 //! The main finding, the outage and the cause of runs whose outputs are prone to disagree.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::deciding_facts::unwrapped;
 use crate::program::Lab;
@@ -43,10 +43,88 @@ fn the_outage_of_a_slow_client_lasts_from_its_failure_until_the_server_is_back()
     let sweep = Lab::empty().run(&["sweep", &input("slow-client"), "--seeds", "1..2"]);
     let sweep = unwrapped(&sweep.stdout);
     assert!(sweep.contains(&format!("up to {outage:.2}s.")), "{sweep}");
+}
 
-    // These released fields also cover time in which the client sent nothing.
-    assert!(seconds(&report["groups"][0]["writes"]["longest_outage_ns"]) > 7.5);
-    assert!(seconds(&report["outages"][0]["since_ns"]) < 2.01);
+/// Returns the JSON of a sweep and of a comparison, each of the seed that [`run`] runs.
+fn sweep_and_compare(name: &str) -> [Value; 2] {
+    let lab = Lab::empty();
+    let path = input(name);
+    [
+        lab.json(&["sweep", &path, "--seeds", "1..2", "--no-advice", "--detail"])
+            .1,
+        lab.json(&["compare", &path, "--seeds", "1..2", "--versions", "9.1"])
+            .1,
+    ]
+}
+
+#[test]
+fn an_outage_has_one_length_in_all_outputs() {
+    // Each has a client that sends nothing for many seconds after its last failure.
+    for (name, group, tenths) in [("idle", 0, 6), ("small-target", 1, 61)] {
+        let (_, run) = run(name, &[]);
+        let [sweep, comparison] = sweep_and_compare(name);
+        let compared = &comparison["scenarios"][0]["behaviours"][0];
+
+        let outage = &run["groups"][group]["writes"]["longest_outage_ns"];
+        assert_eq!(
+            (outage.as_f64().unwrap() / 1e8).round(),
+            f64::from(tenths),
+            "{name}"
+        );
+        for report in [&sweep, compared] {
+            assert_eq!(
+                &report["groups"][group]["writes"]["longest_outage_ns"], outage,
+                "{name}"
+            );
+        }
+        let row = &comparison["tables"][0]["rows"][0];
+        assert_eq!(&row["groups"][group]["write_wait_ns"], outage, "{name}");
+
+        let longest = run["harm"]["outage_ns"].as_u64();
+        let figures =
+            ["read-outage", "write-outage"].map(|kind| compared["figures"][kind]["max"].as_u64());
+        assert_eq!(figures.into_iter().max().unwrap(), longest, "{name}");
+        assert_eq!(
+            sweep["notable_runs"]["outage"]["value"].as_u64(),
+            longest,
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn an_explained_outage_ends_before_the_idle_time() {
+    let (_, run) = run("idle", &[]);
+    let outage = &run["outages"][0];
+    let length = outage["until_ns"].as_u64().unwrap() - outage["since_ns"].as_u64().unwrap();
+    assert_eq!(run["harm"]["outage_ns"], length);
+    assert!(outage["measured"]["idle_ns"].as_u64() > Some(10_000_000_000));
+}
+
+#[test]
+fn a_chain_without_a_loop_has_one_count_of_bounces_in_all_outputs() {
+    let (text, run) = run("chain", &["--verbose"]);
+    assert!(text.contains("2 of 2 clients were bounced"), "{text}");
+    assert!(text.contains("2 bounces (up to 1 per command)"), "{text}");
+
+    let [sweep, comparison] = sweep_and_compare("chain");
+    let compared = &comparison["scenarios"][0]["behaviours"][0];
+    assert_eq!(run["harm"]["repeated_redirects"], 2);
+    assert_eq!(run["bounces"]["total"], 2);
+    assert_eq!(sweep["bounces"]["total"], 2);
+    assert_eq!(
+        sweep["detail"]["bounces"][1],
+        json!({"from": 1, "to": 2, "count": 2})
+    );
+    assert_eq!(compared["figures"]["bounces"]["max"], 2);
+}
+
+#[test]
+fn redirects_that_the_check_allows_are_no_bounces() {
+    let (_, run) = run("chain", &["--set", "checks.bounce.max_hops=2"]);
+    assert_eq!(run["hops"]["max_chain"], 2);
+    assert_eq!(run["bounces"]["total"], 0);
+    assert_eq!(run["harm"]["repeated_redirects"], 0);
 }
 
 #[test]

@@ -44,12 +44,7 @@ class Request:
         return sum(result == "redirected" for _, result in self.attempts[:-1])
 
     def count_bounces(self) -> int:
-        redirectors, bounces = set(), 0
-        for (node, result), (target, _) in pairwise(self.attempts):
-            if result == "redirected":
-                redirectors.add(node)
-                bounces += target in redirectors
-        return bounces
+        return max(self.count_hops() - 1, 0)
 
 
 class ClientLog:

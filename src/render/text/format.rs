@@ -466,10 +466,6 @@ pub fn redirects(hops: &RedirectCounts, bounces: &BounceCounts) -> String {
         ),
     };
     let all = describe(hops.total, "hop", hops.max_chain);
-    // A long chain counts as a bounced client even without a loop, which "no bounces" would deny.
-    if hops.total > 0 && bounces.total == 0 {
-        return format!("{all}, none in a loop");
-    }
     format!("{all}, {}", describe(bounces.total, "bounce", bounces.max))
 }
 

@@ -8,38 +8,24 @@ use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
 use crate::render::text::width;
 
-/// Returns the groups of a run, with the outages that its record of harm has measured.
+/// Returns the groups of a run. Those of a stored run can count idle time, which its harm does not.
 pub fn groups_of_run(report: &RunReport) -> Vec<ClientGroupReport> {
-    let outages_ns = match &report.harm {
-        // A stored record has only the longest outage of all groups.
-        Some(harm) if harm.groups.is_empty() => {
-            let bounded = |group: &ClientGroupReport| {
-                [group.reads, group.writes].map(|kind| kind.longest_outage_ns.min(harm.outage_ns))
-            };
-            report.groups.iter().map(bounded).collect()
+    let mut groups = report.groups.clone();
+    if let Some(harm) = &report.harm {
+        for group in &mut groups {
+            for service in [&mut group.reads, &mut group.writes] {
+                service.longest_outage_ns = service.longest_outage_ns.min(harm.outage_ns);
+            }
         }
-        Some(harm) => harm.group_outages_ns(),
-        None => Vec::new(),
-    };
-    with_outages(&report.groups, &outages_ns)
+    }
+    groups
 }
 
-/// Returns the groups of a sweep, with the outages that the records of its runs have measured.
+/// Returns the groups of a sweep. Those of a stored sweep can count idle time, which its worst runs
+/// do not.
 pub fn groups_of_sweep(report: &SweepReport) -> Vec<ClientGroupReport> {
-    let notable = &report.notable_runs;
-    let is_measured = notable.runs == report.verdicts.total();
-    let outages_ns = if is_measured {
-        &notable.group_outages_ns[..]
-    } else {
-        &[]
-    };
-    with_outages(&report.groups, outages_ns)
-}
-
-/// Replaces the groups' own figures, which include the time in which a client had nothing to send.
-fn with_outages(groups: &[ClientGroupReport], outages_ns: &[[u64; 2]]) -> Vec<ClientGroupReport> {
-    let mut groups = groups.to_vec();
-    for (group, [reads, writes]) in groups.iter_mut().zip(outages_ns) {
+    let mut groups = report.groups.clone();
+    for (group, [reads, writes]) in groups.iter_mut().zip(&report.notable_runs.group_outages_ns) {
         group.reads.longest_outage_ns = *reads;
         group.writes.longest_outage_ns = *writes;
     }

@@ -155,7 +155,7 @@ fn judge_counts(prose: &Prose, report: &Run, judgements: &mut Judgements) {
 /// Reads a sentence such as "3 of 16 clients were bounced".
 fn bounced_clients(headline: &str) -> u64 {
     let mut sentences = headline.split(". ");
-    let sentence = sentences.find(|it| it.contains(" bounced") || it.contains(" redirected twice"));
+    let sentence = sentences.find(|it| it.contains(" bounced"));
     let count = sentence.and_then(|sentence| number_before(sentence, &[" of "]));
     count.unwrap_or(0)
 }

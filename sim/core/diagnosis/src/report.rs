@@ -74,10 +74,9 @@ pub struct ExplainedOutage {
     /// In a cluster, the first primary of the affected shard.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<String>,
-    /// The virtual time at which service was lost, in nanoseconds. The client may have noticed
-    /// later.
+    /// The virtual time at which it began, in nanoseconds.
     pub since_ns: u64,
-    /// The virtual time at which a command was served again, or else the end of the run.
+    /// The virtual time at which it ended, or else the end of the run.
     pub until_ns: u64,
     /// False if the outage lasted until the end of the run.
     pub ended: bool,
@@ -89,8 +88,8 @@ pub struct ExplainedOutage {
     /// connection. Missing if there were none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unanswered_requests: Option<NonZeroU64>,
-    /// The part that the text and `harm` count. `since_ns`, `until_ns` and the phases also cover the
-    /// time before the client's first request and after its last. If it is missing, all of it counts.
+    /// The part that the text and `harm` count, and the idle time that follows it. If it is missing,
+    /// all of the outage counts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured: Option<MeasuredPeriod>,
     /// Consecutive phases that cover the whole outage.

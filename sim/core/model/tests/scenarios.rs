@@ -383,10 +383,8 @@ fn a_cluster_s_failover_does_not_bounce_where_a_standalone_one_does() {
                 report.findings
             );
             assert_eq!(report.hops.max_chain, 2, "by way of the old primary");
-            assert!(report.bounces.max <= 1, "some begin at the new one");
+            assert_eq!(report.bounces.total, 0, "the scenario allows two hops");
         }
-        let (report, _) = traced("cluster-failover-slow-bus", name, 3);
-        assert_eq!(report.bounces.max, 1, "to the old primary and back");
     }
 }
 

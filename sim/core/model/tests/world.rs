@@ -691,7 +691,7 @@ fn queueing_in_the_application_counts_as_latency() {
     assert!(waited.iter().all(|ns| *ns > 100_000_000), "{waited:?}");
 }
 
-/// A client whose redirect target is down retries the same node, which is no bounce.
+/// A client whose redirect target is down retries the same node, which redirects it again.
 #[test]
 fn a_redirect_to_nobody_leads_nowhere() {
     let (report, _) = run(
@@ -699,7 +699,7 @@ fn a_redirect_to_nobody_leads_nowhere() {
             "timeline": [{"at": "1s", "do": {"command": {"node": "old", "run": ["REPLICAOF nowhere 6379"]}}}]"#,
     );
     assert!(report.hops.max_chain > 1);
-    assert_eq!(report.bounces.total, 0);
+    assert_eq!(report.bounces.max, report.hops.max_chain - 1);
 }
 
 #[test]

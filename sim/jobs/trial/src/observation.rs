@@ -424,7 +424,7 @@ impl Sink for TrialObserver {
 
     /// Keeps the longest ended and the longest open outage of each group and kind of command.
     /// Each outage of a real client counts separately.
-    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
         let plan = &self.state.plan;
 
         let mut worst = BTreeMap::new();

@@ -231,8 +231,8 @@ impl Sink for RunPageCollector<'_> {
         self.chart.step(at, index);
     }
 
-    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.chart.active_outages(outages);
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        self.chart.outages(outages);
     }
 
     fn lost_writes(&mut self, lost: &LostWritesByTime) {

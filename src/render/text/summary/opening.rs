@@ -450,23 +450,10 @@ impl ClientImpactMetrics<'_> {
             was_or_were(flagged)
         );
 
-        // A chain, in which no command returns to a node, is not a bounce between two nodes.
-        let longest = self.figures.hops.max_chain;
-        let is_chain = self.figures.bounces.total == 0;
-        if is_chain && longest == 2 {
-            return Some(format!(
-                "{subject} redirected twice for one command{period}."
-            ));
-        }
-        let place = if is_chain {
-            None
-        } else {
-            self.describe_bouncing_nodes()
-        };
         Some(format!(
             "{subject} bounced{}{period} (up to {} for one command).",
-            place.unwrap_or_default(),
-            count(longest, "redirect")
+            self.describe_bouncing_nodes().unwrap_or_default(),
+            count(self.figures.hops.max_chain, "redirect")
         ))
     }
 

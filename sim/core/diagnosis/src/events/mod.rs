@@ -76,7 +76,7 @@ pub struct ClientOutage {
     /// The start and the end of a long pause between a real client's last failure and its next
     /// command, if the run does not show whether the client had anything to send in it.
     pub pause: Option<(Time, Time)>,
-    /// The time after `until` that an [active outage](Sink::active_outages) leaves out.
+    /// The time after `until` that an [outage](Sink::outages) leaves out.
     pub silence: Option<TrailingSilence>,
 }
 
@@ -90,7 +90,7 @@ pub struct TrailingSilence {
 
 impl ClientOutage {
     /// The longest pause between a modelled client's commands that counts as part of an
-    /// [active outage](Sink::active_outages). A longer one measures the workload, not the failover.
+    /// [outage](Sink::outages). A longer one measures the workload, not the failover.
     pub const LONGEST_SILENCE: Duration = Duration::secs(1);
 
     /// Describes an outage.
@@ -193,18 +193,14 @@ pub trait Sink {
     ) {
     }
 
-    /// Receives each client's longest outage of each kind, once at the end of a run and at every
-    /// level of detail. The consumer in a real client can have one more.
-    fn outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
-
     /// Receives the number of lost writes by the time of their acknowledgement, once at the end of
     /// a run and at every level of detail.
     fn lost_writes(&mut self, _: &LostWritesByTime) {}
 
-    /// Receives the outages that reports and limits use, after [`outages`](Self::outages). They leave
-    /// out a long silence of a modelled client, which has both its longest outage that ended and its
-    /// longest that did not. A real client has every outage of a second or more.
-    fn active_outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
+    /// Receives the outages, once at the end of a run and at every level of detail. A modelled
+    /// client has its longest outage that ended and its longest that did not, for each kind. A real
+    /// client has every outage of a second or more.
+    fn outages(&mut self, _: &mut dyn Iterator<Item = ClientOutage>) {}
 
     /// Receives the final checks' additions to [`ServerCoverage::judged_causes`].
     fn judged_causes(&mut self, _: &[Cause]) {}

@@ -7,6 +7,7 @@ use crate::trace::Event;
 use rebound_client::{ClientEvent, ClientId};
 pub(crate) use rebound_diagnosis::diagnosis::findings::TrackedRedirect;
 use rebound_engine::{Time, memory};
+use rebound_scenario::results::BounceCounts;
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::external_clients::RecordedClients;
 use rebound_scenario::scenario::wire_evidence::HopRoute;
@@ -25,7 +26,32 @@ pub(crate) struct RedirectChain {
 
 impl RedirectChain {
     pub(super) fn is_longer_than(&self, max_hops: u32) -> bool {
-        self.hops.len() > max_hops as usize + self.restarts as usize
+        self.bounces(max_hops) > 0
+    }
+
+    fn bounces(&self, max_hops: u32) -> u64 {
+        bounces_among(self.hops.len() as u64, max_hops, self.restarts)
+    }
+}
+
+/// Returns the bounces of a command that has followed `hops` redirects: those after its first, if
+/// it has more than the `bounce` check allows. Every count of bounces has this definition.
+pub fn count_bounces(plan: &Plan, client: ClientId, command: u32, hops: u32) -> u64 {
+    let first = plan.observed_hops(client, command).first();
+    let is_restarted = first.is_some_and(|hop| hop.route == HopRoute::Restarted);
+    bounces_among(
+        hops.into(),
+        plan.checks.bounce.max_hops,
+        is_restarted.into(),
+    )
+}
+
+fn bounces_among(hops: u64, max_hops: u32, restarts: u32) -> u64 {
+    if hops > u64::from(max_hops) + u64::from(restarts) {
+        // With a limit of zero, a single redirect is a bounce.
+        (hops - 1).max(1)
+    } else {
+        0
     }
 }
 
@@ -48,6 +74,8 @@ pub(super) struct RedirectChains {
     spare: Vec<Vec<TrackedRedirect>>,
     /// Indexed by client: `true` if one of its commands exceeded `max_hops`.
     flagged_clients: Vec<bool>,
+    /// The bounces of the commands that have ended, and of all others once the run has.
+    pub(super) bounces: BounceCounts,
 }
 
 impl RedirectChains {
@@ -61,6 +89,7 @@ impl RedirectChains {
             last_ended: None,
             spare: Vec::new(),
             flagged_clients: vec![false; clients],
+            bounces: BounceCounts::default(),
         }
     }
 
@@ -71,6 +100,7 @@ impl RedirectChains {
         }
         self.redirects = 0;
         self.flagged_clients.fill(false);
+        self.bounces = BounceCounts::default();
     }
 
     /// Returns the bytes that the open chains use.
@@ -182,7 +212,9 @@ impl RedirectChains {
             return;
         };
         self.redirects -= chain.hops.len();
-        self.flagged_clients[client.0 as usize] |= chain.is_longer_than(self.max_hops);
+        let bounces = chain.bounces(self.max_hops);
+        self.flagged_clients[client.0 as usize] |= bounces > 0;
+        self.bounces.add_command(bounces);
         self.last_ended = Some(chain);
     }
 
@@ -191,10 +223,14 @@ impl RedirectChains {
             .extend(self.last_ended.take().map(|chain| chain.hops));
     }
 
-    /// Flags the clients whose chains are still open and too long at the end of the run.
+    /// Counts the chains that are still open at the end of the run.
     pub(super) fn end(&mut self) {
         for (chains, flagged) in self.open_chains.iter().zip(&mut self.flagged_clients) {
-            *flagged |= (chains.iter()).any(|chain| chain.is_longer_than(self.max_hops));
+            for chain in chains {
+                let bounces = chain.bounces(self.max_hops);
+                *flagged |= bounces > 0;
+                self.bounces.add_command(bounces);
+            }
         }
     }
 
@@ -212,12 +248,10 @@ impl RedirectChains {
         })
     }
 
-    /// Returns the number of hops and of bounces in each open chain.
-    pub(super) fn open(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.open_chains.iter().flatten().map(|chain| {
-            let bounces = chain.hops.iter().filter(|hop| hop.bounce).count();
-            (chain.hops.len() as u32, bounces as u32)
-        })
+    /// Returns the number of hops in each open chain.
+    pub(super) fn open(&self) -> impl Iterator<Item = u32> {
+        let chains = self.open_chains.iter().flatten();
+        chains.map(|chain| chain.hops.len() as u32)
     }
 
     /// Returns the number of clients with a command that exceeded `max_hops`.

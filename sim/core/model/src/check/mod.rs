@@ -56,6 +56,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use self::bounce::BounceCheck;
+pub use self::chains::count_bounces;
 use self::chains::{RedirectChain, RedirectChains};
 use self::connection_storm::ConnectionStormCheck;
 use self::diverged_replica::DivergedReplicaCheck;
@@ -93,8 +94,8 @@ use rebound_diagnosis::state::service::ServiceHistory;
 use rebound_engine::Time;
 
 use rebound_scenario::results::{
-    BouncedClient, Cause, CauseCount, Causes, CheckId, CommandFate, FailoverEvent, Finding,
-    FindingDetail, HarmfulOutage, Owner, RedirectChainHop,
+    BounceCounts, BouncedClient, Cause, CauseCount, Causes, CheckId, CommandFate, FailoverEvent,
+    Finding, FindingDetail, HarmfulOutage, Owner, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -803,14 +804,19 @@ impl Checks {
         kept
     }
 
-    /// Returns the number of hops and of bounces of each redirected command that is still open.
-    pub(crate) fn open_chains(&self) -> impl Iterator<Item = (u32, u32)> {
+    /// Returns the number of hops of each redirected command that is still open.
+    pub(crate) fn open_chains(&self) -> impl Iterator<Item = u32> {
         self.state.chains.open()
     }
 
     /// Returns the number of clients with a command that was redirected more often than allowed.
     pub(crate) fn flagged_clients(&self) -> u64 {
         self.state.chains.flagged()
+    }
+
+    /// Returns the bounces of all commands, even if their check is off.
+    pub(crate) fn bounces(&self) -> BounceCounts {
+        self.state.chains.bounces.clone()
     }
 
     pub(crate) fn bounced_client_ids(&self) -> impl Iterator<Item = ClientId> {

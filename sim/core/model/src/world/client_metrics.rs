@@ -114,21 +114,12 @@ impl ClientMetrics {
         clients.map(move |client| client.outages_by_kind[kind as usize].longest().as_nanos())
     }
 
-    /// Returns each client's longest outage of each kind, once the run has ended.
-    pub(super) fn longest_outages(&self) -> impl Iterator<Item = ClientOutage> {
+    /// Returns the outages for [`Sink::outages`](crate::trace::Sink::outages).
+    pub(super) fn outages(&self) -> impl Iterator<Item = ClientOutage> {
         let clients = (0..).map(ClientId).zip(&self.clients);
         clients.flat_map(|(id, client)| {
             let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
-            kinds.flat_map(move |(kind, outages)| outages.longest_outages(id, kind))
-        })
-    }
-
-    /// Returns the outages for [`Sink::active_outages`](crate::trace::Sink::active_outages).
-    pub(super) fn active_outages(&self) -> impl Iterator<Item = ClientOutage> {
-        let clients = (0..).map(ClientId).zip(&self.clients);
-        clients.flat_map(|(id, client)| {
-            let kinds = ReadOrWrite::ALL.into_iter().zip(&client.outages_by_kind);
-            kinds.flat_map(move |(kind, outages)| outages.active_outages(id, kind))
+            kinds.flat_map(move |(kind, outages)| outages.outages(id, kind))
         })
     }
 

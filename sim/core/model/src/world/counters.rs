@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rebound_client::{ClientEvent, CommandOutcome};
 use rebound_net::{HostId, TcpEvent};
-use rebound_scenario::results::{BounceCounts, CommandCounts, RedirectCounts, ResyncCounts};
+use rebound_scenario::results::{CommandCounts, RedirectCounts, ResyncCounts};
 use rebound_server::valkey::{Message, ServerEvent};
 
 /// The buckets of the histogram of redirects per command. The last one is open-ended.
@@ -15,7 +15,6 @@ const HISTOGRAM: usize = 33;
 pub(super) struct RunCounters {
     pub(super) commands: CommandCounts,
     pub(super) hops: RedirectCounts,
-    pub(super) bounces: BounceCounts,
     pub(super) connections: u64,
     /// The number of writes that were executed again on the same dataset.
     pub(super) repeated_writes: u64,
@@ -31,7 +30,6 @@ impl Default for RunCounters {
                 histogram: vec![0; HISTOGRAM],
                 ..RedirectCounts::default()
             },
-            bounces: BounceCounts::default(),
             connections: 0,
             repeated_writes: 0,
             resyncs: BTreeMap::new(),
@@ -43,23 +41,15 @@ impl RunCounters {
     #[inline(always)]
     pub(super) fn observe_client(&mut self, event: &ClientEvent) {
         match *event {
-            ClientEvent::Ended {
-                outcome,
-                hops,
-                bounces,
-                ..
-            } => {
+            ClientEvent::Ended { outcome, hops, .. } => {
                 if outcome == CommandOutcome::Served {
                     self.commands.served += 1;
                 } else {
                     self.commands.failed += 1;
                 }
-                self.count_chain(hops, bounces);
+                self.count_chain(hops);
             }
-            ClientEvent::Hop { bounce, .. } => {
-                self.hops.total += 1;
-                self.bounces.total += u64::from(bounce);
-            }
+            ClientEvent::Hop { .. } => self.hops.total += 1,
             ClientEvent::Issued { .. } => self.commands.issued += 1,
             ClientEvent::Ignored { .. }
             | ClientEvent::Element { .. }
@@ -92,9 +82,8 @@ impl RunCounters {
     /// Counts the redirect chain of a command that ended, or that is still open at the end of the
     /// run.
     #[inline]
-    pub(super) fn count_chain(&mut self, hops: u32, bounces: u32) {
+    pub(super) fn count_chain(&mut self, hops: u32) {
         self.hops.max_chain = self.hops.max_chain.max(u64::from(hops));
-        self.bounces.max = self.bounces.max.max(u64::from(bounces));
         self.hops.histogram[(hops as usize).min(HISTOGRAM - 1)] += 1;
     }
 

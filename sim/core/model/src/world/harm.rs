@@ -10,7 +10,7 @@ use super::recorder::TraceRecorder;
 impl TraceRecorder {
     /// Returns the outages that are harms in themselves, once all clients have ended.
     pub(super) fn harmful_outages(&self) -> Vec<HarmfulOutage> {
-        let harmful = self.metrics.active_outages().filter_map(|outage| {
+        let harmful = self.metrics.outages().filter_map(|outage| {
             let harm = if outage.is_without_recovery() {
                 Harm::NoRecovery
             } else if outage.length() > RunHarm::LONG_OUTAGE {
@@ -46,11 +46,9 @@ impl TraceRecorder {
 
         let mut unrecovered = BTreeSet::new();
         let mut recovered_ns = 0;
-        harm.outage_ns = 0;
-        for outage in self.metrics.active_outages() {
+        for outage in self.metrics.outages() {
             let (group, _) = plan.group_of(outage.client.0);
             let length = outage.length().0;
-            harm.outage_ns = harm.outage_ns.max(length);
             let of_kind = &mut harm.groups[group].outage_ns[outage.kind as usize];
             *of_kind = length.max(*of_kind);
 

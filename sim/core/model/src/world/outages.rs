@@ -72,10 +72,8 @@ pub(super) struct LoadEnding {
 #[derive(Debug, Default)]
 pub(super) struct ClientOutageTracker {
     ongoing_outages: Vec<OngoingOutage>,
-    /// The longest outage with any silence at its end, which released JSON fields report.
-    longest: OutagePeriod,
-    /// The longest measured outages, indexed by whether they ended.
-    longest_active: [OutagePeriod; 2],
+    /// The longest outages, indexed by whether they ended.
+    longest: [OutagePeriod; 2],
     /// The outages that were served only after a long silence, each with the time of that. They are
     /// measured at the end of the run.
     served_after_silence: Vec<(OngoingOutage, Time)>,
@@ -194,32 +192,23 @@ impl ClientOutageTracker {
         self.ongoing_outages.clear();
         self.served_after_silence.clear();
         self.of_parts.clear();
-        (self.longest, self.longest_active, self.notable) = Default::default();
+        (self.longest, self.notable) = Default::default();
     }
 
+    /// Returns the length of the longest outage, once the run has [ended](Self::end).
     pub(super) fn longest(&self) -> Duration {
-        let lengths = self
-            .of_parts
-            .iter()
-            .map(|outage| outage.until.since(outage.since));
-        lengths.fold(self.longest.length, Duration::max)
+        let periods = self.longest.iter().chain(&self.notable);
+        let of_parts = self.of_parts.iter().map(ClientOutage::length);
+        let lengths = periods.map(|period| period.length).chain(of_parts);
+        lengths.max().unwrap_or_default()
     }
 
-    /// Returns the longest outage, if there was any, and those of a real client's parts.
-    pub(super) fn longest_outages(
+    pub(super) fn outages(
         &self,
         client: ClientId,
         kind: ReadOrWrite,
     ) -> impl Iterator<Item = ClientOutage> {
-        (self.longest.of(client, kind).into_iter()).chain(self.of_parts.iter().copied())
-    }
-
-    pub(super) fn active_outages(
-        &self,
-        client: ClientId,
-        kind: ReadOrWrite,
-    ) -> impl Iterator<Item = ClientOutage> {
-        (self.longest_active.iter().chain(&self.notable))
+        (self.longest.iter().chain(&self.notable))
             .filter_map(move |period| period.of(client, kind))
             .chain(self.of_parts.iter().copied())
     }
@@ -231,12 +220,11 @@ impl ClientOutageTracker {
     /// Records a served command. It ends the outage of its own target. It also ends that of keyless
     /// commands, which any node can serve.
     pub(super) fn on_served(&mut self, target: OutageScope, issued: Time, now: Time, prompt: bool) {
-        let [_, ended] = &mut self.longest_active;
+        let [_, ended] = &mut self.longest;
         let ends =
             |outage: &mut OngoingOutage| [target, OutageScope::Keyless].contains(&outage.scope);
         for outage in self.ongoing_outages.extract_if(.., ends) {
             let since = outage.since.min(issued);
-            self.longest.keep_longer(target, [since, now], true);
             if issued > outage.busy_until + ClientOutage::LONGEST_SILENCE {
                 self.served_after_silence.push((outage, now));
             } else {
@@ -245,7 +233,6 @@ impl ClientOutageTracker {
         }
 
         if !prompt {
-            self.longest.keep_longer(target, [issued, now], true);
             ended.keep_longer(target, [issued, now], true);
             self.mark_busy(target, issued, now);
         }
@@ -295,14 +282,13 @@ impl ClientOutageTracker {
     /// Records an outage that was measured elsewhere.
     pub(super) fn add_period(&mut self, shard: Option<NodeId>, period: [Time; 2], has_ended: bool) {
         let scope = shard.map_or(OutageScope::Keyless, OutageScope::Shard);
-        self.longest.keep_longer(scope, period, has_ended);
         let [since, until] = period;
         match until.since(since) {
             length if length >= Duration::secs(1) => {
                 self.notable
                     .push(OutagePeriod::new(scope, period, has_ended));
             }
-            _ => self.longest_active[usize::from(has_ended)].keep_longer(scope, period, has_ended),
+            _ => self.longest[usize::from(has_ended)].keep_longer(scope, period, has_ended),
         }
     }
 
@@ -313,7 +299,7 @@ impl ClientOutageTracker {
         ending: LoadEnding,
         first_service: impl Fn(OutageScope, Range<Time>) -> Option<Time>,
     ) {
-        let [endless, ended] = &mut self.longest_active;
+        let [endless, ended] = &mut self.longest;
         for (outage, served_at) in self.served_after_silence.drain(..) {
             let end = first_service(outage.scope, outage.waiting_until..served_at);
             let silence = TrailingSilence {
@@ -325,9 +311,6 @@ impl ClientOutageTracker {
         }
 
         for outage in self.ongoing_outages.drain(..) {
-            let to_the_end = [outage.since, ending.now];
-            self.longest.keep_longer(outage.scope, to_the_end, false);
-
             let silence = TrailingSilence {
                 until: ending.now,
                 is_served: false,
@@ -398,7 +381,7 @@ mod tests {
             Some(period.start.max(at(recovery))).filter(|at| period.contains(at))
         });
 
-        let active = outages.active_outages(ClientId(0), ReadOrWrite::Write);
+        let active = outages.outages(ClientId(0), ReadOrWrite::Write);
         let seconds = |outage: &ClientOutage| outage.length().0 / Duration::secs(1).0;
         active.map(|it| (seconds(&it), it.has_ended)).collect()
     }
@@ -462,7 +445,7 @@ mod tests {
             outages.on_served(B, at(issued), at(18), false);
             outages.on_served(A, at(18), at(18), true);
             outages.end(ENDING, |_, period| Some(period.start));
-            let active = outages.active_outages(ClientId(0), ReadOrWrite::Write);
+            let active = outages.outages(ClientId(0), ReadOrWrite::Write);
             assert_eq!(Vec::from_iter(active.map(|it| it.until)), [at(until)]);
         }
     }

@@ -340,8 +340,7 @@ impl ScenarioRunner {
         let version = self.state.version;
         recorder.end(&plan, version, &mut conclusion, nodes);
 
-        sink.outages(&mut recorder.metrics.longest_outages());
-        sink.active_outages(&mut recorder.metrics.active_outages());
+        sink.outages(&mut recorder.metrics.outages());
         sink.lost_writes(&recorder.checks.findings.lost_writes);
         sink.judged_causes(&recorder.checks.findings.judged_causes);
 

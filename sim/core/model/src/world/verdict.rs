@@ -52,8 +52,8 @@ impl TraceRecorder {
             unfinished.retain(|command| at.since(command.issued_at.max(healed_at)) > within);
         }
 
-        for (hops, bounces) in self.checks.open_chains() {
-            self.counters.count_chain(hops, bounces);
+        for hops in self.checks.open_chains() {
+            self.counters.count_chain(hops);
         }
         self.checks.set_harmful_outages(self.harmful_outages());
         self.checks.end(&RunEnd {
@@ -236,7 +236,7 @@ impl TraceRecorder {
                 duplicated: self.counters.repeated_writes,
             },
             hops: self.counters.hops.clone(),
-            bounces: self.counters.bounces.clone(),
+            bounces: self.checks.bounces(),
             errors: ClientGroupTally::errors_of(groups),
             groups: groups.iter().map(ClientGroupTally::report).collect(),
             resyncs: resyncs_by_name(plan, version, &self.counters.resyncs),

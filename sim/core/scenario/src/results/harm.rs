@@ -39,7 +39,8 @@ pub struct RunHarm {
     /// The longest outage of a client that recovered. Missing if that is `outage_ns`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovered_outage_ns: Option<u64>,
-    /// The redirects of each command after its first, if the `bounce` check has a finding.
+    /// The redirects of each bounced command after its first: `bounces.total`, unless the `bounce`
+    /// check is off.
     pub repeated_redirects: u64,
     /// The part of each client group, in the scenario's order.
     #[serde(skip)]
@@ -81,7 +82,6 @@ impl RunHarm {
         };
         let has_findings = !report.causes.is_empty();
 
-        let redirected: u64 = report.hops.histogram.iter().skip(1).sum();
         let has_bounced = report.causes.contains_key(CheckId::Bounce.name());
 
         let mut harm = RunHarm {
@@ -95,7 +95,7 @@ impl RunHarm {
             harm.wrong_data = count_findings(Harm::WrongData);
         }
         if has_bounced {
-            harm.repeated_redirects = report.hops.total.saturating_sub(redirected).max(1);
+            harm.repeated_redirects = report.bounces.total;
         }
         harm.update_worst();
         harm
@@ -206,12 +206,8 @@ impl RunReport {
         self.groups.iter().map(of_group).max().unwrap_or(0)
     }
 
-    /// Returns the longest outage of any client. Without the harm, it is only an upper bound.
+    /// Returns the longest outage of any client.
     pub(super) fn outage_ns(&self) -> u64 {
-        if let Some(harm) = &self.harm {
-            return harm.outage_ns;
-        }
-
         let reads = self.longest_outage_ns(ReadOrWrite::Read);
         reads.max(self.longest_outage_ns(ReadOrWrite::Write))
     }

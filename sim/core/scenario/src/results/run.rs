@@ -106,7 +106,7 @@ pub struct RunReport {
     pub writes: WriteCounts,
     /// Redirects that were followed.
     pub hops: RedirectCounts,
-    /// Redirects that led back to a node which had already redirected the command.
+    /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
     /// Errors that reached applications, by code.
     pub errors: BTreeMap<String, u64>,
@@ -224,7 +224,8 @@ pub struct RedirectCounts {
     pub histogram: Vec<u64>,
 }
 
-/// Bounces of a run.
+/// The bounces of a run. A command bounces if it follows more redirects than the `bounce` check
+/// allows, and each of them after its first is a bounce.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[serde(rename = "Bounces")]
@@ -233,6 +234,14 @@ pub struct BounceCounts {
     pub total: u64,
     /// The highest number of bounces of one command.
     pub max: u64,
+}
+
+impl BounceCounts {
+    /// Counts the bounces of one command.
+    pub fn add_command(&mut self, bounces: u64) {
+        self.total += bounces;
+        self.max = self.max.max(bounces);
+    }
 }
 
 /// A violation that a check found.

@@ -173,9 +173,8 @@ pub struct LatencyAndOutageReport {
     /// The time from a command's issue to its reply or failure, or to the end of the run. Blocking
     /// pops are omitted, because they wait for an element.
     pub latency: LatencyReport,
-    /// The longest time from a client's disturbed command until its shard next served one of that
-    /// kind, or until the end of the run; zero if there was no outage. Unlike `harm.outage_ns`, it
-    /// includes any time in which the client had nothing to send.
+    /// The longest outage of a client's commands of this kind, as `harm.outage_ns` measures it; zero
+    /// if there was none.
     pub longest_outage_ns: u64,
     /// Clients that had an outage.
     pub clients_with_outage: u64,

@@ -82,7 +82,7 @@ pub struct SweepReport {
     pub causes: Causes<CauseSummary>,
     /// Redirects that were followed.
     pub hops: RedirectCounts,
-    /// Redirects that led back to a node which had already redirected the command.
+    /// The redirects of each bounced command after its first.
     pub bounces: BounceCounts,
     /// Logical commands.
     pub commands: CommandCounts,

@@ -155,12 +155,7 @@ impl Sink for WorstOutages<'_> {
         }
     }
 
-    // These stand only if a sink that wraps this one does not pass on the active outages.
     fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.active_outages(outages);
-    }
-
-    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
         /// Explaining an outage takes a pass over its client's traffic.
         const MAX_ENDLESS: usize = 16;
 

@@ -252,7 +252,7 @@ fn judge_run(
     let report = case.run(&mut observer)?;
     // Replace the run's outages with their parts within each test. The first call clears the ends
     // that the observer has seen, which would lengthen those parts again.
-    observer.active_outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
+    observer.outages(&mut outages_of_tests(plan, log, &observed.outages).into_iter());
     let mut run = observer.finish(report, |_, sink| case.run(sink).map(drop))?;
 
     let mut tally = FullTally {

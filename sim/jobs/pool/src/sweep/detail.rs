@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rebound_sim::check::count_bounces;
 use rebound_sim::client::ClientEvent;
 use rebound_sim::results::{LogScaleHistogram, RunBins, RunReport, SweepDetailTally};
 use rebound_sim::scenario::Plan;
@@ -12,6 +13,7 @@ use crate::sinks::metrics::{Metric, MetricsSink};
 
 #[derive(Debug)]
 pub struct SweepDetailSink {
+    plan: Arc<Plan>,
     measures: MetricsSink,
     chains: LogScaleHistogram,
     bounces: LogScaleHistogram,
@@ -21,6 +23,7 @@ pub struct SweepDetailSink {
 impl SweepDetailSink {
     pub fn new(plan: &Arc<Plan>) -> SweepDetailSink {
         SweepDetailSink {
+            plan: Arc::clone(plan),
             measures: MetricsSink::new(plan),
             chains: LogScaleHistogram::default(),
             bounces: LogScaleHistogram::default(),
@@ -51,14 +54,15 @@ impl Sink for SweepDetailSink {
     #[inline]
     fn record(&mut self, record: &Record) {
         self.measures.record(record);
-        let Event::Client(_, event) = record.event else {
+        let Event::Client(client, event) = record.event else {
             return;
         };
         if let ClientEvent::Hop { .. } = event {
             self.redirects.add(record.at, 1);
-        } else if let ClientEvent::Ended { hops, bounces, .. } = event {
+        } else if let ClientEvent::Ended { command, hops, .. } = event {
             self.chains.add(u64::from(hops));
-            self.bounces.add(u64::from(bounces));
+            self.bounces
+                .add(count_bounces(&self.plan, client, command, hops));
         }
     }
 }

@@ -76,7 +76,7 @@ impl Sink for RecordingObserver<'_, '_> {
         self.reached_lines.extend(&coverage.lines);
     }
 
-    fn active_outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
-        self.observer.active_outages(outages);
+    fn outages(&mut self, outages: &mut dyn Iterator<Item = ClientOutage>) {
+        self.observer.outages(outages);
     }
 }
