@@ -9,6 +9,7 @@ use rebound_batch::baseline::{
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
 use rebound_sim::results::{MODEL, SweepReport};
+use rebound_sim::scenario::Plan;
 use rebound_trial::judge::Tolerance;
 
 use super::input::{ReportInput, read_document, read_expecting};
@@ -95,20 +96,19 @@ impl BaselineArguments {
     /// Reads the `--since` reports of `drill`.
     ///
     /// # Errors
-    /// If a file is not such a report, or `=known` is given without `--since`.
-    pub fn load_drills(&self) -> Result<Vec<DrillBaseline>, Failure> {
+    /// If a file is not a finished report of the deployment of `plan`, or `=known` is given without
+    /// `--since`.
+    pub fn load_drills(&self, plan: &Plan) -> Result<Vec<DrillBaseline>, Failure> {
         let expected = "expected the output of `rebound drill --format json`";
         let read = |path: &PathBuf| {
             let baseline: DrillBaseline = read_document(path, "rebound.init/1", expected)?;
-            if !baseline.is_complete() {
-                return Err(Failure::usage(format!(
-                    "--since {}: `rebound init` or an earlier release wrote it, so it has no record \
-                     of harm: {expected}",
+            match baseline.obstacle(plan) {
+                Some(why) => Err(Failure::usage(format!(
+                    "--since {}: {why}: record the baseline again",
                     path.display()
-                )));
+                ))),
+                None => Ok(baseline),
             }
-            warn_if_harm_is_ignored(path, &baseline.model);
-            Ok(baseline)
         };
         self.files()?.iter().map(read).collect()
     }

@@ -108,17 +108,26 @@ def claim_ignored_switch(truth: Truth) -> Claim:
     )
 
 
+def list_default_failures(case: Case, truth: Truth) -> list[Claim]:
+    """Returns the harms that fail a drill unless they have a limit."""
+    claims = []
+    if truth.lost_writes.high > 0 or truth.runs[0].probe_lost_writes > 0:
+        # Only a cluster bounds its loss here. The count does not show whether old data is among it.
+        is_unbounded = case.failover in ("planned-failover", "split-brain") and case.deployment != "cluster"
+        is_certain = is_unbounded and case.max_lost_writes is None and truth.lost_writes.low > 0
+        claims.append(Claim("a loss", is_certain, is_possible=True))
+    if case.max_outage is None:
+        claims.append(Claim("an outage that does not end by itself", truth.is_unfinished))
+    return claims
+
+
 def list_failures(case: Case, truth: Truth) -> list[Claim]:
     claims = [
         claim_excess("an outage", bound_outage(case, truth), case.max_outage),
         claim_excess("a loss", truth.lost_writes, case.max_lost_writes),
     ]
-    if not case.test and case.max_outage is None and case.max_lost_writes is None:
-        claims += [
-            claim_excess("a loss", truth.lost_writes, 0),
-            Claim("a probe's loss", truth.runs[0].probe_lost_writes > 0),
-            Claim("an outage that does not end by itself", truth.is_unfinished),
-        ]
+    if not case.test:
+        claims += list_default_failures(case, truth)
     if case.has_assertion:
         claims.append(Claim("a failed assertion", truth.runs[0].misled > 0))
 

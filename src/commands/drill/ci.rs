@@ -41,7 +41,10 @@ impl InitReport {
             });
         }
 
-        for defect in self.new_defects() {
+        for defect in self
+            .all_defects()
+            .filter(|defect| gate::objection_to(defect).is_some())
+        {
             let place = ci_report.default_location.clone();
             ci_report.cases.push(CiCase {
                 status: CiCaseStatus::Failed,

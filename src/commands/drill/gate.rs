@@ -1,14 +1,16 @@
 //! The exit code of the drills, and the sentences that say what does and does not decide it.
 
 use itertools::{Itertools, chain};
-use rebound_batch::baseline::FindingBaselineStatus::{self, New, Ongoing, Regressed};
+use rebound_batch::baseline::FindingBaselineStatus::{New, Ongoing, Regressed};
 use rebound_batch::row_changes::has_status;
+use rebound_drill::acceptance::Acceptance;
 use rebound_drill::baseline::ReportedDefect;
-use rebound_drill::outcome::{self, DrillOutcome};
+use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::risk::{DrillRisk, RiskKind};
+use rebound_import::defect::DefectKind;
 use rebound_sim::results::{Harm, Verdict};
 use rebound_trial::growth::HarmChangeStatus;
-use rebound_trial::judge::TrialResult;
+use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdict};
 
 use super::InitReport;
 use crate::arguments::baseline_recipe::BaselineRecipe;
@@ -20,52 +22,95 @@ pub(super) fn has_regressed(row: &DrillOutcome) -> bool {
 
 /// Returns the verdict of one row, whether or not its failures are known.
 pub(super) fn row_verdict(row: &DrillOutcome) -> Option<Verdict> {
-    let own = row.result()?.verdict();
-    if has_regressed(row) {
-        Some(Verdict::Flagged)
-    } else if own == Verdict::Clean && is_undecided(row) {
-        Some(Verdict::Inconclusive)
-    } else {
-        Some(own)
-    }
+    row.result()?;
+    Some(verdict(objections_to(row, |_| true), Tolerance::None))
 }
 
 /// Returns whether a row keeps the exit code from being 0, even if its failures are known.
 fn is_undecided(row: &DrillOutcome) -> bool {
+    objections_to(row, |_| true).any(|objection| objection == Objection::Doubt)
+}
+
+/// Returns the doubts about a row, and the objections to each of its harms that `is_relevant`.
+fn objections_to(
+    row: &DrillOutcome,
+    is_relevant: impl Fn(Harm) -> bool + Copy,
+) -> impl Iterator<Item = Objection> {
+    let failures = row.reasons(TrialResult::Failed).filter(move |failure| {
+        // A failure without a figure of its own can be behind any harm.
+        let harms = Harm::OF_CLIENTS.into_iter();
+        let mut own = harms
+            .filter(|harm| failure.is_measured_by(*harm))
+            .peekable();
+        own.peek().is_none() || own.any(is_relevant)
+    });
+    let growths = row
+        .harm_changes
+        .iter()
+        .filter(move |growth| is_relevant(growth.change.harm));
+
     let lacks_answer = match row.result().map(TrialResult::verdict) {
         Some(Verdict::Flagged) => row.is_open(),
         Some(Verdict::Inconclusive) => true,
         Some(Verdict::Clean) | None => false,
     };
-    lacks_answer || has_status(&row.harm_changes, HarmChangeStatus::Unconfirmed)
+    chain!(
+        failures.map(|failure| objection_to_failure(row, failure)),
+        growths.filter_map(|growth| Objection::of_change(growth.status)),
+        (lacks_answer || row.lacks_baseline).then_some(Objection::Doubt)
+    )
+}
+
+fn objection_to_failure(row: &DrillOutcome, failure: ReasonKind) -> Objection {
+    if failure == ReasonKind::OldDataLost {
+        return Objection::OldDataLoss;
+    }
+
+    let change = row
+        .changes
+        .iter()
+        .find(|change| change.check == failure.name());
+    let is_known = match change {
+        Some(change) => change.status == Ongoing,
+        // A failure that chance explains has no label, but its growth has.
+        None => has_status(&row.harm_changes, HarmChangeStatus::Chance),
+    };
+    Objection::of_failure(is_known)
+}
+
+/// Any other defect than these is left to the drills, which measure its harm.
+pub(super) fn objection_to(defect: &ReportedDefect) -> Option<Objection> {
+    if defect.is_accepted {
+        None
+    } else if defect.loses_old_data {
+        Some(Objection::OldDataLoss)
+    } else {
+        (defect.status == Some(Regressed)).then_some(Objection::NewFailure)
+    }
 }
 
 impl InitReport {
     /// Returns the verdict that gives the exit code.
     pub(super) fn verdict(&self) -> Verdict {
-        if self.standing_failure().is_some() {
-            return Verdict::Flagged;
-        }
-
-        let own = outcome::verdict(&self.drills);
-        if !self.since.is_given() {
-            return own;
-        }
-
-        let changes = self.drills.iter().flat_map(|row| &row.changes);
-        let statuses = chain!(
-            changes.map(|change| change.status),
-            self.new_defects().map(|_| Regressed)
+        // If no drill fits, nothing was tested.
+        let is_untested = self.drills.iter().map(DrillOutcome::result).max() == Some(None);
+        let objections = chain!(
+            self.drills
+                .iter()
+                .flat_map(|row| objections_to(row, |_| true)),
+            self.all_defects().filter_map(objection_to),
+            self.standing_failure().map(|_| self.standing_objection()),
+            is_untested.then_some(Objection::Doubt)
         );
-        let is_flagged = own == Verdict::Flagged || self.has_regression();
-        if is_flagged && self.since.fails(statuses) {
-            Verdict::Flagged
-        } else if own == Verdict::Inconclusive || self.drills.iter().any(is_undecided) {
-            // A known failure does not excuse a drill without an answer.
-            Verdict::Inconclusive
-        } else {
-            Verdict::Clean
-        }
+        verdict(objections, self.since.tolerance())
+    }
+
+    fn fails(&self, objection: Objection) -> bool {
+        objection.fails(self.since.tolerance())
+    }
+
+    fn standing_objection(&self) -> Objection {
+        Objection::of_failure(self.since.has_earlier_reports() && !self.worked_without_fault)
     }
 
     /// Returns the risk of a harm without any fault, if that fails the command.
@@ -77,20 +122,54 @@ impl InitReport {
 
         let results = self.rows_of(risk).map(DrillOutcome::result).dedup();
         let is_accepted = results.eq([Some(TrialResult::Accepted)]);
-        let status = if self.worked_without_fault {
-            Regressed
-        } else {
-            Ongoing
-        };
-        let is_known = self.since.is_given() && !self.since.fails([status]);
+        (!is_accepted && self.fails(self.standing_objection())).then_some(risk)
+    }
 
-        (!is_accepted && !is_known).then_some(risk)
+    pub(super) fn all_defects(&self) -> impl Iterator<Item = &ReportedDefect> {
+        self.defects.iter().flatten()
     }
 
     /// Returns the defects of the files that the baseline lacks.
-    pub(super) fn new_defects(&self) -> impl Iterator<Item = &ReportedDefect> {
-        let defects = self.defects.iter().flatten();
-        defects.filter(|defect| defect.status == Some(Regressed))
+    fn new_defects(&self) -> impl Iterator<Item = &ReportedDefect> {
+        self.all_defects()
+            .filter(|defect| defect.status == Some(Regressed))
+    }
+
+    /// Marks the defects that `--accept` covers.
+    pub(super) fn accept_defects(&mut self) {
+        let kinds = self.all_defects().map(|defect| defect.kind);
+        let accepted = kinds.filter(|kind| self.accepts(*kind)).collect_vec();
+        for defect in self.defects.iter_mut().flatten() {
+            defect.is_accepted = accepted.contains(&defect.kind);
+        }
+    }
+
+    /// Returns whether `--accept` names a defect, or its loss of old data in each drill that shows it.
+    fn accepts(&self, defect: DefectKind) -> bool {
+        let accepts_loss = |row: &DrillOutcome| {
+            row.reasons(TrialResult::Accepted)
+                .contains(&ReasonKind::OldDataLost)
+        };
+        let mut risks = self
+            .risks
+            .iter()
+            .filter(|risk| risk.defect == Some(defect))
+            .peekable();
+        let is_accepted_in_drills = risks.peek().is_some()
+            && risks.all(|risk| !risk.drills.is_empty() && self.rows_of(risk).all(accepts_loss));
+
+        is_accepted_in_drills || self.accepted.contains(&Acceptance::Defect(defect))
+    }
+
+    /// Names the defects that fail the command although no drill may have shown their loss.
+    pub(super) fn failing_defects_note(&self) -> Option<String> {
+        let failing = self
+            .all_defects()
+            .filter(|defect| objection_to(defect) == Some(Objection::OldDataLoss));
+        let names = failing.map(|defect| defect.kind).unique().join(",");
+        (!names.is_empty()).then(|| {
+            format!("A defect that can lose old data fails every selection of drills. For data that you can afford to lose, pass --accept {names}.")
+        })
     }
 
     fn has_regression(&self) -> bool {
@@ -107,7 +186,7 @@ impl InitReport {
         })
     }
 
-    /// Says what has become worse since the baseline.
+    /// Says what has become worse since the baseline, and what limits that comparison.
     pub(super) fn regressions(&self) -> Vec<String> {
         let mut lines = Vec::new();
         for row in &self.drills {
@@ -123,34 +202,24 @@ impl InitReport {
         );
         let defects = self.new_defects().unique_by(|defect| defect.kind);
         lines.extend(defects.map(|defect| format!("The files have regressed. {}", defect.text)));
+
+        let uncompared = self.drills.iter().filter(|row| row.lacks_baseline);
+        let names = uncompared.map(|row| &row.drill).join(", ");
+        if !names.is_empty() {
+            lines.push(format!("The baseline has no complete result of {names}, so nothing was compared there. Record it again."));
+        }
+        if self.has_model_changed {
+            lines.push(
+                "The model has changed too since the baseline, which may explain a difference."
+                    .to_owned(),
+            );
+        }
         lines
     }
 
     /// Describes the changes since the baseline that do not affect the exit code.
     pub(super) fn harmless_changes(&self) -> impl Iterator<Item = String> {
         self.harm_changes([HarmChangeStatus::Chance, HarmChangeStatus::Improved])
-    }
-
-    /// Returns whether a row fails the command because of a harm that `is_relevant`.
-    fn fails_for(&self, row: &DrillOutcome, is_relevant: impl Fn(Harm) -> bool) -> bool {
-        let harms = || {
-            Harm::OF_CLIENTS
-                .into_iter()
-                .filter(|harm| is_relevant(*harm))
-        };
-        let status_of = |name: &str| -> Option<FindingBaselineStatus> {
-            let change = row.changes.iter().find(|change| change.check == name)?;
-            Some(change.status)
-        };
-
-        let has_failure = row.reasons(TrialResult::Failed).any(|failure| {
-            harms().any(|harm| failure.is_measured_by(harm))
-                && self.since.fails(status_of(failure.name()))
-        });
-        let has_growth = row.changes.iter().any(|change| {
-            change.status < Ongoing && harms().any(|harm| change.is_measured_by(harm))
-        });
-        has_failure || (has_growth && self.since.fails([Regressed]))
     }
 
     fn rows_of<'a>(&'a self, risk: &'a DrillRisk) -> impl Iterator<Item = &'a DrillOutcome> {
@@ -163,18 +232,24 @@ impl InitReport {
     fn is_failure(&self, risk: &DrillRisk) -> bool {
         let is_relevant = |harm| match risk.kind {
             RiskKind::OldDataLost | RiskKind::RecentWritesLost => harm == Harm::LostData,
-            RiskKind::NoRecovery | RiskKind::LongOutage => harm != Harm::LostData,
+            RiskKind::NoRecovery | RiskKind::LongOutage => {
+                !matches!(harm, Harm::LostData | Harm::Bounces)
+            }
+            RiskKind::Bounces => harm == Harm::Bounces,
             // These have no figure of their own, and can be behind any harm.
             RiskKind::Misconfigured | RiskKind::NoFailover | RiskKind::RepeatedFailovers => true,
         };
-        let is_new_defect = self
-            .new_defects()
-            .any(|defect| Some(defect.kind) == risk.defect);
+        let defects = self
+            .all_defects()
+            .filter(|defect| Some(defect.kind) == risk.defect);
+        let mut objections = chain!(
+            self.rows_of(risk)
+                .flat_map(|row| objections_to(row, is_relevant)),
+            defects.filter_map(objection_to)
+        );
 
-        self.rows_of(risk)
-            .any(|row| self.fails_for(row, is_relevant))
+        objections.any(|objection| self.fails(objection))
             || (risk.is_without_fault && self.standing_failure().is_some())
-            || (is_new_defect && self.since.fails([Regressed]))
     }
 
     /// Names the risks that leave the exit code as it would be without them.

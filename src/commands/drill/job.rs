@@ -77,7 +77,6 @@ impl DrillJob<'_> {
         let arguments = self.arguments;
         let options = self.import_options()?;
         let settings = self.settings()?;
-        let earlier = self.arguments.since.load_drills()?;
         let (deployment, notes) = inputs::read_deployment(&arguments.deployment, &options)?;
         let rehearsal = Rehearsal {
             deployment: &deployment,
@@ -96,6 +95,8 @@ impl DrillJob<'_> {
                 .unknowns
                 .retain(|unknown| unknown.script.is_none());
         }
+
+        let earlier = arguments.since.load_drills(&prepared.plan)?;
 
         let mut report = InitReport::new(&rehearsal, &prepared);
         report.model = Some(MODEL);
@@ -154,9 +155,14 @@ impl DrillJob<'_> {
                 .map(|harm| standing_harm = harm);
         }
 
-        report.defects = Some(label_defects(&prepared.notes.defects, earlier.last()));
+        report.defects = Some(label_defects(
+            &prepared.notes.defects,
+            &prepared.plan,
+            earlier.last(),
+        ));
         report.accepted = self.arguments.accept.clone();
         report.since = self.arguments.since.clone();
+        report.has_model_changed = earlier.last().is_some_and(|last| last.model != MODEL);
         report.worked_without_fault = earlier
             .last()
             .is_some_and(DrillBaseline::rules_out_standing_harm);
@@ -167,6 +173,7 @@ impl DrillJob<'_> {
             &prepared.plan,
         );
         report.drills = drills;
+        report.accept_defects();
         print_now(&report.opening_text(out), out)?;
 
         let ended = self.find_fixes(rehearsal, report, ended, out)?;

@@ -21,10 +21,9 @@ mod text;
 use std::path::PathBuf;
 
 use clap::{Args, value_parser};
+use rebound_drill::acceptance::Acceptance;
 use rebound_drill::preparation::DrillSelection;
 use rebound_engine::Duration;
-use rebound_trial::catalogue::TrialCommand;
-use rebound_trial::judge::AcceptedFailure;
 use rebound_trial::limits::HarmLimits;
 
 use crate::arguments::RealServerArguments;
@@ -44,17 +43,17 @@ pub struct Arguments {
     /// Run only these drills, separated by commas [default: all that apply, except lagging-replica]
     #[arg(long, value_name = "DRILL", value_parser = selection_parser(), value_delimiter = ',')]
     drill: Vec<DrillSelection>,
-    /// Pass despite this failure, which the report still shows, as in split-brain:lost-write; repeatable
-    #[arg(long, value_name = "DRILL[:FAILURE]", value_delimiter = ',', value_parser = |text: &str| AcceptedFailure::parse(text, TrialCommand::Drill))]
-    accept: Vec<AcceptedFailure>,
+    /// Pass despite this failure or defect, which the report still shows, as in split-brain:lost-write or no-volume; repeatable
+    #[arg(long, value_name = "DRILL[:FAILURE]", value_delimiter = ',', value_parser = Acceptance::parse)]
+    accept: Vec<Acceptance>,
     #[command(flatten)]
     since: BaselineArguments,
     #[command(flatten)]
     deployment: DeploymentArguments,
-    /// Exit with 1 only if a drill has a longer outage, or exceeds another limit
+    /// Fail a drill that has a longer outage [default: fail one that stays down]
     #[arg(long, value_name = "DURATION", value_parser = Duration::parse)]
     max_outage: Option<Duration>,
-    /// Exit with 1 only if a drill loses more writes, or exceeds another limit
+    /// Fail a drill that loses more writes; a loss of old data always fails [default: fail an avoidable loss]
     #[arg(long, value_name = "N")]
     max_lost_writes: Option<u64>,
     /// Keep the finished drills in this file, and continue from it if it exists

@@ -1,18 +1,20 @@
 //! The first lines of the report: the headline, and the caveats that could change every answer.
 
 use itertools::Itertools;
-use rebound_drill::outcome::DrillOutcome;
 use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
+use rebound_drill::risk::RiskKind;
 use rebound_import::options::HostPlacement;
 use rebound_import::variation::Variation;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::NodeId;
-use rebound_trial::figures::FailoverFigures;
 use rebound_trial::site::replicas_of;
 
 use super::InitReport;
 use crate::render::text::format::count;
+
+/// The number of risks that fit the first screen.
+const EARLY_RISKS: usize = 1;
 
 impl InitReport {
     pub(super) fn headline(&self) -> String {
@@ -54,10 +56,18 @@ impl InitReport {
         }
     }
 
+    /// Describes the first bounce, if worse risks could push it off the first screen.
+    fn late_bounce(&self) -> Option<String> {
+        let mut numbered = (1..).zip(&self.risks);
+        let (number, risk) = numbered.find(|(_, risk)| risk.kind == RiskKind::Bounces)?;
+        (number > EARLY_RISKS).then(|| format!("Risk {number}: {} {}", risk.title, risk.why))
+    }
+
     /// Returns the caveats that stand above the risks.
     pub(super) fn lead(&self) -> Vec<String> {
         let mut lines = self.regressions();
         lines.extend(self.notes.leading.iter().cloned());
+        lines.extend(self.late_bounce());
         if self.platform.is_some() {
             lines.push(
                 "No managed service was measured: the drills imitate its documentation.".to_owned(),
@@ -77,19 +87,6 @@ impl InitReport {
                 "{} did not run, so the worst risk may be missing. Read the notes below the table.",
                 count(unrun, "more drill")
             ));
-        }
-
-        let limits = self.settings.limits;
-        let mut rows = self.drills.iter().filter_map(DrillOutcome::harm);
-        if limits.is_given()
-            && limits.lost_writes.is_none()
-            && rows.any(FailoverFigures::loses_writes)
-        {
-            lines.push(
-                "Data is lost, but no limit covers that, so it does not change the exit code. Add \
-                 --max-lost-writes."
-                    .to_owned(),
-            );
         }
 
         lines.extend(self.passing_risks_note());

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use itertools::{Itertools, chain};
 use rebound_batch::Error;
+use rebound_drill::acceptance::Acceptance;
 use rebound_drill::baseline::ReportedDefect;
 use rebound_drill::fixes::{ChangeProcedure, DrillAdvice};
 use rebound_drill::outcome::{DrillOutcome, PrintedDrillOutcome};
@@ -19,7 +20,7 @@ use rebound_import::variation::Assumption;
 use rebound_sim::results::Verdict;
 use rebound_sim::scenario::{Plan, escape};
 use rebound_trial::catalogue::{FailoverKind, TrialCommand};
-use rebound_trial::judge::{AcceptedFailure, TrialResult};
+use rebound_trial::judge::TrialResult;
 use rebound_trial::observation::is_probe;
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
@@ -45,6 +46,9 @@ pub struct InitReport {
     /// The model version. Only `drill` writes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) model: Option<&'static str>,
+    /// True if another model version wrote the latest result of `--since`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) has_model_changed: bool,
     /// The file that was written, if any.
     pub file: Option<String>,
     /// The inputs, in the order of the command line, and then the files that they mount.
@@ -100,7 +104,7 @@ pub struct InitReport {
     pub(super) settings: RehearsalSettings,
     /// The values of `--accept`.
     #[serde(skip)]
-    pub(super) accepted: Vec<AcceptedFailure>,
+    pub(super) accepted: Vec<Acceptance>,
     #[serde(skip)]
     pub(super) since: BaselineArguments,
     /// True if the latest result of `--since` had no harm without a fault.
@@ -129,6 +133,7 @@ impl InitReport {
         InitReport {
             schema: "rebound.init/1",
             model: None,
+            has_model_changed: false,
             file: None,
             inputs: notes.inputs.clone(),
             warnings: warnings.unique().cloned().collect(),
@@ -304,6 +309,7 @@ impl InitReport {
             }
         }
 
+        sentences.extend(self.failing_defects_note());
         sentences.extend(self.unused_accepts_note());
         sentences.extend(self.harmless_changes());
 
@@ -315,12 +321,15 @@ impl InitReport {
 
     /// Names the values of `--accept` that had no effect.
     fn unused_accepts_note(&self) -> Option<String> {
-        let has_no_effect = |value: &&AcceptedFailure| {
-            let mut rows = self
-                .drills
-                .iter()
-                .filter(|row| row.failover == value.failover);
-            rows.all(|row| row.result() < Some(TrialResult::Accepted))
+        let has_no_effect = |value: &&Acceptance| match value {
+            Acceptance::Failure(failure) => {
+                let mut rows = self
+                    .drills
+                    .iter()
+                    .filter(|row| row.failover == failure.failover);
+                rows.all(|row| row.result() < Some(TrialResult::Accepted))
+            }
+            Acceptance::Defect(kind) => self.all_defects().all(|defect| defect.kind != *kind),
         };
         let unused = self.accepted.iter().filter(has_no_effect).join(",");
         (!unused.is_empty()).then(|| format!("--accept {unused} has no effect on these results."))

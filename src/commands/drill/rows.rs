@@ -7,7 +7,7 @@ use rebound_drill::cause::has_own_setting;
 use rebound_drill::evidence::{DrillEvidence, DrillReason};
 use rebound_drill::fixes::DrillAdvice;
 use rebound_drill::outcome::{DrillFigures, DrillOutcome};
-use rebound_drill::risk::{DrillRisk, RiskKind};
+use rebound_drill::risk::DrillRisk;
 use rebound_sim::results::{CheckId, Verdict};
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 use rebound_trial::judge::{ReasonKind, TrialResult};
@@ -157,15 +157,7 @@ impl InitReport {
             return (text, Some(Verdict::Clean));
         }
 
-        let is_grave = if self.settings.limits.is_given() {
-            !figures.exceeds.is_empty()
-        } else {
-            risks
-                .iter()
-                .any(|(_, risk)| risk.kind.is_loss() || risk.kind == RiskKind::NoRecovery)
-        };
-        let has_failed = is_grave && drill.result() != Some(TrialResult::Accepted);
-        let tone = if has_failed || gate::has_regressed(drill) {
+        let tone = if drill.result() == Some(TrialResult::Failed) || gate::has_regressed(drill) {
             Verdict::Flagged
         } else {
             Verdict::Inconclusive

@@ -80,10 +80,8 @@ fn the_model_does_not_pass_a_cluster_that_moves_as_a_whole() {
         "cluster-pods.yaml {LIGHT_LOAD} --position 0 --seeds 1 --no-advice --max-outage 1m"
     );
 
-    let (code, report) = table(
-        &lab,
-        &format!("{options} --drill all-pods-restart -o all.json"),
-    );
+    let (code, report) = table(&lab, &format!("{options} --drill all-pods-restart"));
+    lab.write("all.json", &report["scenario"].to_string());
     assert_eq!(code, 3);
     assert!(warnings(&report).contains("CLUSTER MEET"));
     assert_eq!(lab.run(&["run", "all.json"]).code, 3);

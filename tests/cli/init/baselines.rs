@@ -39,8 +39,8 @@ fn record(lab: &Lab, options: &str) -> Value {
 
 #[test]
 fn a_known_loss_passes_until_it_grows_even_if_it_is_accepted() {
-    let lab = lab(FENCED);
-    detect_after(&lab, 10);
+    let lab = lab(&FENCED.replace("lag 2", "lag 7"));
+    detect_after(&lab, 20);
     let row = &record(&lab, "--drill split-brain")["drills"][0];
     let lost = &row["figures"]["measured"]["lost_writes"];
     assert_eq!(&row["harm"]["lost_writes"], lost);
@@ -62,7 +62,7 @@ fn a_known_loss_passes_until_it_grows_even_if_it_is_accepted() {
     drill(
         &lab,
         "--drill split-brain --no-advice --since old.json --exit-zero-on-findings",
-        0,
+        1,
     );
 }
 
@@ -81,7 +81,7 @@ fn an_outage_that_fails_no_drill_is_said_to_pass_but_may_not_grow() {
 
     let text = drill(&lab, &format!("--drill crash {KNOWN}"), 1);
     assert!(
-        text.contains("crash has regressed in 4 of 4 seeds"),
+        text.contains("crash has regressed in 6 of 6 seeds"),
         "{text}"
     );
 
@@ -92,15 +92,15 @@ fn an_outage_that_fails_no_drill_is_said_to_pass_but_may_not_grow() {
 }
 
 #[test]
-fn no_harm_is_compared_with_another_model_version() {
+fn the_harm_of_another_model_version_is_compared_too() {
     let lab = lab(FENCED);
     let mut baseline = record(&lab, "--drill crash");
     baseline["model"] = "1".into();
     lab.write("old.json", &baseline.to_string());
     detect_after(&lab, 20);
 
-    let text = drill(&lab, &format!("--drill crash {KNOWN}"), 0);
-    assert!(text.contains("no harm is compared"), "{text}");
+    let text = drill(&lab, &format!("--drill crash {KNOWN}"), 1);
+    assert!(text.contains("The model has changed too"), "{text}");
 }
 
 #[test]
@@ -117,7 +117,10 @@ fn more_clients_are_no_regression() {
 fn a_new_defect_of_the_files_is_a_regression_without_a_failed_drill() {
     let lab = lab("port 6379\nappendonly yes\n");
     record(&lab, "--drill client-partition");
-    lab.write("valkey.conf", "port 6379\nappendonly no\nsave \"\"\n");
+    lab.write(
+        "valkey.conf",
+        "port 6379\nappendonly yes\nreplica-priority 0\n",
+    );
     drill(&lab, "--drill client-partition --no-advice", 0);
 
     let gate = format!("--drill client-partition {KNOWN}");
@@ -131,7 +134,9 @@ fn a_new_defect_of_the_files_is_a_regression_without_a_failed_drill() {
 
 #[test]
 fn the_commands_of_a_baseline_are_offered_only_without_a_fix_and_work() {
-    let lab = lab(FENCED);
+    // The only change against this loss is a trade-off.
+    let lab = lab("port 6379\nappendonly yes\n");
+    detect_after(&lab, 5);
     let report = lab.shell(&format!("{DRILL} --client redis-py --drill split-brain"));
     let lines = report.stdout.lines();
     let commands = lines.filter(|line| line.starts_with("  rebound drill"));

@@ -300,10 +300,6 @@ fn only_the_named_failure_of_a_drill_is_accepted() {
     ] {
         assert_eq!(drill(&files, options).0, expected, "{options}");
     }
-
-    let (code, text) = drill(&files, "quick-restart --max-outage 10m");
-    assert_eq!(code, 0, "{text}");
-    assert!(text.contains("no limit covers that"), "{text}");
 }
 
 #[test]

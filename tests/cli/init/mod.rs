@@ -9,6 +9,7 @@ mod commands;
 mod connectivity;
 mod containers;
 mod defects;
+mod exit_codes;
 mod export;
 mod extended;
 mod formats;

@@ -89,7 +89,7 @@ fn the_exit_code_follows_the_harm_or_else_the_limits() {
             ("prod --drill crash,client-partition", 0),
             ("prod --drill quick-restart", 1),
             ("prod aof --drill quick-restart", 0),
-            ("prod --drill quick-restart --max-outage 20s", 0),
+            ("prod --drill quick-restart --max-outage 20s", 1),
             ("prod --drill crash --max-outage 2s", 1),
             ("prod --drill client-partition --max-outage 20s", 1),
             ("prod --drill silent-host --client ioredis", 1),
@@ -426,13 +426,17 @@ fn a_variation_gives_a_drill_no_second_figure() {
 }
 
 #[test]
-fn a_checkpoint_serves_only_the_command_that_judged_it() {
+fn a_checkpoint_serves_only_the_limits_that_judged_it() {
     let lab = lab();
     let line = "prod --client go-redis --clients 1 --drill quick-restart --seeds 1 --no-advice \
         --max-lost-writes 5 --resume state.json";
 
     assert_eq!(drill(&lab, line), drill(&lab, line));
-    assert_eq!(lab.shell(&format!("rebound init {line}")).code, 2);
+    assert_eq!(
+        lab.shell(&format!("rebound drill {line} --max-outage 1m"))
+            .code,
+        2
+    );
 }
 
 #[test]
@@ -503,7 +507,7 @@ fn a_missing_volume_is_a_risk_without_a_real_server_but_never_a_pass() {
         &["erases all data", "persistent volume", "only estimates"],
     );
 
-    let (code, text) = drill(&lab, &format!("{line} --max-outage 1h"));
+    let (code, text) = drill(&lab, &format!("{line} --accept quick-restart"));
     assert_eq!(code, 3, "{text}");
 }
 

@@ -24,5 +24,5 @@ pub mod search;
 mod setting_edit;
 pub mod steps;
 pub mod symptom;
-mod table;
+pub mod table;
 mod timeline;

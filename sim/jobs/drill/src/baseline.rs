@@ -6,15 +6,20 @@ use rebound_batch::row_changes::{FailureChange, mark_regressions, status_after};
 use rebound_batch::{Error, trials};
 use rebound_import::defect::{DefectKind, DeploymentDefect};
 use rebound_sim::harm_change::HarmChange;
-use rebound_sim::results::{Harm, MODEL, Margin};
+use rebound_sim::results::{CheckId, Harm, Margin, Owner};
+use rebound_sim::scenario::Plan;
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::{FURTHER_SEEDS, HarmChangeStatus, StoredHarm};
 use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_trial::platform::Platform;
 use schemars::JsonSchema;
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
+use crate::cause::RiskCause;
 use crate::outcome::DrillOutcome;
 use crate::rehearsal::Rehearsal;
+use crate::risk::loses_old_data;
 use crate::settings::FIRST_SEED;
 
 /// The parts of a report of `drill` with which a later one is compared.
@@ -29,6 +34,27 @@ pub struct DrillBaseline {
     /// The model version.
     #[serde(default)]
     pub model: String,
+    scenario: StoredScenario,
+}
+
+/// The fields of a scenario that show its kind of deployment.
+#[derive(Default, Deserialize)]
+struct StoredScenario {
+    cluster: Option<IgnoredAny>,
+    sentinel: Option<IgnoredAny>,
+    platform: Option<String>,
+}
+
+/// Names a kind of deployment. Names and addresses may change between two results of the same one.
+fn kind_of_deployment(is_cluster: bool, has_sentinels: bool, platform: Option<&str>) -> String {
+    let kind = if is_cluster {
+        "a cluster"
+    } else if has_sentinels {
+        "a Sentinel deployment"
+    } else {
+        "standalone servers"
+    };
+    platform.map_or(kind.to_owned(), |platform| format!("{kind} on {platform}"))
 }
 
 /// The part of a risk that no row and no defect records.
@@ -45,20 +71,54 @@ pub struct ReportedDefect {
     pub kind: DefectKind,
     /// The evidence and the fix.
     pub text: String,
+    /// True if it can lose old data. It then fails the command unless it `is_accepted`.
+    #[serde(default)]
+    pub loses_old_data: bool,
+    /// True if `--accept` names it, or names the loss of old data in each drill that shows it.
+    #[serde(default)]
+    pub is_accepted: bool,
     /// `ongoing` or `regressed`, compared with the latest result of `--since`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<FindingBaselineStatus>,
 }
 
 impl DrillBaseline {
-    /// Returns whether it has all that a comparison needs.
-    pub fn is_complete(&self) -> bool {
-        self.defects.is_some()
+    /// Returns the reason why it cannot be the baseline of the deployment of `plan`, as a clause.
+    pub fn obstacle(&self, plan: &Plan) -> Option<String> {
+        if self.defects.is_none() {
+            return Some(
+                "`rebound init` or an earlier release wrote it, so it has no record of harm"
+                    .to_owned(),
+            );
+        }
+
+        let unfinished = self
+            .drills
+            .iter()
+            .filter(|row| row.figures.is_none() && row.result() == Some(TrialResult::NotTested));
+        let names = unfinished.map(|row| row.failover.name()).join(", ");
+        if !names.is_empty() {
+            return Some(format!("it was interrupted, and lacks {names}"));
+        }
+
+        let StoredScenario {
+            cluster,
+            sentinel,
+            platform,
+        } = &self.scenario;
+        let stored = kind_of_deployment(cluster.is_some(), sentinel.is_some(), platform.as_deref());
+        let own_platform = Platform::of(plan).map(<&str>::from);
+        let own = kind_of_deployment(
+            plan.cluster.is_some(),
+            plan.sentinel.is_some(),
+            own_platform,
+        );
+        (stored != own).then(|| format!("it is a result of {stored}, but the inputs show {own}"))
     }
 
     /// Returns whether it shows that the deployment worked without a fault.
     pub fn rules_out_standing_harm(&self) -> bool {
-        self.is_complete() && !self.risks.iter().any(|risk| risk.is_without_fault)
+        !self.risks.iter().any(|risk| risk.is_without_fault)
     }
 
     /// Returns its row of the same drill, if that has run.
@@ -71,6 +131,7 @@ impl DrillBaseline {
 /// Returns the `defects` of the files, each with its status since the `last` result.
 pub fn label_defects(
     defects: &[DeploymentDefect],
+    plan: &Plan,
     last: Option<&DrillBaseline>,
 ) -> Vec<ReportedDefect> {
     let mut reported = Vec::new();
@@ -81,6 +142,8 @@ pub fn label_defects(
         reported.push(ReportedDefect {
             kind: defect.kind,
             text: defect.text.clone(),
+            loses_old_data: loses_old_data(defect, plan),
+            is_accepted: false,
             status: None,
         });
     }
@@ -125,15 +188,8 @@ impl DrillOutcome {
             .filter_map(|report| report.row_like(self))
             .collect_vec();
 
-        // Another model version may measure the same deployment differently.
-        let latest = earlier
-            .iter()
-            .rfind(|report| report.row_like(self).is_some());
-        let has_same_model = latest.is_some_and(|report| report.model == MODEL);
-
         let mut ended = Ok(());
-        if has_same_model
-            && let Some(last) = earlier_rows.last()
+        if let Some(last) = earlier_rows.last()
             && let Some(before) = &last.sample.worst()
             && let Some(now) = self.harm()
         {
@@ -142,8 +198,19 @@ impl DrillOutcome {
                 seeds: last.sample.by_seed().len() as u64,
             };
             let knows_library = rehearsal.possible_libraries(self.failover).is_empty();
+            let has_server_bounce = [&**last, &*self].into_iter().any(|row| {
+                matches!(
+                    row.causes.bounce,
+                    Some(RiskCause::Bounce {
+                        owner: Owner::Servers,
+                        ..
+                    })
+                )
+            });
             let mut changes = stored.changes_in(now);
-            changes.retain(|change| is_of_deployment(change, before, now, knows_library));
+            changes.retain(|change| {
+                is_of_deployment(change, before, now, knows_library, has_server_bounce)
+            });
 
             let mut by_seed = Vec::new();
             if changes.iter().any(HarmChange::is_regression) {
@@ -154,6 +221,10 @@ impl DrillOutcome {
                 .map(|change| stored.weigh(change, &by_seed));
             self.harm_changes = weighed.collect();
         }
+
+        let has_answer = |last: &&DrillOutcome| last.whole_harm().is_some() || !last.is_open();
+        self.lacks_baseline =
+            self.figures.is_some() && !earlier_rows.last().is_some_and(has_answer);
 
         self.changes = self.changes_since(&earlier_rows);
         mark_regressions(&mut self.changes, &self.harm_changes);
@@ -192,6 +263,11 @@ impl DrillOutcome {
             known == failure
                 || (known == ReasonKind::OldDataLost && failure == ReasonKind::LOST_WRITE)
         };
+        // A loss that noise has moved across its bound is not new. Its figure shows any real growth.
+        if failure == ReasonKind::LOST_WRITE && self.unavoidable.loss {
+            return true;
+        }
+
         let accepted = self.reasons(TrialResult::Accepted);
         self.reasons(TrialResult::Failed)
             .chain(accepted)
@@ -199,13 +275,18 @@ impl DrillOutcome {
     }
 
     /// Returns whether too few seeds show the harm behind a failure, so that the baseline may have
-    /// missed it by luck. One run that loses old data is never dismissed.
+    /// missed it by luck. One run proves a loss of old data or a defect of the servers, so neither
+    /// is ever dismissed.
     fn is_by_chance(&self, failure: ReasonKind) -> bool {
         let behind = self.harm_changes.iter().filter(|growth| {
             growth.change.is_regression() && failure.is_measured_by(growth.change.harm)
         });
         let statuses = behind.map(|growth| growth.status).dedup().collect_vec();
-        statuses == [HarmChangeStatus::Chance] && failure != ReasonKind::OldDataLost
+        let is_proven = matches!(
+            failure,
+            ReasonKind::OldDataLost | ReasonKind::Check(CheckId::Bounce)
+        );
+        statuses == [HarmChangeStatus::Chance] && !is_proven
     }
 
     fn changes_since(&self, earlier: &[&DrillOutcome]) -> Vec<FailureChange> {
@@ -239,6 +320,7 @@ fn is_of_deployment(
     before: &FailoverFigures,
     now: &FailoverFigures,
     knows_library: bool,
+    has_server_bounce: bool,
 ) -> bool {
     match change.harm {
         // More clients lose more writes in the same time.
@@ -251,12 +333,9 @@ fn is_of_deployment(
         },
         Harm::NoRecovery | Harm::LongOutage => true,
         Harm::WrongData => knows_library,
+        Harm::Bounces => has_server_bounce || knows_library,
         // The table has no such figure.
-        Harm::FailedCommands
-        | Harm::Bounces
-        | Harm::ServerDefect
-        | Harm::Degradation
-        | Harm::Unnoticed => false,
+        Harm::FailedCommands | Harm::ServerDefect | Harm::Degradation | Harm::Unnoticed => false,
     }
 }
 
@@ -278,18 +357,22 @@ mod tests {
     fn a_renamed_defect_is_known_but_a_further_one_is_not() {
         use DefectKind::{Access, NoVolume};
 
+        let plan = rebound_sim::scenario::parse(r#"{"name": "a", "nodes": [{"name": "a"}]}"#, "a")
+            .unwrap();
         let last = DrillBaseline {
             drills: Vec::new(),
             risks: Vec::new(),
-            model: MODEL.to_owned(),
+            model: String::new(),
+            scenario: StoredScenario::default(),
             defects: Some(label_defects(
                 &defects(&[(Access, "a"), (NoVolume, "b")]),
+                &plan,
                 None,
             )),
         };
         let now = defects(&[(Access, "other"), (Access, "a"), (NoVolume, "renamed")]);
 
-        let statuses = label_defects(&now, Some(&last))
+        let statuses = label_defects(&now, &plan, Some(&last))
             .into_iter()
             .map(|defect| defect.status);
         assert_eq!(

@@ -16,7 +16,7 @@ use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 use crate::settings::{OUTPUT_FOLDER, RehearsalSettings};
-use crate::{estimate, guess, turns};
+use crate::{estimate, libraries, turns};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
 #[derive(Serialize, Deserialize)]
@@ -95,7 +95,14 @@ fn run_drill(
         return run(positions);
     }
 
-    let mut row = guess::doubt_pass(run(&runnable)?, rehearsal, run)?;
+    let mut row = run(&runnable)?;
+    let (_, first) = &runnable[0];
+    if row.unavoidable.outage && libraries::has_cure_in_recipe(drill, &first.plan, rehearsal, run)?
+    {
+        row.find_outage_avoidable(settings);
+    }
+
+    let mut row = libraries::doubt_pass(row, rehearsal, run)?;
     turns::add_deciding_primaries(&mut row, rehearsal);
 
     if let Some((_, trial)) = blocked.first()

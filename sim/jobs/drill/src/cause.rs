@@ -87,6 +87,12 @@ pub enum RiskCause {
     WritableReplica { replica: String },
     /// Two nodes accepted writes, although the run had no promotion.
     RivalPrimary,
+    /// The finding of a bounce, with the name of its cause and its explanation.
+    Bounce {
+        cause: String,
+        owner: Owner,
+        why: String,
+    },
 }
 
 impl RiskCause {
@@ -155,6 +161,9 @@ pub struct DrillCauses {
     pub loss: Option<RiskCause>,
     /// The cause of the outage, or of a missing failover.
     pub outage: Option<RiskCause>,
+    /// The cause of a bounce. One that the servers own comes first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bounce: Option<RiskCause>,
     /// The most promotions in one shard, if the drill's faults do not explain them.
     pub repeated_failovers: Option<usize>,
     /// True if a replica should have been promoted, and none was.
@@ -187,6 +196,7 @@ impl DrillCauses {
         DrillCauses {
             loss: worst_loss.and_then(|trial| of_loss(drill, trial)),
             outage: worst_outage.and_then(|trial| of_outage(drill, trial, imposed.0)),
+            bounce: of_bounce(trials),
             repeated_failovers: all()
                 .filter_map(|trial| repeated_failovers(drill, &trial.runs[0]))
                 .max(),
@@ -198,7 +208,7 @@ impl DrillCauses {
     }
 }
 
-fn has_promotion(trial: &MeasuredTrial) -> bool {
+pub(crate) fn has_promotion(trial: &MeasuredTrial) -> bool {
     trial
         .runs
         .iter()
@@ -236,7 +246,7 @@ fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
     (most > expected).then_some(most)
 }
 
-fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
+pub(crate) fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
     let run = trial.runs.iter().find(|run| run.report.writes.lost > 0)?;
     let oldest = run.finding(CheckId::LostWrite)?;
     let is_old = trial.figures.loses_old_data;
@@ -273,6 +283,25 @@ fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<RiskCause> {
         // The links of the replicas are compared only when one of them takes over.
         is_taken_over.then(|| of_crash(run))
     }
+}
+
+fn of_bounce(trials: &[&MeasuredTrial]) -> Option<RiskCause> {
+    let runs = trials.iter().flat_map(|trial| &trial.runs);
+    let bounces = runs.flat_map(|run| {
+        let findings = run.report.findings.iter();
+        let bounces = findings.filter(|finding| finding.check == CheckId::Bounce);
+        bounces.map(|finding| (finding, run.report.hops.total))
+    });
+
+    // `rev` makes `max_by_key` pick the first among equals.
+    let (finding, _) = bounces
+        .rev()
+        .max_by_key(|(finding, hops)| (finding.owner() == Owner::Servers, *hops))?;
+    Some(RiskCause::Bounce {
+        cause: finding.cause.clone(),
+        owner: finding.owner(),
+        why: finding.why.clone(),
+    })
 }
 
 /// Explains a write that one node has acknowledged, and that another primary never had.

@@ -3,6 +3,7 @@
 //!
 //! 1. `preparation` selects the drills, which `rehearsal` builds with `rebound-import`.
 //! 2. `batch` runs a `sample` of each. Its `outcome` has the figures, the `cause` and the `evidence`.
+//!    `avoidance` finds the harms that no setting prevents.
 //!    Servers that differ take `turns` as the primary, and a `control` run has no fault.
 //! 3. `risk` joins the drills that have one cause, and ranks them by harm.
 //! 4. `fixes` runs the search of `rebound-advice` for each risk, on top of the earlier changes.
@@ -10,6 +11,8 @@
 //!
 //! `baseline` compares the rows and the defects of the files with earlier results.
 
+pub mod acceptance;
+mod avoidance;
 pub mod baseline;
 pub mod batch;
 pub mod cause;
@@ -18,7 +21,7 @@ mod estimate;
 pub mod evidence;
 pub mod exceeded_limit;
 pub mod fixes;
-mod guess;
+mod libraries;
 pub mod outcome;
 pub mod preparation;
 pub mod rehearsal;

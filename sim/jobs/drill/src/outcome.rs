@@ -9,12 +9,11 @@ use rebound_batch::row_changes::FailureChange;
 use rebound_import::drill::START;
 use rebound_sim::results::{Cause, CheckId, Owner, RunHarm, RunReport, Verdict};
 use rebound_trial::catalogue::FailoverKind;
-use rebound_trial::facts::TrialFacts;
+use rebound_trial::facts::{TrialFacts, UnavoidableHarm};
 use rebound_trial::figures::FailoverFigures;
 use rebound_trial::growth::RowHarmChange;
 use rebound_trial::judge::{
-    AcceptedFailure, ReasonKind, RowJudgement, TrialJudgement, TrialReason, TrialResult,
-    UnknownFigure, judge,
+    ReasonKind, RowJudgement, TrialJudgement, TrialReason, TrialResult, UnknownFigure, judge,
 };
 use rebound_trial::limits::{LimitEvidence, LimitKind};
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -22,20 +21,13 @@ use rebound_trial::whole_run::ProgramHabits;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::acceptance::Acceptance;
+use crate::avoidance;
 use crate::cause::{DrillCauses, lacks_failover, lacks_second_failover};
 use crate::evidence::DrillEvidence;
 use crate::exceeded_limit::ExceededLimit;
 use crate::sample::DrillSample;
 use crate::settings::{RehearsalSettings, SECOND};
-
-/// Returns the verdict of the worst result.
-pub fn verdict(drills: &[DrillOutcome]) -> Verdict {
-    match drills.iter().map(DrillOutcome::result).max() {
-        // If no drill fits, nothing was tested.
-        Some(worst) => worst.unwrap_or(TrialResult::NotTested).verdict(),
-        None => Verdict::Clean,
-    }
-}
 
 /// The result of one drill, with the fields that follow from its judgement.
 #[derive(Serialize, JsonSchema)]
@@ -87,6 +79,9 @@ pub struct DrillOutcome {
     /// The causes of its harm.
     #[serde(default)]
     pub causes: DrillCauses,
+    /// The harms that no setting prevents, and that fail it only by a limit.
+    #[serde(default)]
+    pub unavoidable: UnavoidableHarm,
     /// The runs, of which the other fields describe the worst.
     pub sample: DrillSample,
     /// The frequency of that worst case, and the choice of servers, as sentences.
@@ -97,6 +92,9 @@ pub struct DrillOutcome {
     /// Present if the drill meets its limits, but exceeds one with a common library.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library_dependence: Option<LibraryDependence>,
+    /// True if it has run, but no result of `--since` has whole figures to compare it with.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_baseline: bool,
     /// Its failures, compared with the results of `--since`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub changes: Vec<FailureChange>,
@@ -243,10 +241,12 @@ impl DrillOutcome {
             reason: Some(reason.to_owned()),
             figures: None,
             causes: DrillCauses::default(),
+            unavoidable: UnavoidableHarm::default(),
             sample: DrillSample::default(),
             notes: Vec::new(),
             evidence: Vec::new(),
             library_dependence: None,
+            lacks_baseline: false,
             changes: Vec::new(),
             harm_changes: Vec::new(),
         }
@@ -267,14 +267,20 @@ impl DrillOutcome {
 
         let mut runs = Vec::new();
         let sample = DrillSample::take(drill, positions, settings, |measured| {
-            runs.push((Self::of_run(drill, &measured, settings), measured));
+            let unavoidable = avoidance::find(drill, &[&measured]);
+            runs.push((
+                Self::of_run(drill, &measured, unavoidable, settings),
+                measured,
+            ));
         })?;
 
         let trials = runs
             .iter()
             .map(|(row, run)| (&row.evidence[..], &run.figures));
         let evidence = DrillEvidence::decisive(&trials.collect_vec());
-        let causes = DrillCauses::find(drill, &runs.iter().map(|(_, run)| run).collect_vec());
+        let trials = runs.iter().map(|(_, run)| run).collect_vec();
+        let causes = DrillCauses::find(drill, &trials);
+        let unavoidable = avoidance::find(drill, &trials);
 
         // The worst run represents the drill. `rev` makes that the first among equals.
         let worst = runs.iter_mut().rev().max_by_key(|(row, run)| {
@@ -288,12 +294,15 @@ impl DrillOutcome {
             .zip(sample.worst())
             .expect("a drill that fits has a position");
         worst.figures = harm;
-        let mut row = Self::of_run(drill, worst, settings);
+        let mut row = Self::of_run(drill, worst, unavoidable, settings);
 
         // The row is flagged, incomplete or inconclusive if any run is.
         for (other, _) in runs {
             if other.verdict == Some(Verdict::Flagged) {
                 row.verdict = other.verdict;
+            }
+            if let Some((merged, judgement)) = row.judgement.as_mut().zip(other.judgement) {
+                merged.add_failures_of(&judgement);
             }
             row.reason = row.reason.or(other.reason);
             if let Some(merged) = &mut row.figures
@@ -318,6 +327,7 @@ impl DrillOutcome {
     fn of_run(
         drill: FailoverKind,
         measured: &MeasuredTrial,
+        unavoidable: UnavoidableHarm,
         settings: &RehearsalSettings,
     ) -> DrillOutcome {
         let inconclusive = |why: &str| Self::not_run(drill, Some(TrialResult::Inconclusive), why);
@@ -337,6 +347,7 @@ impl DrillOutcome {
 
         let facts = TrialFacts {
             lacks_promotion: lacks_failover(drill, measured),
+            unavoidable,
             ..measured.facts(ProgramHabits::default())
         };
         let judgement = judge(&facts, &settings.policy(drill));
@@ -352,6 +363,7 @@ impl DrillOutcome {
             judgement: Some(RowJudgement::from(&judgement)),
             reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),
             figures: Some(DrillFigures::new(measured, &judgement)),
+            unavoidable,
             evidence: DrillEvidence::of_trial(measured, &judgement),
             ..Self::not_run(drill, None, "")
         };
@@ -387,13 +399,26 @@ impl DrillOutcome {
     }
 
     /// Accepts the failures that those of `values` cover that name this drill.
-    pub fn accept(&mut self, values: &[AcceptedFailure]) {
-        let own = values
-            .iter()
-            .filter(|value| value.failover == self.failover);
+    pub fn accept(&mut self, values: &[Acceptance]) {
+        let own = values.iter().filter_map(|value| match value {
+            Acceptance::Failure(failure) if failure.failover == self.failover => Some(failure),
+            Acceptance::Failure(_) | Acceptance::Defect(_) => None,
+        });
         let has_firm_figures = !self.is_open();
         if let Some(judgement) = &mut self.judgement {
             judgement.accept(&own.collect_vec(), has_firm_figures);
+        }
+    }
+
+    /// Judges an outage again that no setting prevents, but a change of the clients does.
+    pub(crate) fn find_outage_avoidable(&mut self, settings: &RehearsalSettings) {
+        self.unavoidable.outage = false;
+        let reason = TrialReason::NoRecovery {
+            is_unavoidable: false,
+        };
+        let remarks = vec![settings.policy(self.failover).weigh(reason)];
+        if let Some(judgement) = &mut self.judgement {
+            judgement.add_failures_of(&RowJudgement::from(&TrialJudgement { remarks }));
         }
     }
 
@@ -496,7 +521,8 @@ mod tests {
             is_interrupted: || false,
         };
         let outcome = DrillOutcome::measure(FailoverKind::Crash, &[(0, run)], &settings).unwrap();
-        (outcome.clone(), verdict(&[outcome]))
+        let verdict = outcome.result().unwrap().verdict();
+        (outcome, verdict)
     }
 
     #[test]

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{CheckId, Finding, Owner, RunReport, StepOutcome};
 use rebound_scenario::scenario::Plan;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::churn::ProgramChurn;
 use crate::figures::FailoverFigures;
@@ -35,6 +37,7 @@ pub struct TrialFacts {
     pub moves_primary: bool,
     /// True if a drill should have promoted a replica, and ran to its end without doing so.
     pub lacks_promotion: bool,
+    pub unavoidable: UnavoidableHarm,
     pub servers: ServerOutcome,
     pub program: ProgramOutcome,
     /// True if the failover met a request that the program sends only while it starts.
@@ -53,6 +56,15 @@ pub struct TrialFacts {
     pub stall_timeouts: Option<StallTimeouts>,
     /// The time that a client may take to follow the servers, unless `stuck-client` is off.
     pub patience: Option<Duration>,
+}
+
+/// The harms of a drill that no setting of the deployment prevents. Each is false without that harm.
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+pub struct UnavoidableHarm {
+    /// True for a loss of recent writes that the settings bound as tightly as is safe.
+    pub loss: bool,
+    /// True for an outage that is the price of that bound, and that ends with the partition.
+    pub outage: bool,
 }
 
 /// The facts that differ between the runs of a trial.

@@ -7,7 +7,7 @@ use rebound_scenario::results::{Cause, CheckId, Finding, Owner, RunHarm, StepOut
 
 use crate::facts::{
     ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts,
-    TrialMiss,
+    TrialMiss, UnavoidableHarm,
 };
 use crate::figures::OutageLength;
 use crate::measure::MeasuredTrial;
@@ -54,6 +54,7 @@ impl MeasuredTrial {
             miss,
             moves_primary: self.intent.moves_primary,
             lacks_promotion: false,
+            unavoidable: UnavoidableHarm::default(),
             servers: self.server_outcome(),
             program,
             is_at_start: habits.is_at_start,

@@ -10,6 +10,7 @@ mod topology;
 
 pub(crate) use clients::PROGRAM_CHANGE;
 pub(crate) use releases::LATER_RELEASE;
+pub use settings::{MAX_LAG_SECONDS, SAFE_DETECTION};
 
 use crate::remedy::{Edit, Remedy, Steps, Text};
 use crate::symptom::Symptom;

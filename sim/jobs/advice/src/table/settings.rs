@@ -19,14 +19,14 @@ use crate::symptom::Symptom::*;
 
 /// With a shorter detection time, a failover races with a primary that restarts at once, and the
 /// writes to that node are lost. A few seeds can all miss the race.
-const SAFE_DETECTION: Duration = Duration::secs(5);
+pub const SAFE_DETECTION: Duration = Duration::secs(5);
 
 /// A Sentinel redials a node once a second, so a shorter detection time than this can expire after
 /// one closed connection.
 const FAST_DETECTION: Duration = Duration::secs(2);
 
 /// Replicas acknowledge once a second, so this `min-replicas-max-lag` tolerates a late one.
-const MAX_LAG_SECONDS: u64 = 3;
+pub const MAX_LAG_SECONDS: u64 = 3;
 
 const SAFE_DETECTION_PRICE: &str =
     "A stall of that length, such as a slow command, causes a failover.";

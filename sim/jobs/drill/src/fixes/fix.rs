@@ -7,7 +7,7 @@ use rebound_sim::results::Margin;
 
 use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
 use crate::cause::RiskCause;
-use crate::risk::DrillRisk;
+use crate::risk::{DrillRisk, RiskKind};
 
 /// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
 pub(super) fn describe(risk: &DrillRisk, all: &[DrillAdvice]) -> String {
@@ -58,7 +58,11 @@ pub(super) fn exists(risk: &DrillRisk, all: &[DrillAdvice]) -> bool {
     };
 
     // A defect has its fix in its own words.
-    risk.defect.is_some() || all.iter().any(has_fix) || (all.is_empty() && has_untested_fix)
+    let is_left_to_run = risk.kind == RiskKind::Bounces;
+    risk.defect.is_some()
+        || is_left_to_run
+        || all.iter().any(has_fix)
+        || (all.is_empty() && has_untested_fix)
 }
 
 fn name_changes(remedy: &DrillRemedy) -> String {
@@ -164,6 +168,9 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
             advice.drill,
             advice.why_no_remedy()
         ),
+        None if risk.kind == RiskKind::Bounces => {
+            "For a fix, pass its scenario and seed (--verbose) to `rebound run`.".to_owned()
+        }
         None => "No fix is known.".to_owned(),
     }
 }

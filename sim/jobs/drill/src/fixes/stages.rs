@@ -144,7 +144,10 @@ fn harms_of<'a>(risk: &DrillRisk, table: &'a [DrillOutcome]) -> Vec<TreatedHarm<
         RiskKind::OldDataLost | RiskKind::RecentWritesLost => HarmKind::Loss,
         RiskKind::NoRecovery | RiskKind::LongOutage => HarmKind::Outage,
         // These have no figure by which a change could be measured.
-        RiskKind::NoFailover | RiskKind::RepeatedFailovers | RiskKind::Misconfigured => {
+        RiskKind::NoFailover
+        | RiskKind::RepeatedFailovers
+        | RiskKind::Misconfigured
+        | RiskKind::Bounces => {
             return Vec::new();
         }
     };

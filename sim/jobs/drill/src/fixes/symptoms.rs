@@ -106,6 +106,7 @@ impl RiskCause {
             | Unreplicated
             | DetachedSuccessor { .. }
             | Obstacle { .. }
+            | Bounce { .. }
             | Mistake { .. } => None,
         }
     }

@@ -40,6 +40,7 @@ fn deciding_fact(cause: &RiskCause) -> Option<AssumedSubject> {
         | RiskCause::RepeatedFailovers { .. }
         | RiskCause::NoAutomaticFailover
         | RiskCause::FewVoters { .. }
+        | RiskCause::Bounce { .. }
         | RiskCause::Mistake { .. } => None,
     }
 }

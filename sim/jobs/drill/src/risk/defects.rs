@@ -61,6 +61,12 @@ pub(super) fn risk_of(defect: &DeploymentDefect, plan: &Plan) -> DrillRisk {
     }
 }
 
+/// Returns whether one failure, or one command of an operator, loses old data because of `defect`.
+pub(crate) fn loses_old_data(defect: &DeploymentDefect, plan: &Plan) -> bool {
+    let risk = risk_of(defect, plan);
+    risk.kind == RiskKind::OldDataLost && !risk.is_rare
+}
+
 /// Returns a defect's evidence and fix, with the places that show it and the assumptions behind it.
 pub(super) fn describe(defect: &DeploymentDefect) -> String {
     defect.text.clone() + &describe_origins(defect)

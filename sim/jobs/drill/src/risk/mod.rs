@@ -22,6 +22,7 @@ use serde::Serialize;
 use crate::cause::{DecidingPrimary, DrillCauses, RiskCause};
 use crate::control::StandingHarm;
 use crate::outcome::DrillOutcome;
+pub(crate) use defects::loses_old_data;
 pub use standing::ExplainedRisk;
 
 /// A kind of harm, the worst first.
@@ -42,6 +43,8 @@ pub enum RiskKind {
     RepeatedFailovers,
     /// The outage exceeds `--max-outage`, or is over 10 s longer than the fault makes it.
     LongOutage,
+    /// Servers redirect a command again and again.
+    Bounces,
 }
 
 impl RiskKind {
@@ -130,6 +133,7 @@ impl RiskExample<'_> {
             | RiskKind::NoRecovery
             | RiskKind::NoFailover
             | RiskKind::RepeatedFailovers => 0,
+            RiskKind::Bounces => self.figures.harm.repeated_redirects,
         };
 
         // Several failures at once are rare, so their harm must not displace that of a single one.
@@ -140,9 +144,17 @@ impl RiskExample<'_> {
         let causes = &self.row.causes;
         if self.kind.is_loss() {
             causes.primary_of_loss.as_ref()
+        } else if self.kind == RiskKind::Bounces {
+            None
         } else {
             causes.primary_of_outage.as_ref()
         }
+    }
+
+    fn is_unavoidable(&self) -> bool {
+        let unavoidable = self.row.unavoidable;
+        (self.kind == RiskKind::RecentWritesLost && unavoidable.loss)
+            || (self.kind == RiskKind::NoRecovery && unavoidable.outage)
     }
 
     fn is_rare(&self) -> bool {
@@ -150,13 +162,21 @@ impl RiskExample<'_> {
     }
 
     fn is_same_risk(&self, other: &Self) -> bool {
-        use RiskCause::{Obstacle, RepeatedFailovers, Restart, TwoPrimaries};
+        use RiskCause::{Bounce, Obstacle, RepeatedFailovers, Restart, TwoPrimaries};
         let is_planned = |example: &Self| example.row.failover.properties().is_hand_over;
 
         match (&self.cause, &other.cause) {
             (Some(RepeatedFailovers { .. }), Some(RepeatedFailovers { .. })) => true,
             (Some(own), Some(other)) if own.rules_out_failover() => own == other,
             _ if self.kind != other.kind => false,
+            (
+                Some(Bounce { cause, owner, .. }),
+                Some(Bounce {
+                    cause: other_cause,
+                    owner: other_owner,
+                    ..
+                }),
+            ) => cause == other_cause && owner == other_owner,
             (Some(Restart { source, .. }), Some(Restart { source: other, .. })) => source == other,
             (
                 Some(Obstacle {
@@ -218,6 +238,9 @@ fn kinds(
     if causes.repeated_failovers.is_some() {
         kinds.push(RiskKind::RepeatedFailovers);
     }
+    if causes.bounce.is_some() {
+        kinds.push(RiskKind::Bounces);
+    }
     kinds
 }
 
@@ -239,6 +262,8 @@ fn examples(row: &DrillOutcome) -> Vec<RiskExample<'_>> {
             causes
                 .repeated_failovers
                 .map(|promotions| RiskCause::RepeatedFailovers { promotions })
+        } else if kind == RiskKind::Bounces {
+            causes.bounce.clone()
         } else {
             causes.outage.clone()
         };
@@ -295,16 +320,16 @@ pub fn rank(
     let measured = groups.iter().map(|group| {
         let first = &group[0];
         let drills = group.iter().map(|example| example.row.drill.clone());
+
+        let mut why = first.why(plan);
+        if group.iter().all(RiskExample::is_unavoidable) {
+            why = format!("{why} {}", first.bound(plan));
+        }
         DrillRisk {
             drills: drills.unique().collect(),
             primary: first.deciding_primary().cloned(),
             is_rare: first.is_rare(),
-            ..DrillRisk::new(
-                first.kind,
-                first.cause.clone(),
-                first.title(plan),
-                first.why(plan),
-            )
+            ..DrillRisk::new(first.kind, first.cause.clone(), first.title(plan), why)
         }
     });
 

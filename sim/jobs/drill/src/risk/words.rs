@@ -8,6 +8,7 @@ use rebound_trial::platform::Platform;
 use rebound_view::{count, short_span};
 
 use super::{RiskExample, RiskKind};
+use crate::avoidance::WriteFence;
 use crate::cause::{RestartSource, RiskCause};
 use crate::settings::SECOND;
 
@@ -28,6 +29,10 @@ impl RiskExample<'_> {
             }
             RiskKind::RecentWritesLost => self.figures.describe_loss(),
             RiskKind::NoRecovery | RiskKind::LongOutage => self.outage(),
+            RiskKind::Bounces => format!(
+                "bounces commands, with {}",
+                count(self.figures.harm.repeated_redirects, "repeated redirect")
+            ),
             RiskKind::NoFailover => "promotes no replica".to_owned(),
             RiskKind::RepeatedFailovers => "causes repeated failovers".to_owned(),
         };
@@ -103,7 +108,7 @@ impl RiskExample<'_> {
         }
 
         // The harm of such a hand-over depends on how the clients find the new primary.
-        if self.has_guessed_path(plan) {
+        if self.kind != RiskKind::Bounces && self.has_guessed_path(plan) {
             text = format!("{text} {MOVED_NAME}");
         }
 
@@ -137,6 +142,8 @@ impl RiskExample<'_> {
         let alike = runs.iter().filter(|run| {
             if self.kind.is_loss() {
                 run.harm.agrees_on_loss(self.figures)
+            } else if self.kind == RiskKind::Bounces {
+                run.harm.harm.repeated_redirects > 0
             } else {
                 self.kind != RiskKind::NoRecovery || run.harm.outage().needs_repair()
             }
@@ -146,6 +153,27 @@ impl RiskExample<'_> {
             text += &format!(" It happened in {alike} of {} runs.", runs.len());
         }
         text
+    }
+
+    /// States the bound of a harm that no setting prevents.
+    pub(super) fn bound(&self, plan: &Plan) -> String {
+        if self.kind == RiskKind::NoRecovery {
+            return "No setting prevents this without losing those writes, and it ends with the partition.".to_owned();
+        }
+
+        let limit = match WriteFence::of(plan) {
+            Some(fence) if self.cause == Some(RiskCause::TwoPrimaries) => fence.setting,
+            Some(_) | None => "the lag of the replicas",
+        };
+        let seconds = self
+            .figures
+            .lost_span_ns
+            .unwrap_or(0)
+            .div_ceil(SECOND)
+            .max(1);
+        format!(
+            "No setting prevents this loss, but {limit} bounds it: no run lost over {seconds}s of writes."
+        )
     }
 
     fn describe(&self, cause: &RiskCause, plan: &Plan) -> String {
@@ -203,7 +231,7 @@ impl RiskExample<'_> {
                     self.obstacle_opening(*is_of_client)
                 )
             }
-            RiskCause::Mistake { text } => text,
+            RiskCause::Mistake { text } | RiskCause::Bounce { why: text, .. } => text,
         };
         sentence.to_owned()
     }

@@ -24,7 +24,7 @@ impl ReasonKind {
     pub fn is_acceptable_in(self, command: TrialCommand) -> bool {
         let is_test = command == TrialCommand::Test;
         match self {
-            Self::Check(CheckId::LostWrite)
+            Self::Check(CheckId::LostWrite | CheckId::Bounce)
             | Self::Limit(LimitKind::Outage | LimitKind::LostWrites) => true,
             Self::Check(CheckId::NotSimulated | CheckId::BudgetExceeded) => false,
             Self::Check(_)

@@ -23,9 +23,15 @@ pub struct TrialPolicy {
     pub no_failover: TrialResult,
     /// The same if the service then stays down, which is an answer in itself.
     pub outage_without_failover: TrialResult,
-    /// The result of lost writes, and of a service that stays down. It is "ok" if they count as no
-    /// more than any other figure.
-    pub grave_harm: TrialResult,
+    /// The result of losing writes from around the fault. It is "ok" if that counts as no more than
+    /// any other figure.
+    pub recent_loss: TrialResult,
+    /// The same for a service that stays down.
+    pub no_recovery: TrialResult,
+    /// The result of a bounce that the servers own.
+    pub server_bounce: TrialResult,
+    /// The result of losing writes from long before the fault. No limit changes it.
+    pub old_data_loss: TrialResult,
     /// The result of a test that does not show whether its client is stuck.
     pub unshown_recovery: TrialResult,
 }
@@ -41,13 +47,16 @@ impl TrialPolicy {
             unknown_figure: Inconclusive,
             no_failover: NotTested,
             outage_without_failover: NotTested,
-            grave_harm: TrialResult::Ok,
+            recent_loss: TrialResult::Ok,
+            no_recovery: TrialResult::Ok,
+            server_bounce: Harm,
+            old_data_loss: TrialResult::Ok,
             unshown_recovery: Inconclusive,
         }
     }
 
-    /// An operator asks `drill` about harm, whoever is to blame. Without limits, it fails for the harm
-    /// that nobody accepts by default.
+    /// An operator asks `drill` about harm, whoever is to blame. A limit replaces the default for its
+    /// own harm only.
     pub fn drill(limits: HarmLimits) -> TrialPolicy {
         TrialPolicy {
             client_fault: Harm,
@@ -55,7 +64,18 @@ impl TrialPolicy {
             // A missing failover is a risk, but its figures say nothing about a limit.
             no_failover: Inconclusive,
             outage_without_failover: Harm,
-            grave_harm: if limits.is_given() { Harm } else { Failed },
+            recent_loss: if limits.lost_writes.is_some() {
+                Harm
+            } else {
+                Failed
+            },
+            no_recovery: if limits.outage.is_some() {
+                Harm
+            } else {
+                Failed
+            },
+            server_bounce: Failed,
+            old_data_loss: Failed,
             ..TrialPolicy::test(limits)
         }
     }
@@ -90,7 +110,10 @@ impl TrialPolicy {
             unknown_figure: Harm,
             no_failover: Harm,
             outage_without_failover: Harm,
-            grave_harm: TrialResult::Ok,
+            recent_loss: TrialResult::Ok,
+            no_recovery: TrialResult::Ok,
+            server_bounce: Harm,
+            old_data_loss: TrialResult::Ok,
             unshown_recovery: Harm,
         }
     }
@@ -141,9 +164,14 @@ impl TrialPolicy {
             }
             NotPromoted { .. } | NoPrimary { .. } => self.no_failover,
 
-            // This fails beside the limit, so that accepting the limit does not accept it too.
-            OldDataLost { exceeds_limit } if *exceeds_limit && self.grave_harm == Harm => Failed,
-            RecentWritesLost | OldDataLost { .. } | NoRecovery => self.grave_harm,
+            OldDataLost => self.old_data_loss,
+            RecentWritesLost { is_unavoidable } | NoRecovery { is_unavoidable }
+                if *is_unavoidable =>
+            {
+                Harm
+            }
+            RecentWritesLost { .. } => self.recent_loss,
+            NoRecovery { .. } => self.no_recovery,
 
             Unknown(_) => self.unknown_figure,
             NotMeasured { .. } => Inconclusive,
@@ -171,6 +199,7 @@ impl TrialPolicy {
             (Owner::Client, _) => self.client_fault,
             (Owner::Unknown, check) if check.is_inconclusive() => self.undecided_check,
             (Owner::Unknown, _) => self.unknown_owner,
+            (Owner::Servers, CheckId::Bounce) => self.server_bounce,
             (Owner::Servers, _) => Harm,
 
             // Wrong data are harm even if nobody could have avoided them.

@@ -88,11 +88,11 @@ pub enum TrialReason {
     /// The servers stayed down.
     NoPrimary { stays_down: bool },
     /// Writes from around the fault were lost.
-    RecentWritesLost,
+    RecentWritesLost { is_unavoidable: bool },
     /// Older writes were lost too. Nobody who accepts the last seconds has accepted that.
-    OldDataLost { exceeds_limit: bool },
+    OldDataLost,
     /// The outage lasts until a repair.
-    NoRecovery,
+    NoRecovery { is_unavoidable: bool },
     /// The run does not show a figure.
     Unknown(UnknownFigure),
     /// The trial could not run, or not to its end.
@@ -299,9 +299,9 @@ impl TrialReason {
             }
             Self::Missed(_) | Self::NeverFired(_) => ReasonKind::Missed,
             Self::NotPromoted { .. } | Self::NoPrimary { .. } => ReasonKind::NoFailover,
-            Self::RecentWritesLost => ReasonKind::LOST_WRITE,
-            Self::OldDataLost { .. } => ReasonKind::OldDataLost,
-            Self::NoRecovery => ReasonKind::NoRecovery,
+            Self::RecentWritesLost { .. } => ReasonKind::LOST_WRITE,
+            Self::OldDataLost => ReasonKind::OldDataLost,
+            Self::NoRecovery { .. } => ReasonKind::NoRecovery,
             Self::UnexplainedOutage | Self::Unknown(_) | Self::Session(_) => {
                 ReasonKind::Check(CheckId::NotJudged)
             }
@@ -316,7 +316,7 @@ impl TrialReason {
     pub fn is_grave_harm(&self) -> bool {
         matches!(
             self,
-            Self::RecentWritesLost | Self::OldDataLost { .. } | Self::NoRecovery
+            Self::RecentWritesLost { .. } | Self::OldDataLost | Self::NoRecovery { .. }
         )
     }
 

@@ -71,6 +71,13 @@ impl RowJudgement {
         matching.map(|remark| remark.check)
     }
 
+    /// Adds the failures of another run of the row. Accepting one failure must not hide another.
+    pub fn add_failures_of(&mut self, other: &RowJudgement) {
+        for check in other.kinds(Failed) {
+            self.add(check, Failed);
+        }
+    }
+
     /// Takes away the row's firm answer. A failure stays one.
     pub fn doubt(&mut self) {
         self.add(ReasonKind::NOT_JUDGED, Inconclusive);

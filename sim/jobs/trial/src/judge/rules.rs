@@ -7,7 +7,6 @@ use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
 use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
 use crate::figures::OutageLength;
 use crate::harm::FailoverHarm;
-use crate::limits::LimitKind;
 use crate::rhythm::RequestSilence;
 
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
@@ -254,16 +253,15 @@ fn limits(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
 }
 
 /// Nobody expects a failover to lose data or to leave the service down, so these need no limit.
-fn grave_harm(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
-    let unmet = policy.limits.unmet_by(facts);
-    let exceeds_limit = unmet
-        .iter()
-        .any(|limit| limit.kind == LimitKind::LostWrites && limit.is_exceeded());
-
+fn grave_harm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     let reason_of = |harm| match harm {
-        FailoverHarm::OldDataLost(_) => Some(TrialReason::OldDataLost { exceeds_limit }),
-        FailoverHarm::RecentWritesLost(_) => Some(TrialReason::RecentWritesLost),
-        FailoverHarm::NoRecovery(_) => Some(TrialReason::NoRecovery),
+        FailoverHarm::OldDataLost(_) => Some(TrialReason::OldDataLost),
+        FailoverHarm::RecentWritesLost(_) => Some(TrialReason::RecentWritesLost {
+            is_unavoidable: facts.unavoidable.loss,
+        }),
+        FailoverHarm::NoRecovery(_) => Some(TrialReason::NoRecovery {
+            is_unavoidable: facts.unavoidable.outage,
+        }),
         FailoverHarm::WritesAtRisk
         | FailoverHarm::EndsUnrecovered
         | FailoverHarm::RepeatedWrites(_)

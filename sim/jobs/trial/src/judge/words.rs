@@ -82,9 +82,9 @@ impl TrialReason {
             Self::NoPrimary { .. } => {
                 format!("The servers did not recover, so no client could. {CHECK_QUORUM}")
             }
-            Self::RecentWritesLost => "Writes from around the fault were lost.".into(),
-            Self::OldDataLost { .. } => "Writes from long before the fault were lost.".into(),
-            Self::NoRecovery => "The service stays down until someone repairs it.".into(),
+            Self::RecentWritesLost { .. } => "Writes from around the fault were lost.".into(),
+            Self::OldDataLost => "Writes from long before the fault were lost.".into(),
+            Self::NoRecovery { .. } => "The service stays down until someone repairs it.".into(),
             Self::Unknown(figure) => describe_unknown(*figure).into(),
             Self::NotMeasured { why, .. } => why.clone(),
             Self::ChecksOff(checks) => format!("The scenario turns off {}.", list(checks)),
@@ -149,9 +149,9 @@ impl TrialReason {
             | Self::Missed(_)
             | Self::NotPromoted { .. }
             | Self::NoPrimary { .. }
-            | Self::RecentWritesLost
-            | Self::OldDataLost { .. }
-            | Self::NoRecovery
+            | Self::RecentWritesLost { .. }
+            | Self::OldDataLost
+            | Self::NoRecovery { .. }
             | Self::Unknown(_)
             | Self::NotMeasured { .. }
             | Self::MeasuredHarm { .. }

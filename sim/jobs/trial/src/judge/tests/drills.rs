@@ -13,6 +13,10 @@ const NO_LOSS: HarmLimits = HarmLimits {
     lost_writes: Some(0),
     ..NO_LIMITS
 };
+const SOME_LOSS: HarmLimits = HarmLimits {
+    lost_writes: Some(100),
+    ..NO_LIMITS
+};
 const BRIEF: HarmLimits = HarmLimits {
     outage: Some(Duration::secs(5)),
     ..NO_LIMITS
@@ -20,6 +24,11 @@ const BRIEF: HarmLimits = HarmLimits {
 
 fn lose_recent_writes(facts: &mut TrialFacts) {
     facts.figures.harm.lost_writes = Some(9);
+}
+
+fn lose_unavoidably(facts: &mut TrialFacts) {
+    lose_recent_writes(facts);
+    facts.unavoidable.loss = true;
 }
 
 fn lose_old_data(facts: &mut TrialFacts) {
@@ -42,14 +51,23 @@ fn row(edit: FactEdit, limits: HarmLimits) -> RowJudgement {
 }
 
 #[test]
-fn a_limit_replaces_the_default_rule() {
-    let cases: [(FactEdit, HarmLimits, TrialResult); 8] = [
+fn a_limit_replaces_the_default_only_for_its_own_harm() {
+    let cases: [(FactEdit, HarmLimits, TrialResult); 13] = [
         (lose_recent_writes, NO_LIMITS, Failed),
-        (lose_recent_writes, BRIEF, Harm),
+        (lose_recent_writes, BRIEF, Failed),
+        (lose_recent_writes, SOME_LOSS, Harm),
+        (lose_unavoidably, NO_LIMITS, Harm),
+        (lose_unavoidably, NO_LOSS, Failed),
         (lose_old_data, NO_LIMITS, Failed),
-        (lose_old_data, BRIEF, Harm),
+        (lose_old_data, BRIEF, Failed),
+        (lose_old_data, SOME_LOSS, Failed),
         (stay_down, NO_LIMITS, Failed),
-        (stay_down, NO_LOSS, Harm),
+        (stay_down, NO_LOSS, Failed),
+        (
+            |facts| find(facts, Cause::HandOver, Owner::Servers),
+            BRIEF,
+            Failed,
+        ),
         (
             |facts| facts.servers = ServerOutcome::NotPromoted,
             NO_LIMITS,

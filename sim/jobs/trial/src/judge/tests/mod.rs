@@ -172,7 +172,7 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("a client that may be slow", |facts| wait(facts, 3, 3), [Inconclusive, Harm, Harm, Harm]),
     ("an outage beyond the limit", |facts| wait(facts, 21, 0), [Failed, Failed, Harm, Harm]),
     ("a client's finding", |facts| find(facts, Cause::EffectAgain, Owner::Client), [Failed, Harm, Harm, Harm]),
-    ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm; 4]),
+    ("a redirect loop", |facts| find(facts, Cause::HandOver, Owner::Servers), [Harm, Failed, Harm, Harm]),
     ("a timeout in a brief stall", give_up, [Harm; 4]),
     ("a program's bounce", |facts| bounce(facts, true), [Harm; 4]),
     ("a modelled client's bounce without a finding", |facts| bounce(facts, false), [Ok; 4]),
