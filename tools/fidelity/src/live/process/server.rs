@@ -10,7 +10,7 @@ use std::time::SystemTime;
 use rebound_conform::ServerBinary;
 use rebound_host::server_log::LogLine;
 use rebound_host::trampoline;
-use rebound_sim::scenario::{NodePlan, Plan};
+use rebound_sim::scenario::{NodePlan, Plan, quote_config_word};
 use rebound_sim::valkey::{Command, NodeId, Persistence};
 use rustix::process::{Signal, kill_process};
 
@@ -109,7 +109,7 @@ impl LiveProcess {
     ) -> Result<LiveProcess, LiveError> {
         let folder = root.join(&name);
         let mut text = lines.join("\n") + "\n";
-        let _ = writeln!(text, "dir {}", quote_path(&folder));
+        let _ = writeln!(text, "dir {}", quote_config_word(&folder.to_string_lossy()));
         write_file(&folder, "server.conf", &text)?;
         Ok(LiveProcess {
             name,
@@ -315,7 +315,7 @@ fn server_config_lines(
         format!("port {}", ports.own),
         "protected-mode no".to_owned(),
         "save \"\"".to_owned(),
-        format!("dir {}", quote_path(folder)),
+        format!("dir {}", quote_config_word(&folder.to_string_lossy())),
         "replica-announce-ip 127.0.0.1".to_owned(),
         format!("replica-announce-port {}", ports.proxy),
     ];
@@ -328,12 +328,6 @@ fn server_config_lines(
         lines.extend(ports.from.map(|from| format!("bind-source-addr {from}")));
     }
     lines
-}
-
-/// Quotes a path for a configuration file.
-fn quote_path(path: &Path) -> String {
-    let text = path.display().to_string();
-    format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 #[cfg(test)]

@@ -250,7 +250,7 @@ impl Server {
         None
     }
 
-    /// Unblocks clients if the behaviour's [`RoleChangeUnblockRule`] rule applies to this role change.
+    /// Unblocks clients if the version's [`RoleChangeUnblockRule`] rule applies to this role change.
     pub(super) fn role_changed_for_blocked_clients(
         &mut self,
         change: RoleChange,

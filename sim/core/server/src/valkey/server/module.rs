@@ -75,7 +75,7 @@ impl ExternalCommandContext<'_, '_> {
         self.server
     }
 
-    /// Returns the server's behaviour.
+    /// Returns the server's version.
     pub fn behaviour(&self) -> &'static Behaviour {
         self.turn.version
     }

@@ -61,7 +61,7 @@ impl Server {
         }
     }
 
-    /// `processCommand` (8.0.1, server.c:3808). Each behaviour's gates are in
+    /// `processCommand` (8.0.1, server.c:3808). Each version's gates are in
     /// [`Behaviour`](crate::valkey::Behaviour).
     pub(super) fn process_command(
         &mut self,
@@ -152,7 +152,7 @@ impl Server {
     /// Returns the gates that do not simply pass the command, as a bitmask.
     ///
     /// This is the hot path, and the mask is usually empty, in which case the gates' order is
-    /// irrelevant. Evaluating each gate by name is much faster than walking the behaviour's list.
+    /// irrelevant. Evaluating each gate by name is much faster than walking the version's list.
     /// `verdict` evaluates the few set bits again, which spares this path from storing decisions.
     #[inline(always)]
     fn active_gates(
@@ -177,7 +177,7 @@ impl Server {
         active
     }
 
-    /// Returns the verdict of the first gate in `active`, in the behaviour's order, that stops
+    /// Returns the verdict of the first gate in `active`, in the version's order, that stops
     /// the command. Returns `None` if the cluster gate stopped it, since that gate sends its own
     /// reply.
     #[inline(never)]

@@ -48,7 +48,7 @@ impl Architecture {
         }
     }
 
-    /// Returns the architecture of the real servers that a behaviour's name stands for, if any.
+    /// Returns the architecture of the real servers that a version's name stands for, if any.
     pub fn of_version(name: &str) -> Option<Architecture> {
         // The default binary comes first, before any scripts.
         let (_, hash) = name.split(',').next()?.rsplit_once('@')?;

@@ -65,7 +65,7 @@ impl Base {
     /// All versions, in the order of their declaration. Sort them for the order of their age.
     pub const ALL: [Base; Base::COUNT] = *Base::VARIANTS.first_chunk().unwrap();
 
-    /// Returns the version's behaviour without remedies.
+    /// Returns the version without remedies.
     pub const fn behaviour(self) -> Behaviour {
         match self {
             Base::V6_2_7 => behaviour::V6_2_7,
@@ -130,18 +130,18 @@ const CANDIDATE: u32 = 240;
 const REDIS_PREFIX: &str = "redis-";
 
 impl Behaviour {
-    /// Returns the behaviour of a server with this version, or `None` if the version is not
+    /// Returns the base of a server with this version, or `None` if the version is not
     /// modelled. Accepts `8.1.8`, `8.0.0-rc1`, `unstable`, or the output of `--version`, such as
     /// `Valkey server v=9.1.2 sha=…`.
     ///
-    /// - Redis 6.2 has two behaviours: up to 6.2.7, and from 6.2.8. Redis 7.2 maps to 7.2.7.
+    /// - Redis 6.2 has two bases: up to 6.2.7, and from 6.2.8. Redis 7.2 maps to 7.2.7.
     /// - A number that Valkey has means Valkey, unless `redis-` or `Redis server` precedes it. A
     ///   number that only Redis has, such as 7.4 or 8.6, means Redis.
     /// - 8.0.0-rc2 and later candidates map to 8.0.1, as does the development version of October
     ///   2024 (`unstable`, `v=255.255.255`). That of 2 June 2026 (`unstable-20260602`) maps to 9.1,
     ///   from which it differs by PR 3505. Other development versions are not modelled, and their
     ///   version strings do not distinguish them.
-    /// - Patch releases that changed cluster elections have their own behaviours: 8.0.5 and later
+    /// - Patch releases that changed cluster elections have their own bases: 8.0.5 and later
     ///   map to 8.0.9, and 8.1.0 and 8.1.1 map to 8.1.1.
     /// - Release candidates of 9.0 are not modelled, because it is unknown which of them include PR
     ///   2329.
@@ -155,7 +155,7 @@ impl Behaviour {
         base.map(version_of)
     }
 
-    /// Returns the behaviour of a plain release number such as `8.0.7`, `7.0` or `redis-8.0.3`, if
+    /// Returns the base of a plain release number such as `8.0.7`, `7.0` or `redis-8.0.3`, if
     /// it is modelled.
     pub(super) fn of_release(number: &str) -> Option<&'static Behaviour> {
         let is_number = |c: char| c.is_ascii_digit() || c == '.';

@@ -1,8 +1,8 @@
-//! Behaviours: the version-dependent rules of a server, as data.
+//! The rules of each server version, as data.
 //!
 //! `processCommand` is a list of gates, and the first gate that stops a command decides its fate.
-//! Issue 821 is caused by their order, so each version has its own order. A behaviour is a base
-//! version plus the remedies ([`Remedy`]) applied to it. This module lists the named behaviours.
+//! Issue 821 is caused by their order, so each version has its own order. A version is a base
+//! version plus the remedies ([`Remedy`]) applied to it. This module lists the named versions.
 
 use super::base::Base;
 use super::cluster_rules::{ClusterRules, LostElectionRule, VoteRefusalCountRule};
@@ -182,7 +182,7 @@ pub enum RedirectLoopGuard {
 /// The rules that a node follows.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Behaviour {
-    /// The name in scenarios and on the command line. Unless the behaviour is in [`VERSIONS`],
+    /// The name in scenarios and on the command line. Unless the version is in [`VERSIONS`],
     /// this is the version and the remedies, joined by `+` in the order of [`Remedy::ALL`].
     pub name: &'static str,
     /// Other accepted names.
@@ -215,7 +215,7 @@ pub struct Behaviour {
     pub promotion_check: PromotionCheck,
     /// The presence of an epoch in redirects.
     pub redirect_epoch: RedirectEpochSupport,
-    /// The clients' defence against redirect loops. Clients take it from the run's behaviour, not
+    /// The clients' defence against redirect loops. Clients take it from the run's version, not
     /// from a node's.
     pub client_guard: RedirectLoopGuard,
     /// The replication handshake includes `REPLCONF version` (8.0).
@@ -236,7 +236,7 @@ pub struct Behaviour {
     /// The response to the first ACK of an empty replication stream.
     pub empty_stream: EmptyReplStreamRule,
     /// Sentinels keep their peers' reports that the primary is down while they consider it up (PR
-    /// 2763). They take this from the run's behaviour, unless the scenario names their release.
+    /// 2763). They take this from the run's version, unless the scenario names their release.
     pub stale_down_reports: bool,
     /// The rules that Redis 7.0 changed.
     pub redis: LegacyRedisRules,
@@ -479,7 +479,7 @@ pub(super) const REDIS_8_8: Behaviour = Behaviour {
     ..REDIS_8_6
 };
 
-/// The named behaviours: the versions, and the combinations that were proposed or merged as a unit.
+/// The named versions: the releases, and the combinations that were proposed or merged as a unit.
 /// [`Behaviour::find`] also resolves every other combination.
 pub static VERSIONS: &[Behaviour] = &[
     V6_2_7,

@@ -78,7 +78,7 @@ pub trait OpaqueServerBinaries: Any + Debug + Send + Sync {
 
 type RegisteredBinaries = (&'static Behaviour, &'static dyn OpaqueServerBinaries);
 
-/// The binaries live beside their behaviours, so that `Behaviour` remains plain data.
+/// The binaries live beside their versions, so that `Behaviour` remains plain data.
 static REGISTRY: Mutex<Vec<RegisteredBinaries>> = Mutex::new(Vec::new());
 
 fn lock_registry() -> MutexGuard<'static, Vec<RegisteredBinaries>> {
@@ -86,7 +86,7 @@ fn lock_registry() -> MutexGuard<'static, Vec<RegisteredBinaries>> {
     REGISTRY.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Returns the behaviour of real servers that this process last registered under `name`.
+/// Returns the version of real servers that this process last registered under `name`.
 pub(crate) fn registered_version(name: &str) -> Option<&'static Behaviour> {
     let registry = lock_registry();
     let mut versions = registry.iter().rev().map(|(version, _)| *version);
@@ -138,7 +138,7 @@ fn nearest_model(build: &ServerBuild) -> Option<&'static Behaviour> {
 }
 
 impl Behaviour {
-    /// Returns a behaviour under which all nodes and Sentinels are real processes. It lives as long
+    /// Returns a version under which all nodes and Sentinels are real processes. It lives as long
     /// as the program.
     ///
     /// Its name has the version and the hash of each binary, such as `valkey-9.1.0@5f3a09c1`, so
@@ -155,8 +155,8 @@ impl Behaviour {
         Behaviour::register(labels.join(","), nearest, binaries)
     }
 
-    /// Returns the behaviour that stored results name. If that is a set of real servers whose
-    /// binaries were not given, the behaviour labels results and any run under it fails.
+    /// Returns the version that stored results name. If that is a set of real servers whose
+    /// binaries were not given, the version labels results and any run under it fails.
     ///
     /// # Errors
     /// If the name is of a modelled version that does not exist.
@@ -187,7 +187,7 @@ impl Behaviour {
         version
     }
 
-    /// Returns the real binaries that this behaviour stands for, if any.
+    /// Returns the real binaries that this version stands for, if any.
     pub fn binaries(&self) -> Option<&'static dyn OpaqueServerBinaries> {
         let registry = lock_registry();
         let entry = registry
@@ -196,13 +196,13 @@ impl Behaviour {
         entry.map(|(_, binaries)| *binaries)
     }
 
-    /// Returns the name under which a scenario file can refer to this behaviour. A scenario never
+    /// Returns the name under which a scenario file can refer to this version. A scenario never
     /// names a program, so for real servers this is the nearest modelled version.
     pub fn name_in_scenarios(&self) -> &'static str {
         self.binaries().map_or(self.name, |_| self.base.name())
     }
 
-    /// Returns the shell-quoted command-line options that select this behaviour.
+    /// Returns the shell-quoted command-line options that select this version.
     pub fn options(&self) -> String {
         match self.binaries() {
             Some(binaries) => binaries.options(),

@@ -1,4 +1,4 @@
-//! Parsing of behaviour names: a server version plus optional fixes (`BASE[+REMEDY…]`).
+//! Parsing of version names: a server version plus optional fixes (`BASE[+REMEDY…]`).
 //!
 //! Combinations are interned, so equal ones are the same `&'static Behaviour`.
 
@@ -12,10 +12,10 @@ use super::rule::{WITH, mixed_version};
 use super::spelling::{canonical_version, is_newer_than_model, nearest_version};
 use crate::text::{hint, no_such, quoted};
 
-/// An error in the name of a behaviour.
+/// An error in the name of a version.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum VersionNameError {
-    /// The name, or its part before the first `+`, is not a known behaviour.
+    /// The name, or its part before the first `+`, is not a known version.
     Unknown(String),
     /// There is no such remedy.
     UnknownRemedy(String),
@@ -107,7 +107,7 @@ fn add_remedy(
 /// The interned combinations that are not in [`VERSIONS`].
 static COMBINATIONS: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
-/// Returns the unique behaviour for a valid combination.
+/// Returns the unique version for a valid combination.
 fn intern(base: Base, remedies: FailoverRemedySet) -> &'static Behaviour {
     let is_match = |known: &&Behaviour| known.base == base && known.remedies == remedies;
     if let Some(named) = VERSIONS.iter().find(is_match) {
@@ -153,7 +153,7 @@ fn intern(base: Base, remedies: FailoverRemedySet) -> &'static Behaviour {
 }
 
 impl Behaviour {
-    /// Looks up a behaviour. These forms are accepted:
+    /// Looks up a version. These forms are accepted:
     ///
     /// - a name or alias in [`VERSIONS`], or a release number such as `8.0.7`;
     /// - another spelling of a version, such as `v8.0.2` or `latest` (see [`canonical_version`]);
@@ -214,14 +214,14 @@ impl Behaviour {
         Behaviour::find(name).ok()
     }
 
-    /// Returns the remedies that can be added to this behaviour.
+    /// Returns the remedies that can be added to this version.
     pub fn compatible_remedies(&self) -> Vec<Remedy> {
         let fits = |remedy: &Remedy| add_remedy(self.base, self.remedies, *remedy).is_ok();
         Remedy::ALL.into_iter().filter(fits).collect()
     }
 }
 
-/// Looks up a behaviour by name, alias or combination.
+/// Looks up a version by name, alias or combination.
 ///
 /// # Errors
 /// Returns a message that names the invalid part and the valid alternatives.

@@ -1,7 +1,7 @@
 //! Injected bugs for mutation testing. Each defect breaks one rule of a version.
 //!
 //! The comparison with recordings of real servers must detect every defect, and a scenario that
-//! detects none of them cannot fail. A defect changes the behaviour's data if the rule is data.
+//! detects none of them cannot fail. A defect changes the version's data if the rule is data.
 //! Otherwise the code of the rule tests [`Behaviour::defect`].
 
 use std::sync::{Mutex, PoisonError};
@@ -233,7 +233,7 @@ impl InjectedDefect {
     pub const ALL: [InjectedDefect; InjectedDefect::COUNT] =
         *InjectedDefect::VARIANTS.first_chunk().unwrap();
 
-    /// The separator between a behaviour's name and its defect's name.
+    /// The separator between a version's name and its defect's name.
     pub const BUT: &str = " but ";
 
     /// Looks up a defect by name.
@@ -338,7 +338,7 @@ impl InjectedDefect {
     }
 }
 
-/// Moves `gate` in front of `before`, if the behaviour has both.
+/// Moves `gate` in front of `before`, if the version has both.
 fn move_gate(version: &mut Behaviour, gate: Gate, before: Gate) {
     let mut order: Vec<Gate> = version
         .gates
@@ -359,11 +359,11 @@ fn remove_gate(of: &mut Behaviour, gate: Gate) {
     of.gates = others.collect::<Vec<_>>().leak();
 }
 
-/// The interned behaviours with a defect. There are few, so they are leaked.
+/// The interned versions with a defect. There are few, so they are leaked.
 static BROKEN: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
 impl Behaviour {
-    /// Returns this behaviour with `defect`, under a name such as `8.0.1 but pause-lifted-early`.
+    /// Returns this version with `defect`, under a name such as `8.0.1 but pause-lifted-early`.
     /// Returns `None` if the defect changes nothing. Equal arguments return the same reference.
     pub fn broken_by(&self, defect: InjectedDefect) -> Option<&'static Behaviour> {
         let name = [self.name, InjectedDefect::BUT, defect.name()].concat();

@@ -104,7 +104,7 @@ pub enum Remedy {
     ExpireDownReports,
 }
 
-/// The rule that a remedy changes. A behaviour has at most one remedy on each axis.
+/// The rule that a remedy changes. A version has at most one remedy on each axis.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum RemedyTargetRule {
     /// The handling of redirects while the node's failover is in progress.

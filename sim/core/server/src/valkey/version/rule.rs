@@ -8,14 +8,14 @@ use super::behaviour::Behaviour;
 pub(super) const WITH: &str = " with ";
 const OF: &str = " of ";
 
-/// The behaviours of that form that have been looked up by name.
+/// The versions of that form that have been looked up by name.
 static MIXED: Mutex<Vec<&'static Behaviour>> = Mutex::new(Vec::new());
 
-/// One of the rules in which behaviours differ.
+/// One of the rules in which versions differ.
 pub struct VersionRuleAccessor {
     /// The path of the field, such as `while_in_progress` or `cluster.news`.
     pub name: &'static str,
-    /// Formats the rule's value in a behaviour.
+    /// Formats the rule's value in a version.
     pub value: fn(&Behaviour) -> String,
     differs: fn(&Behaviour, &Behaviour) -> bool,
     take: fn(&mut Behaviour, &Behaviour),
@@ -125,7 +125,7 @@ rules! {
 }
 
 impl VersionRuleAccessor {
-    /// Returns the rules in which two behaviours differ.
+    /// Returns the rules in which two versions differ.
     pub fn between(
         one: &'static Behaviour,
         other: &'static Behaviour,
