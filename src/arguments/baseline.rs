@@ -8,13 +8,12 @@ use rebound_batch::baseline::{
 };
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
-use rebound_sim::results::{MODEL, SweepReport};
+use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::Plan;
 use rebound_trial::judge::Tolerance;
 
 use super::input::{ReportInput, read_document, read_expecting};
 use crate::exit::Failure;
-use crate::output::print_message;
 use crate::render::report::ReportDocument;
 
 /// The baseline options of `sweep`, `test`, `drill` and `merge`.
@@ -78,9 +77,6 @@ impl BaselineArguments {
             ReportInput::Document(ReportDocument::Test(report))
                 if report.deployment() == deployment =>
             {
-                if report.fixed_runs.is_some() {
-                    warn_if_harm_is_ignored(path, &report.model);
-                }
                 Ok(*report)
             }
             ReportInput::Document(_) | ReportInput::Scenario | ReportInput::Folder => {
@@ -147,16 +143,6 @@ impl BaselineArguments {
             Some(ExitZeroOn::All) => false,
             Some(ExitZeroOn::Known) => statuses.into_iter().any(is_new),
         }
-    }
-}
-
-fn warn_if_harm_is_ignored(path: &Path, model: &str) {
-    if model != MODEL {
-        print_message(&format!(
-            "warning: --since {}: another model version wrote it, so no harm is compared with it: \
-             record it again",
-            path.display()
-        ));
     }
 }
 

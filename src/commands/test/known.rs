@@ -5,7 +5,7 @@ use itertools::Itertools;
 use rebound_batch::program_test::{FailoverResult, TestReport};
 use rebound_sim::results::Verdict;
 use rebound_trial::catalogue::TrialCommand;
-use rebound_trial::judge::AcceptedFailure;
+use rebound_trial::judge::{AcceptedFailure, verdict};
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::baseline_recipe::BaselineRecipe;
@@ -65,7 +65,7 @@ impl<'a> KnownFailures<'a> {
         // A baseline must not be the answer to a regression, or to a loss of old data.
         let is_past_help = |row: &FailoverResult| {
             !row.has_regressed()
-                && !row.worst.as_ref().is_some_and(|worst| worst.loses_old_data)
+                && !row.loses_old_data()
                 && row
                     .failures
                     .iter()
@@ -107,15 +107,6 @@ impl<'a> KnownFailures<'a> {
 
         report.accept(self.accepted);
         report.compare_with(&self.earlier);
-        let deciding = report.results().filter(|(_, result)| !result.is_advisory);
-        let changes = deciding.flat_map(|(_, result)| &result.changes);
-        if report.verdict == Verdict::Flagged
-            && self.baseline.fails(changes.map(|change| change.status))
-        {
-            Exit::Flagged
-        } else {
-            // A known failure does not excuse another failover that was not tested.
-            report.verdict_without_failures().into()
-        }
+        verdict(report.objections(), self.baseline.tolerance()).into()
     }
 }

@@ -65,8 +65,7 @@ pub struct Arguments {
     on_request: on_request::OnRequestArguments,
     #[command(flatten)]
     runner: TestRunnerArguments,
-    /// The failovers to run; all means each that fits, except planned-failover and split-brain.
-    /// The last four below change the exit code only if they are named
+    /// The failovers to run; all means each that fits, except planned-failover and split-brain
     /// [default: all, without long-outage, client-partition, closed-connection, failback, moved-name,
     /// replica-loss, frozen-sentinel, slow-server, rolling-restart, all-pods-restart,
     /// crash-in-migration and scale-out]

@@ -84,6 +84,7 @@ fn add_cases(ci_report: &mut CiReport, report: &TestReport) {
 
     let notes = chain!(
         suite::harm_changes(report),
+        suite::bounce_cause(report),
         suite::legend(report, ExplanationDetail::Full),
         suite::notes(report)
     );
@@ -103,7 +104,6 @@ fn case(
     CiCase {
         scenario: format!("{} ({})", program.name, report.deployment()),
         status: match (result.verdict, report.verdict) {
-            _ if result.is_excused() => CiCaseStatus::NotJudged,
             (Verdict::Inconclusive, Verdict::Clean) => CiCaseStatus::NotJudged,
             (verdict, _) => verdict.into(),
         },

@@ -69,22 +69,23 @@ pub fn phrases(changes: &[FailureChange]) -> impl Iterator<Item = String> {
 
 /// Describes a change in the harm of the row with this name, with both figures.
 pub fn describe_harm_change(row: &str, harm: &RowHarmChange) -> String {
-    let change = harm.change;
-    let seeds = count(harm.seeds, "seed");
-    let grown = harm.grown_seeds;
+    let weight = describe_status(row, harm.status, harm.grown_seeds, harm.seeds);
+    format!("{weight} {}", harm.change)
+}
 
-    match harm.status {
-        HarmChangeStatus::Regressed => {
-            format!("{row} has regressed in {grown} of {seeds}. {change}")
-        }
+/// Says what it means that a row is worse in `grown` of its `seeds`.
+pub fn describe_status(row: &str, status: HarmChangeStatus, grown: u64, seeds: u64) -> String {
+    let seeds = count(seeds, "seed");
+    match status {
+        HarmChangeStatus::Regressed => format!("{row} has regressed in {grown} of {seeds}."),
         HarmChangeStatus::Unconfirmed => format!(
-            "{row} may have regressed. {change} To confirm that on further seeds, run it whole and \
-             without shards."
+            "{row} may have regressed, which only a whole test without shards can confirm on \
+             further seeds."
         ),
-        HarmChangeStatus::Chance => format!(
-            "{row} is worse in only {grown} of {seeds}, which may be chance and fails nothing. {change}"
-        ),
-        HarmChangeStatus::Improved => format!("{row} has improved. {change}"),
+        HarmChangeStatus::Chance => {
+            format!("{row} is worse in only {grown} of {seeds}, which may be chance.")
+        }
+        HarmChangeStatus::Improved => format!("{row} has improved."),
     }
 }
 

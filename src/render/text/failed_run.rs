@@ -163,11 +163,9 @@ impl<'a> FailedRun<'a> {
         let is_open = self.row.verdict != Verdict::Clean;
         // A baseline lets a failure pass, but only this option settles a doubt.
         let mut accept = Vec::new();
-        if is_open && self.row.failures.is_empty() && !self.row.doubts.is_empty() {
-            let values = self
-                .findings
-                .iter()
-                .filter_map(|finding| self.row.acceptance_of(finding));
+        if is_open && (self.row.failures.is_empty() || self.row.baseline.is_some()) {
+            let doubts = self.findings.iter().filter(|finding| finding.is_doubt);
+            let values = doubts.filter_map(|finding| self.row.acceptance_of(finding));
             accept.extend(values.map(|value| format!("--accept {value}")));
         }
 

@@ -1,10 +1,13 @@
 //! The table and the sentences of `rebound test`, which all of its formats share.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use itertools::{Itertools, chain};
-use rebound_batch::program_test::{BlindSpot, FailoverResult, TestReport, TestedProgram};
-use rebound_sim::results::Verdict;
+use rebound_batch::program_test::{
+    BaselineFit, BlindSpot, BlindSpotKind, FailoverResult, TestFinding, TestReport, TestedProgram,
+};
+use rebound_sim::results::{CheckId, Verdict};
 use rebound_sim::scenario::escape;
 use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
 use rebound_trial::facts::TrialMiss;
@@ -95,6 +98,7 @@ pub fn program_table(
             is_accepted: result.result() == TrialResult::Accepted && !result.has_regressed(),
             new_output: result.new_output.clone(),
             notes: harm_changes_of(report, program, result)
+                .into_iter()
                 .chain(blind_spot_note(program))
                 .chain(repeats)
                 .chain(platform_note(report.platform.as_ref()))
@@ -135,7 +139,7 @@ fn explain_miss(
             .replay_without_finding(result, &report.seed)
             .into_iter()
             .collect(),
-        is_minor: result.is_advisory || (result.runs == 0 && result.placements > 0),
+        is_minor: result.runs == 0 && result.placements > 0,
         ..RowExplanation::default()
     })
 }
@@ -150,7 +154,12 @@ pub(super) fn platform_note(platform: Option<&PlatformReport>) -> Option<String>
 }
 
 fn blind_spot_note(program: &TestedProgram) -> Option<String> {
-    BlindSpot::describe_all(&program.blind_spots())
+    let mut findings = program.failovers.iter().flat_map(FailoverResult::findings);
+    let mut spots = program.blind_spots();
+    if findings.any(|finding| finding.kind() == Some(ReasonKind::DroppedJob)) {
+        spots.retain(|spot| spot.kind != BlindSpotKind::PoppedElement);
+    }
+    BlindSpot::describe_all(&spots)
 }
 
 /// Returns the figures by which a row competes for attention. They lack a loss that its failover
@@ -189,21 +198,53 @@ pub fn worst_harm(report: &TestReport) -> Option<String> {
     trial::worst_harm(&rows.collect_vec(), report.results().count(), set_aside)
 }
 
-/// Describes each change in harm since the baseline.
+/// Describes each change since the baseline, and what limits that comparison.
 pub fn harm_changes(report: &TestReport) -> impl Iterator<Item = String> {
+    let model = report.baseline_model.as_ref().map(|before| {
+        let now = &report.model;
+        escape(&format!(
+            "The model has changed too since the baseline, from version {before} to {now}."
+        ))
+    });
+    let gaps = report
+        .results()
+        .filter_map(|(_, result)| describe_fit(result.baseline?));
+
     report
         .results()
         .flat_map(|(program, result)| harm_changes_of(report, program, result))
+        .chain(
+            gaps.unique()
+                .map(|gap| format!("{gap}, so the test cannot pass. Record it again.")),
+        )
+        .chain(model)
 }
 
-fn harm_changes_of<'a>(
+fn describe_fit(fit: BaselineFit) -> Option<&'static str> {
+    match fit {
+        BaselineFit::Whole => None,
+        BaselineFit::LacksRow => Some("The baseline lacks a failover of this program"),
+        BaselineFit::Incomplete => Some("The baseline is incomplete"),
+        BaselineFit::OtherProgram => Some("The baseline is of another program"),
+    }
+}
+
+fn harm_changes_of(
     report: &TestReport,
     program: &TestedProgram,
-    result: &'a FailoverResult,
-) -> impl Iterator<Item = String> + use<'a> {
+    result: &FailoverResult,
+) -> Vec<String> {
     let name = escape(&row_name(report, program, result));
-    let changes = result.harm_changes.iter();
-    changes.map(move |change| baseline::describe_harm_change(&name, change))
+    let of_failures = result.failure_growths.iter().map(|growth| {
+        let weight =
+            baseline::describe_status(&name, growth.status, growth.grown_seeds, growth.seeds);
+        format!("{weight} {}", escape(&growth.to_string()))
+    });
+    let of_harms = result
+        .harm_changes
+        .iter()
+        .map(|change| baseline::describe_harm_change(&name, change));
+    of_failures.chain(of_harms).unique().collect()
 }
 
 /// Counts the results that are not "ok".
@@ -215,9 +256,6 @@ pub fn headline(report: &TestReport) -> String {
         .count()
     {
         headline += &format!("; {regressed} regressed");
-    }
-    if let excused @ 1.. = report.results().filter(|(_, row)| row.is_excused()).count() {
-        headline += &format!(" ({excused} not counted)");
     }
     if report.programs.iter().any(|program| program.lacks_output) {
         headline += ", but --max-errors had nothing to judge";
@@ -284,7 +322,11 @@ fn outcome(result: &FailoverResult, names_request: bool) -> String {
     escape(&trial::result_cell(result.result(), &reason, &harm))
 }
 
-/// Returns the phrases that say whether a row's failures are known, and whether they count.
+fn is_uncompared(result: &FailoverResult) -> bool {
+    result.baseline.is_some_and(|fit| fit != BaselineFit::Whole)
+}
+
+/// Returns the phrases that say whether a row's failures are known.
 fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
     let accepted = result
         .accepted
@@ -307,11 +349,7 @@ fn known_failures(result: &FailoverResult) -> impl Iterator<Item = String> {
         .skip(usize::from(result.result() == TrialResult::Accepted))
         .chain(unused)
         .chain(baseline::phrases(&result.changes))
-        .chain(
-            result
-                .is_excused()
-                .then(|| "not counted unless named".to_owned()),
-        )
+        .chain(is_uncompared(result).then(|| "not compared".to_owned()))
 }
 
 fn figure_cells(figures: &FailoverFigures) -> [String; 6] {
@@ -415,6 +453,32 @@ fn failed_requests(
     });
     let name = row_name(report, program, result);
     Some(format!("{name} failed at: {}.", parts.join("; ")))
+}
+
+/// Returns the cause of the bounces in the row that has the most, whoever owns them.
+pub fn bounce_cause(report: &TestReport) -> Option<String> {
+    let bounces = report.results().filter_map(|(program, row)| {
+        let finding = row.findings().find(|finding| is_bounce(finding))?;
+        Some((program, row, finding))
+    });
+    let count = |row: &FailoverResult| row.worst.as_ref().map(|worst| worst.bounces);
+    let (program, row, finding) = bounces.min_by_key(|(_, row, _)| Reverse(count(row)))?;
+
+    let name = row_name(report, program, row);
+    Some(escape(&format!("Bounce in {name}: {}", finding.why)))
+}
+
+/// Returns whether each row that does not pass fails for a bounce, which is then the worst cause.
+pub fn fails_only_for_bounces(report: &TestReport) -> bool {
+    let mut open = report
+        .results()
+        .filter(|(_, row)| row.verdict != Verdict::Clean);
+    report.verdict == Verdict::Flagged
+        && open.all(|(_, row)| row.failures.first().is_some_and(is_bounce))
+}
+
+fn is_bounce(finding: &TestFinding) -> bool {
+    finding.kind() == Some(ReasonKind::Check(CheckId::Bounce))
 }
 
 /// Names the requests that have failed a row, and describes the rows whose names could stand for
@@ -556,11 +620,10 @@ fn coverage_notes(report: &TestReport) -> Vec<String> {
     notes
 }
 
-/// Says which of the selected failovers and requests were not tested, or do not count.
+/// Says which of the selected failovers and requests were not tested.
 fn gap_notes(report: &TestReport) -> Vec<String> {
     let mut notes = Vec::new();
     notes.extend(skipped_note(report));
-    notes.extend(advisory_note(report));
     notes.extend(reuse_notes(report));
 
     let mut not_judged = BTreeMap::<&str, u64>::new();
@@ -589,18 +652,6 @@ fn final_requests_note(requests: &[&String]) -> Option<String> {
     }
     let note = format!("No fault was placed at the requests that came only at the end: {names}.");
     (!requests.is_empty()).then_some(note)
-}
-
-/// Says how to make the rows count that have not changed the exit code.
-fn advisory_note(report: &TestReport) -> Option<String> {
-    let excused = report.results().filter(|(_, row)| row.is_excused());
-    let names = excused
-        .map(|(_, row)| row.failover.name())
-        .unique()
-        .join(",");
-    (!names.is_empty()).then(|| {
-        format!("To let the newer failovers change the exit code, pass --failover all,{names}.")
-    })
 }
 
 /// Says why a failover has no row, or no result for some programs.

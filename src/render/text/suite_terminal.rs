@@ -43,6 +43,10 @@ pub fn text(out: &Output, report: &TestReport, offer: Option<&str>) -> String {
     for change in suite::harm_changes(report) {
         text += &wrap(&change, "");
     }
+    let explains_bounce_below = !out.quiet() && suite::fails_only_for_bounces(report);
+    if !explains_bounce_below && let Some(cause) = suite::bounce_cause(report) {
+        text += &wrap(&cause, "");
+    }
     text.push('\n');
     text += &results(out, report, &tables);
     for line in suite::legend(report, detail) {

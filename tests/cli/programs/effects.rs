@@ -196,7 +196,7 @@ fn each_stuck_process_has_its_own_cause() {
 }
 
 #[test]
-fn a_dropped_job_is_harm_and_its_remedy_removes_it() {
+fn a_dropped_job_fails_and_its_remedy_removes_it() {
     for (habits, expected) in [("worker", 1), ("worker insists", 0)] {
         let result = report(&lab(&[]), &test_command("--failover crash", habits));
         let row = &result["programs"][0]["failovers"][0];
@@ -204,8 +204,8 @@ fn a_dropped_job_is_harm_and_its_remedy_removes_it() {
         let own_count = row["execution"]["output_tail"][0].as_str().unwrap();
         assert_eq!(own_count, format!("{{\"dropped\": {expected}}}"));
 
-        let harms = row["harms"].as_array().into_iter().flatten();
-        let reported = harms.filter(|harm| harm["check"] == "dropped-job");
+        let failures = row["failures"].as_array().into_iter().flatten();
+        let reported = failures.filter(|failure| failure["check"] == "dropped-job");
         assert_eq!(reported.count(), expected, "{row}");
     }
 }

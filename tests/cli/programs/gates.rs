@@ -100,7 +100,7 @@ fn the_runs_of_a_time_limit_can_be_repeated_and_a_baseline_repeats_its_own() {
 }
 
 #[test]
-fn a_longer_outage_is_a_regression_but_not_since_another_model_or_release() {
+fn a_longer_outage_is_a_regression_since_any_model_and_release() {
     let lab = lab("KEYS = ['audit']");
     let options = "--failover closed-connection --max-time 0";
     let mut baseline = record(&lab, options);
@@ -113,7 +113,7 @@ fn a_longer_outage_is_a_regression_but_not_since_another_model_or_release() {
         &output(&lab, &gate, 1),
         &[
             "1 regressed",
-            "in 4 of 4 seeds",
+            "in 6 of 6 seeds",
             "The longest outage rose from",
             "regressed: outage",
         ],
@@ -134,11 +134,14 @@ fn a_longer_outage_is_a_regression_but_not_since_another_model_or_release() {
     let mut other_model = baseline.clone();
     other_model["model"] = "1".into();
     lab.write("old.json", &other_model.to_string());
-    assert_in_order(&output(&lab, &gate, 0), &["no harm is compared"]);
+    assert_in_order(
+        &output(&lab, &gate, 1),
+        &["rose from", "The model has changed too"],
+    );
 
     baseline.as_object_mut().unwrap().remove("fixed_runs");
     lab.write("old.json", &baseline.to_string());
-    output(&lab, &gate, 0);
+    output(&lab, &gate, 1);
 }
 
 #[test]

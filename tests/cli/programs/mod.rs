@@ -8,6 +8,7 @@ mod architectures;
 mod bounced_clients;
 mod check;
 mod effects;
+mod exit_codes;
 mod explanations;
 pub mod extended;
 mod fail_on;

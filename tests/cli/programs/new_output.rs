@@ -31,12 +31,12 @@ fn wrong_scans(row: &Value) -> u64 {
 }
 
 #[test]
-fn errors_that_outlast_the_failover_are_harm_and_have_the_programs_own_count() {
+fn errors_that_outlast_the_failover_are_doubtful_and_have_the_programs_own_count() {
     let lab = lab();
     let row = &rows(&lab, "--mode sentinel --failover crash", "sticky")[0];
 
-    assert_eq!(row["result"], "harm", "{row}");
-    assert_eq!(row["harms"][0]["check"], "new-errors");
+    assert_eq!(row["result"], "inconclusive", "{row}");
+    assert_eq!(row["doubts"][0]["check"], "new-errors");
     let message = &row["new_output"][0];
     assert_eq!(message["harm"], "continues");
     assert_eq!(message["count"], wrong_scans(row));
@@ -52,7 +52,7 @@ fn one_error_is_harm_only_in_a_failover_that_needed_none() {
         assert_eq!(wrong_scans(row), 1, "{row}");
         assert_eq!(row["new_output"][0]["count"], 1, "{row}");
     }
-    assert_eq!(rows[0]["result"], "harm");
+    assert_eq!(rows[0]["result"], "inconclusive");
     assert_eq!(rows[0]["new_output"][0]["harm"], "needless");
     assert_eq!(rows[1]["new_output"][0]["harm"], Value::Null);
 }
@@ -65,7 +65,7 @@ fn every_format_quotes_the_errors_and_only_a_limit_fails_them() {
     let program = format!("-- {PROGRAM} sticky");
 
     let ended = lab.shell(&format!("rebound {test} {FORMATS} {program}"));
-    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    assert_eq!(ended.code, 3, "{}", ended.stderr);
     for text in all_formats(&lab, &ended.stdout) {
         assert!(text.contains(" of 10 items ("), "{text}");
         assert!(text.contains(" times, last at "), "{text}");

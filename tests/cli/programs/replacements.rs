@@ -1,5 +1,5 @@
-//! The failovers that `--failover all` shows without counting them, and the aim of a fault at the
-//! Sentinel in use. The counts of `router.py` are the truth.
+//! The failovers that replace all servers, and the aim of a fault at the Sentinel in use. The counts of
+//! `router.py` are the truth.
 
 use serde_json::Value;
 
@@ -79,23 +79,13 @@ while time.monotonic() < end:
 
 #[test]
 #[ignore = "large: runs every failover"]
-fn a_newer_failover_changes_the_exit_code_only_if_it_is_named() {
+fn each_failover_of_all_counts() {
     let lab = lab();
     lab.write("app.py", GIVES_UP_AT_NEW_ADDRESS);
-    let test = |failovers| format!("{TEST} {MODEL} --failover {failovers} -- python3 -S app.py");
 
-    let parts = [
-        "(1 not counted)",
-        "rolling-restart",
-        "FAILED",
-        "not counted unless named",
-        "--failover all,rolling-restart",
-    ];
-    assert_in_order(&output(&lab, &test("all --junit all.xml"), 0), &parts);
-    assert!(!lab.read("all.xml").contains("<failure"));
-
-    let named = output(&lab, &test("rolling-restart"), 1);
-    assert!(!named.contains("not counted"), "{named}");
+    let test = format!("{TEST} {MODEL} --failover all --junit all.xml -- python3 -S app.py");
+    assert_in_order(&output(&lab, &test, 1), &["rolling-restart", "FAILED"]);
+    assert!(lab.read("all.xml").contains("<failure"));
 }
 
 #[test]

@@ -40,6 +40,8 @@ pub struct TrialFacts {
     pub unavoidable: UnavoidableHarm,
     pub servers: ServerOutcome,
     pub program: ProgramOutcome,
+    /// The time after its load at which a program was stopped that ends by itself without a fault.
+    pub stopped_after: Option<Duration>,
     /// True if the failover met a request that the program sends only while it starts.
     pub is_at_start: bool,
     /// The kinds of request that the program sends regularly, but neglected after the fault.

@@ -25,6 +25,19 @@ pub enum HarmChangeStatus {
     Improved,
 }
 
+impl HarmChangeStatus {
+    /// Returns the meaning of a growth or a new failure that `grown` of the `current` seeds show.
+    pub fn of_growth(stored: u64, current: u64, grown: u64) -> HarmChangeStatus {
+        if current == 0 {
+            HarmChangeStatus::Unconfirmed
+        } else if is_confirmed(stored, current, grown) {
+            HarmChangeStatus::Regressed
+        } else {
+            HarmChangeStatus::Chance
+        }
+    }
+}
+
 /// A clear change in one kind of harm of a row.
 #[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
 pub struct RowHarmChange {
@@ -87,14 +100,10 @@ impl StoredHarm<'_> {
         let seeds = by_seed.len() as u64;
         let grown_seeds = by_seed.iter().flatten().filter(shows_growth).count() as u64;
 
-        let status = if !change.is_regression() {
-            HarmChangeStatus::Improved
-        } else if seeds == 0 {
-            HarmChangeStatus::Unconfirmed
-        } else if is_confirmed(self.seeds, seeds, grown_seeds) {
-            HarmChangeStatus::Regressed
+        let status = if change.is_regression() {
+            HarmChangeStatus::of_growth(self.seeds, seeds, grown_seeds)
         } else {
-            HarmChangeStatus::Chance
+            HarmChangeStatus::Improved
         };
         RowHarmChange {
             change,

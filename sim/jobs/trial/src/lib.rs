@@ -38,7 +38,7 @@ pub mod output;
 pub mod paired;
 mod pauses;
 pub mod platform;
-mod prolong;
+pub mod prolong;
 pub mod request_site;
 pub mod rhythm;
 pub mod rollout;

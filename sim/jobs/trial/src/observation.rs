@@ -141,6 +141,12 @@ impl TrialRun {
             .flat_map(|program| &program.executions)
     }
 
+    /// Returns whether a program had to be stopped, although none of its requests was stuck.
+    pub fn has_unfinished_program(&self) -> bool {
+        let is_stuck = |outage| self.outlasts_load(outage) && outage.is_without_recovery();
+        self.plan.has_stopped_program() && !self.outages.iter().any(is_stuck)
+    }
+
     /// Returns the number of messages that subscribers missed, in order of their publication time.
     /// A message counts once for each subscriber. Popped elements are not included.
     pub fn lost_messages(&self) -> &[(Time, u64)] {

@@ -1,4 +1,4 @@
-//! The scenario in which a fault ends later.
+//! The scenarios in which a fault, the load or a program ends later.
 
 use rebound_engine::{Duration, Time};
 use rebound_scenario::scenario::draft::{RunPhase, ScenarioDraft};
@@ -9,6 +9,10 @@ use crate::observation::TrialRun;
 
 /// The time that is added to a fault. It outlasts the usual timeouts and DNS caches of 30 s.
 pub const PROLONGATION: Duration = Duration::secs(45);
+
+/// The time after its load that a program gets to end by itself. A final check may wait for a queue
+/// to redeliver a job, which takes minutes.
+pub const TIME_TO_END: Duration = Duration::secs(300);
 
 /// The end of a fault.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,6 +75,17 @@ pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
 pub fn with_longer_load(plan: &Plan) -> Option<Plan> {
     let mut scenario = ScenarioDraft::of(plan);
     scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
+    scenario.validate(&plan.path).ok()
+}
+
+/// Returns the scenario that gives its program the [`TIME_TO_END`], unless `plan` does.
+pub fn with_time_to_end(plan: &Plan) -> Option<Plan> {
+    if plan.time_to_end() >= TIME_TO_END {
+        return None;
+    }
+
+    let mut scenario = ScenarioDraft::of(plan);
+    scenario.set_phase(RunPhase::SettleWithin, TIME_TO_END);
     scenario.validate(&plan.path).ok()
 }
 

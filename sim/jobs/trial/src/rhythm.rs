@@ -51,7 +51,7 @@ impl RequestLog {
     }
 
     /// Returns the requests in the order in which they were sent.
-    pub(crate) fn requests(&self) -> &[ProgramRequest] {
+    pub fn requests(&self) -> &[ProgramRequest] {
         &self.0
     }
 
@@ -176,6 +176,11 @@ impl RequestRhythm {
     /// Returns the silence that is still ordinary. A failover can shift a timer by a whole period.
     fn tolerance(&self) -> Duration {
         self.longest_gap.times(2) + REACTION_TIME
+    }
+
+    /// Returns whether the request was regular, and had ceased by `time`.
+    pub fn has_ceased_by(&self, time: Time) -> bool {
+        self.count > 1 && self.last + self.tolerance() < time
     }
 
     /// Compares a run that had `outage` with the `usual` rhythm.

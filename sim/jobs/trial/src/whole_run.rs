@@ -24,6 +24,8 @@ pub struct ProgramHabits {
     pub works_until: Option<Time>,
     /// The time for which it ordinarily sends nothing.
     pub think_time: Duration,
+    /// True if it ends by itself, and so may have a final check.
+    pub ends_by_itself: bool,
 }
 
 impl MeasuredTrial {
@@ -44,6 +46,9 @@ impl MeasuredTrial {
             hidden_outages.push(HiddenOutage::SubscribedAtDeadHost);
         }
 
+        let is_unfinished = |run: &&TrialRun| habits.ends_by_itself && run.has_unfinished_program();
+        let unfinished = self.runs.iter().find(is_unfinished);
+
         TrialFacts {
             figures: self.figures.clone(),
             runs: self.runs.iter().map(|run| run.tally().into()).collect(),
@@ -57,6 +62,7 @@ impl MeasuredTrial {
             unavoidable: UnavoidableHarm::default(),
             servers: self.server_outcome(),
             program,
+            stopped_after: unfinished.map(|run| run.plan.time_to_end()),
             is_at_start: habits.is_at_start,
             silences: self.silences.clone(),
             stopped_work_outages: self.stopped_work_outages(),

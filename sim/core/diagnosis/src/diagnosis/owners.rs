@@ -101,6 +101,15 @@ impl ServiceHistory {
         (spans.is_empty() && !servers.is_empty()).then_some(servers)
     }
 
+    /// Returns whether following a redirect would have led to a serving node. A real client may
+    /// also begin its mistake during a change, and persist in it long afterwards.
+    fn could_have_followed(&self, demand: Demand, period: Range<Time>) -> bool {
+        let is_real = self.state.plan.is_external(demand.client);
+        let spans = self.spans(demand, period);
+        let mut served = spans.iter().filter(|(_, servers)| !servers.is_empty());
+        served.any(|(span, _)| spans.len() == 1 || (is_real && length(span) > REACTION_TIME))
+    }
+
     /// Returns whether nothing had happened yet that could keep a node from answering a request.
     fn is_calm(&self, request: &UnservedRequest) -> bool {
         let state = &self.state;
@@ -259,14 +268,26 @@ impl ServiceHistory {
         }
     }
 
-    /// Returns the owner of the messages that a subscriber has missed throughout a period.
-    pub fn owner_of_missed_messages(&self, request: &UnservedRequest) -> Owner {
-        // Only a health check reveals a silent node, and those are seconds apart.
-        let is_silent = |node| !self.answers(request.demand.client, node, request.period.end);
-        let allowed = match request.node {
-            Some(node) if is_silent(node) => self.state.plan.checks.stuck_client.within,
-            Some(_) | None => REACTION_TIME,
+    /// Returns the owner of the messages that a subscriber has missed throughout a period. It had
+    /// `abandoned` a node before that, if nothing told it of the end of its subscription there.
+    pub fn owner_of_missed_messages(
+        &self,
+        request: &UnservedRequest,
+        abandoned: Option<NodeId>,
+    ) -> Owner {
+        // Only a health check or a timeout reveals a silent host, and those take seconds.
+        let client = request.demand.client;
+        let is_silent = |node| !self.answers(client, node, request.period.end);
+        let plan = &self.state.plan;
+        let may_wait_for_sentinel =
+            plan.is_external(client) && self.has_silent_sentinel(client, request.period.end);
+        let allowed = if request.node.or(abandoned).is_some_and(is_silent) || may_wait_for_sentinel
+        {
+            plan.checks.stuck_client.within
+        } else {
+            REACTION_TIME
         };
+
         // Pub/Sub keeps no messages, so only a late resubscription is avoidable.
         if self.could_have_moved(request, allowed) {
             Owner::Client
@@ -365,9 +386,7 @@ impl ServiceHistory {
                 }
             }
             // Following the redirect properly would have ended the chain.
-            _ if is_mishandled && self.steady_servers(demand, period.clone()).is_some() => {
-                Owner::Client
-            }
+            _ if is_mishandled && self.could_have_followed(demand, period.clone()) => Owner::Client,
             // The nodes contradict each other, which is the fault of whoever configured them.
             MutualReplicas(..) => self.owner_of_roles(),
             // A migration that was only opened has changed no node's opinion of the owner.

@@ -650,6 +650,14 @@ impl ServiceHistory {
         self.node(id, time).answers && self.reaches(client, self.state.plan.node_host(id), time)
     }
 
+    /// Returns whether a client that asks one of the Sentinels may get no answer.
+    pub(crate) fn has_silent_sentinel(&self, client: ClientId, time: Time) -> bool {
+        let plan = &self.state.plan;
+        plan.sentinels().zip(&self.sentinels).any(|(id, sentinel)| {
+            !sentinel.at(time).answers || !self.reaches(client, plan.sentinel_host(id), time)
+        })
+    }
+
     fn serves_as_primary(&self, demand: Demand, id: NodeId, time: Time) -> bool {
         let node = self.node(id, time);
         let is_paused = demand.writes && node.pauses_writes

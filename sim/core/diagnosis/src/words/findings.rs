@@ -1,7 +1,7 @@
 //! The sentences for redirect chains and elections.
 
 use rebound_engine::Time;
-use rebound_scenario::scenario::wire_evidence::{HopRoute, ObservedHop};
+use rebound_scenario::scenario::wire_evidence::{AskingPlace, HopRoute, ObservedHop};
 use rebound_server::text::grouped;
 use rebound_server::valkey::{HashSlot, NodeId, Role};
 
@@ -95,6 +95,16 @@ impl Wording<'_> {
                 only_if(is_same_node, " again")
             );
         }
+
+        let mut followed = hops.iter().filter(|hop| hop.route == HopRoute::Followed);
+        let mistake = followed.find_map(|hop| match hop.asking? {
+            AskingPlace::Absent => Some(" The client followed ASK without sending ASKING."),
+            AskingPlace::InsideTransaction => {
+                Some(" The client sent ASKING after MULTI, but it only takes effect before MULTI.")
+            }
+            AskingPlace::Before => None,
+        });
+        text += mistake.unwrap_or_default();
 
         let uncertain = hops.iter().filter(|hop| !hop.is_certain).count() as u64;
         if uncertain > 0 {

@@ -172,7 +172,8 @@ impl Check for LostMessageCheck {
                     kind: FailureKind::Unanswered,
                     node: server.and_then(|address| self.plan.addresses.node(address)),
                 };
-                findings.add_owned(cause, state.service.owner_of_missed_messages(&gap), || {
+                let owner = state.service.owner_of_missed_messages(&gap, None);
+                findings.add_owned(cause, owner, || {
                     let why = self.describe(subscriber, (missed.len(), all), first);
                     RawFinding::of_command(cause, first.at, command, why)
                 });

@@ -12,7 +12,7 @@ use rebound_engine::{RecordedChoice, Time};
 use rebound_scenario::results::{BudgetExhaustion, ClientTraffic, Owner, StepReport};
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::programs::control::ControlLog;
-use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, ExternalRequestId};
+use rebound_server::valkey::{CommandKind, Dataset, DroppedWrites, ExternalRequestId, NodeId};
 
 use crate::check::{Findings, NodeAtEnd, RawFinding, UnfinishedCommand};
 use crate::inspection::InspectedNodeState;
@@ -122,8 +122,12 @@ pub trait ObservedCommands: Debug + Send + Sync {
 #[derive(Clone, Debug)]
 pub enum Attribution {
     To(Owner),
-    /// The longest period in which a subscriber missed every message.
-    MissedMessages(UnservedRequest),
+    MissedMessages {
+        /// The longest period in which a subscriber missed every message.
+        gap: UnservedRequest,
+        /// The node of its previous subscription, unless that node told it of the end.
+        abandoned: Option<NodeId>,
+    },
 }
 
 /// An error that has reached an application.

@@ -171,8 +171,8 @@ impl CheckState {
             }
             let owner = match attribution {
                 Attribution::To(owner) => *owner,
-                Attribution::MissedMessages(request) => {
-                    self.service.owner_of_missed_messages(request)
+                Attribution::MissedMessages { gap, abandoned } => {
+                    self.service.owner_of_missed_messages(gap, *abandoned)
                 }
             };
             findings.add_owned(found.cause, owner, || found.clone());

@@ -164,6 +164,17 @@ pub struct ObservedHop {
     pub route: HopRoute,
     /// False if the resend may as well have been a new, identical command.
     pub is_certain: bool,
+    /// The place of `ASKING` in the resend, if the redirect was `ASK`.
+    pub asking: Option<AskingPlace>,
+}
+
+/// The place of `ASKING` in a command or a transaction.
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum AskingPlace {
+    Absent,
+    Before,
+    /// The node only queues it there, and redirects the commands that follow it.
+    InsideTransaction,
 }
 
 /// The way in which a client has acted on a redirect.

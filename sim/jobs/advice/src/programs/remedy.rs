@@ -42,6 +42,9 @@ const MAKE_REQUESTS_UNIQUE: &str = "Make each request unique, or report the call
 const SELECT_ON_CONNECT: &str = "Give the database to the client as an option or in its URL, \
     instead of sending SELECT yourself. A library repeats only that choice on a new connection.";
 
+const KEEP_JOB: &str = "Keep a popped job until its work is done, and retry that work after an \
+    error. To survive a crash of the worker too, take jobs with BLMOVE or XREADGROUP.";
+
 const CONFIRM_WITH_WAIT: &str = "Confirm each write that must survive with WAIT and a timeout. If \
     no replica has the write, it may or may not survive, so repeat it only if it is idempotent. \
     Until a replica is back, each WAIT holds up its connection for the whole timeout.";
@@ -176,6 +179,8 @@ fn change_code(run: &TrialRun, reason: &TrialReason) -> Option<&'static str> {
         Some(CATCH_ERROR)
     } else if matches!(reason, TrialReason::ChangedDatabase(_)) {
         Some(SELECT_ON_CONNECT)
+    } else if matches!(reason, TrialReason::DroppedJob(_)) {
+        Some(KEEP_JOB)
     } else if reason.cause() == Cause::IdenticalRequests.name() {
         Some(MAKE_REQUESTS_UNIQUE)
     } else if let Some(remedy) = prevent_loss(run, reason) {

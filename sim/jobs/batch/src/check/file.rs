@@ -289,6 +289,7 @@ impl RegressionEntry {
         self.test.clone().unwrap_or(KeptTestResult {
             failures: checks(),
             doubts: BTreeSet::new(),
+            assertions: BTreeSet::new(),
             harms: checks()
                 .into_iter()
                 .chain([NO_RECOVERY.to_owned()])

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use rebound_sim::results::{CheckOutcome, Owner, Verdict};
-use rebound_trial::judge::{ReasonKind, TrialResult};
+use rebound_sim::results::{CheckId, CheckOutcome, Owner, Verdict};
+use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdict};
+use rebound_trial::output::{has_assertion_grown, is_same_assertion};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +14,7 @@ use super::execute::{JudgedTask, excuse};
 use super::file::RegressionEntry;
 use super::tasks::RegressionTask;
 use crate::error::Error;
-use crate::program_test::{FailoverResult, KeptTest, TestError, TestFinding};
+use crate::program_test::{FailoverResult, KeptTest, TestError, TestFinding, WorseFailure};
 
 /// The harm of an outage that does not end by itself.
 pub(super) const NO_RECOVERY: &str = "no-recovery";
@@ -29,6 +30,9 @@ pub(crate) struct KeptTestResult {
     /// The checks and limits that are undecided beside a failure.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub doubts: BTreeSet<String>,
+    /// The messages with which the program fails. Their figures must not grow.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub assertions: BTreeSet<String>,
 }
 
 impl KeptTestResult {
@@ -38,10 +42,7 @@ impl KeptTestResult {
         let mut harms = checks(&row.harms);
         harms.remove(ReasonKind::Outage.name());
         harms.remove(ReasonKind::Paused.name());
-        // An entry of an earlier release lacks these harms, and an endless loop is a failure.
         harms.remove(ReasonKind::BusyLoop.name());
-        harms.remove(ReasonKind::DroppedJob.name());
-        // A changed log line must not fail a check, unless the test has `--max-errors`.
         harms.remove(ReasonKind::NewErrors.name());
         harms.extend(
             row.worst
@@ -49,10 +50,12 @@ impl KeptTestResult {
                 .filter(|it| it.outage().needs_repair())
                 .map(|_| NO_RECOVERY.to_owned()),
         );
+        let assertions = row.failures.iter().filter_map(TestFinding::assertion);
         KeptTestResult {
             failures: checks(&row.failures),
             harms,
             doubts: checks(&row.doubts),
+            assertions: assertions.map(str::to_owned).collect(),
         }
     }
 
@@ -77,9 +80,46 @@ impl KeptTestResult {
         change.new.extend(new.into_iter().cloned());
     }
 
-    /// New harm counts, because a program can prevent harm that is not its fault, as with `WAIT`.
-    fn has_more_than(&self, expected: &KeptTestResult) -> bool {
-        !self.failures.is_subset(&expected.failures) || !self.harms.is_subset(&expected.harms)
+    /// Returns the failures and the harms of `row` that this result lacks, and the assertions that
+    /// have grown. New harm counts, because a program can prevent harm that is not its fault.
+    pub(super) fn worse_in<'a>(&'a self, row: &'a FailoverResult) -> Vec<WorseFailure<'a>> {
+        let mut new_harms = &KeptTestResult::of(row).harms - &self.harms;
+        // Timing decides whether a message falls into an outage.
+        new_harms.remove(CheckId::LostMessage.name());
+
+        let harms = row
+            .harms
+            .iter()
+            .filter(|harm| new_harms.contains(&harm.check));
+        let failures = row
+            .failures
+            .iter()
+            .filter_map(|failure| self.worse(failure));
+        failures.chain(harms.map(WorseFailure::new)).collect()
+    }
+
+    fn worse<'a>(&'a self, failure: &'a TestFinding) -> Option<WorseFailure<'a>> {
+        if !self.failures.contains(&failure.check) {
+            return Some(WorseFailure::new(failure));
+        }
+
+        let message = failure
+            .assertion()
+            .filter(|_| !self.assertions.is_empty())?;
+        let known = self.assertions.iter();
+        let same: Vec<&String> = known
+            .filter(|known| is_same_assertion(known, message))
+            .collect();
+        match same[..] {
+            [] => Some(WorseFailure::new(failure)),
+            _ if same
+                .iter()
+                .any(|known| !has_assertion_grown(known, message)) =>
+            {
+                None
+            }
+            [first, ..] => WorseFailure::grown(failure, first),
+        }
     }
 }
 
@@ -125,20 +165,30 @@ impl RegressionTask {
         let found = KeptTestResult::of(&row);
         let expected = entry.expected_test_result();
         let is_decided = row.verdict != Verdict::Inconclusive;
-        // The findings of an earlier release's entry include those that do not fail a test.
-        let is_fixed = is_decided && entry.test.is_some() && found.failures != expected.failures;
+        let (comparison, mut objections) = self.compare_kept_test(test, entry, &row);
+        let has_grown = comparison.harm.iter().any(|harm| harm.is_confirmed);
+
+        // A fixed failure must be recorded, or it could return unnoticed. The findings of an earlier
+        // release's entry include those that do not fail a test.
+        let is_fixed =
+            is_decided && entry.test.is_some() && !expected.failures.is_subset(&found.failures);
+        if is_fixed {
+            objections.push(Objection::NewFailure);
+        }
+        if row.loses_old_data() {
+            objections.push(Objection::OldDataLoss);
+        }
+
         // An expected failure must not hide a new doubt.
         let has_new_doubt = entry.test.is_some() && !found.doubts.is_subset(&expected.doubts);
-        let comparison =
-            self.compare_kept_test(test, entry, row.worst.as_ref().filter(|_| is_decided));
-        // A new model version can move every figure, through no fault of the program.
-        let has_grown = comparison.has_regressed && entry.other_model_error().is_none();
-        let outcome = if found.has_more_than(&expected) || is_fixed || has_grown {
-            CheckOutcome::Failed
-        } else if !is_decided || has_new_doubt || entry.verdict == Verdict::Inconclusive {
-            CheckOutcome::NotJudged
-        } else {
-            CheckOutcome::Passed
+        if !is_decided || has_new_doubt || entry.verdict == Verdict::Inconclusive {
+            objections.push(Objection::Doubt);
+        }
+
+        let outcome = match verdict(objections, Tolerance::Known) {
+            Verdict::Flagged => CheckOutcome::Failed,
+            Verdict::Inconclusive => CheckOutcome::NotJudged,
+            Verdict::Clean => CheckOutcome::Passed,
         };
         let mut text = if row.result() == TrialResult::Harm && found.harms.is_empty() {
             // A long outage is no harm by which entries differ, but it is not "ok".
@@ -181,6 +231,7 @@ impl RegressionTask {
         let counts = |owner: &Owner| {
             exceeds_limit
                 || has_grown
+                || row.loses_old_data()
                 || if *owner == Owner::Client {
                     !found.failures.is_empty()
                 } else {

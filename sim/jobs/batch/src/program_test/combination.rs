@@ -7,13 +7,14 @@ use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::programs::CertificateScope;
-use rebound_sim::scenario::programs::key_patterns::{MAX_DEPTH, key_pattern};
+use rebound_sim::scenario::programs::key_patterns::{MAX_DEPTH, patterns_of_keys};
 use rebound_sim::scenario::programs::requests::{
     ProgramRequest, RequestRisk, RequestStage, RequestTrigger,
 };
 use rebound_sim::scenario::steps::{self, StepSpec, TriggerSpec};
 use rebound_trial::catalogue::{FailoverKind, FailoverScript, FailoverStart};
-use rebound_trial::rhythm::RequestRhythm;
+use rebound_trial::observation::last_contact;
+use rebound_trial::rhythm::{RequestLog, RequestRhythm};
 
 use super::control_output::ControlOutput;
 use super::deployment::{PROGRAM_START, TestDeployment};
@@ -72,6 +73,8 @@ pub(super) struct ControlRequests {
     pub first_request_at: Time,
     /// Empty for a short job or a test suite.
     pub regular_work: Vec<RequestRhythm>,
+    /// False for a daemon, which runs until it gets `SIGTERM`.
+    pub ends_by_itself: bool,
     /// Only a test with a checkpoint needs them.
     pub files: Option<OpenedFiles>,
     pub profile: ClientProfile,
@@ -112,18 +115,19 @@ fn group(requests: &[ProgramRequest]) -> BTreeMap<String, Vec<&ProgramRequest>> 
     let mut by_pattern = BTreeMap::<_, Vec<_>>::new();
     for alike in by_command.into_values() {
         // Each command gets the finest patterns of which there are not too many.
-        let has_few_patterns = |depth: &usize| {
-            let patterns: BTreeSet<String> = alike
-                .iter()
-                .map(|request| key_pattern(&request.key, *depth))
-                .collect();
-            patterns.len() <= MAX_PATTERNS
+        let keys: BTreeSet<&str> = alike.iter().map(|request| &*request.key).collect();
+        let are_few = |patterns: &BTreeMap<&str, String>| {
+            patterns.values().collect::<BTreeSet<_>>().len() <= MAX_PATTERNS
         };
-        let depth = (1..=MAX_DEPTH).rev().find(has_few_patterns).unwrap_or(0);
+        let patterns = (1..=MAX_DEPTH)
+            .rev()
+            .map(|depth| patterns_of_keys(&keys, depth))
+            .find(are_few)
+            .unwrap_or_else(|| patterns_of_keys(&keys, 0));
 
         for request in alike {
             by_pattern
-                .entry(request.label(&key_pattern(&request.key, depth)))
+                .entry(request.label(&patterns[&*request.key]))
                 .or_default()
                 .push(request);
         }
@@ -176,6 +180,19 @@ pub(super) fn kinds(
         )
     });
     (kinds, late)
+}
+
+/// Returns whether a program gave up a kind of its regular work before it got `SIGTERM`.
+pub(super) fn has_wound_down(control: &Plan) -> bool {
+    let log = RequestLog::of(control);
+    let load_until = control.limits.load_until;
+    let (kinds, _) = kinds(log.requests(), |_| true, load_until, last_contact(control));
+
+    let mut work = kinds.iter().filter(|kind| !kind.is_setup);
+    work.any(|kind| {
+        let rhythm = log.rhythm(&kind.pattern);
+        rhythm.has_ceased_by(control.program_deadline())
+    })
 }
 
 /// Returns whether a replica served a request in a run without faults.

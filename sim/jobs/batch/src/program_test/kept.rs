@@ -7,9 +7,10 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::{Plan, scenario_arguments, steps};
 use rebound_sim::valkey::Behaviour;
 use rebound_trial::catalogue::FailoverStart;
-use rebound_trial::figures::FailoverFigures;
+use rebound_trial::growth::FURTHER_SEEDS;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
+use rebound_trial::prolong::TIME_TO_END;
 
 use super::combination::{Combination, RequestKind};
 use super::kept_requests::row_of_requests;
@@ -58,10 +59,12 @@ impl KeptTest {
             resume: None,
         };
 
-        // `test` saves the duration of its control as the time to settle.
-        let limits = &scenario.limits;
-        let options = with_duration(limits.deadline.since(limits.load_until));
-        let longer = with_duration(Duration(limits.load_until.0));
+        // `test` saves the duration of its control as the time to end, unless the run needed more.
+        let longer = with_duration(Duration(scenario.limits.load_until.0));
+        let options = match scenario.time_to_end() {
+            TIME_TO_END => longer.clone(),
+            duration => with_duration(duration),
+        };
 
         // The failover must fit the deployment.
         if on_request.is_none() {
@@ -147,19 +150,21 @@ impl KeptTest {
         Ok((row, trigger.map(|trigger| &*trigger.pattern)))
     }
 
-    /// Returns the figures with a seed that follows the kept one, if that run can be judged.
-    pub fn figures_of_further_seed(&self, distance: u64) -> Option<FailoverFigures> {
-        let reseed = |options: &TestOptions| TestOptions {
-            seed: options.seed.wrapping_add(distance),
-            ..options.clone()
+    /// Returns the row of each further seed. That of a seed in which the program cannot be tested is
+    /// empty.
+    pub fn rows_of_further_seeds(&self) -> Vec<FailoverResult> {
+        let row_of = |distance| {
+            let further = KeptTest {
+                options: self.options.further_seed(distance),
+                longer: self.longer.further_seed(distance),
+                on_request: self.on_request,
+            };
+            match further.run() {
+                Ok((row, _)) => row,
+                Err(_) => self.options.empty_result(self.options.failovers[0], 0),
+            }
         };
-        let further = KeptTest {
-            options: reseed(&self.options),
-            longer: reseed(&self.longer),
-            on_request: self.on_request,
-        };
-        let (row, _) = further.run().ok()?;
-        row.worst
+        (1..=FURTHER_SEEDS).map(row_of).collect()
     }
 
     /// Returns the command that tests and explains this failover.

@@ -12,6 +12,7 @@ mod growth;
 mod kept;
 mod kept_requests;
 mod long_controls;
+mod objections;
 mod on_request;
 mod opened_files;
 mod progress;
@@ -33,12 +34,13 @@ use rebound_sim::results::{Cause, CheckId, Finding, MODEL, Owner, RunReport, Ver
 use rebound_sim::scenario::programs::ProgramReport;
 use rebound_sim::scenario::{Plan, validate_document};
 use rebound_sim::trace::NoTrace;
-use rebound_trial::catalogue::{FailoverKind, FailoverOffer, FailoverStart, TrialCommand};
+use rebound_trial::catalogue::{FailoverKind, FailoverStart, TrialCommand};
 use rebound_trial::judge::JUDGE_VERSION;
 use rebound_trial::judge::TrialResult;
 use rebound_trial::limits::HarmLimits;
 use rebound_trial::observation::last_contact;
 use rebound_trial::platform::{PlatformReport, newer_command_warnings};
+use rebound_trial::prolong::with_time_to_end;
 use rebound_trial::rhythm::RequestLog;
 use serde_json::{Value, json};
 
@@ -46,9 +48,11 @@ use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds, Shard};
 pub use blind_spots::{BlindSpot, BlindSpotKind};
-use combination::{Combination, ControlRequests, is_served_by_replica};
+use combination::{Combination, ControlRequests, has_wound_down, is_served_by_replica};
 use control_output::ControlOutput;
 pub use deployment::{DiscoveryMode, TestDeployment};
+pub use growth::FailureGrowth;
+pub(crate) use growth::WorseFailure;
 pub(crate) use kept::KeptTest;
 use long_controls::LongControls;
 pub use on_request::{OnRequestReport, RequestWarning, judge_saved_run, test_on_request};
@@ -60,6 +64,7 @@ use report::TestReplayOptions;
 pub use report::{FailoverResult, TestDiagnosis, TestFinding, TestReport, TestedProgram};
 pub use request_settings::OnRequestSettings;
 pub use run_inputs::{InputDifference, RunInputs, SavedTrace, saved_seed_of};
+pub use since::BaselineFit;
 pub(crate) use state::TestCheckpointState;
 
 /// The options of [`test()`].
@@ -71,8 +76,7 @@ pub struct TestOptions {
     /// The deployment must have a [script](TestDeployment::script) for each, unless its servers
     /// [lack a feature](TestDeployment::lacks_feature_for).
     pub failovers: Vec<FailoverKind>,
-    /// The failovers that only `all` has selected. A program that one cannot meet skips it, and an
-    /// [advisory](FailoverOffer::Advisory) one does not change the verdict.
+    /// The failovers that only `all` has selected. A program that one cannot meet skips it.
     pub optional: Vec<FailoverKind>,
     pub limits: HarmLimits,
     pub seed: u64,
@@ -150,11 +154,35 @@ impl TestOptions {
         ))
     }
 
+    /// Returns the same test with a seed that follows its own.
+    fn further_seed(&self, distance: u64) -> TestOptions {
+        TestOptions {
+            seed: self.seed.wrapping_add(distance),
+            ..self.clone()
+        }
+    }
+
+    /// Records a program without faults. One that winds down its work may be in a long final check
+    /// when it is stopped, so it gets more time. A daemon costs no further run.
+    fn record_control(&self, index: usize) -> Result<RunSpec, Error> {
+        let record = |scenario: &Value| self.case(index, scenario, "the control")?.recorded();
+        let control = record(&self.deployment.control().into_document())?;
+
+        if control.plan.has_stopped_program()
+            && has_wound_down(&control.plan)
+            && let Some(patient) = with_time_to_end(&control.plan)
+            && let Ok(longer) = record(&patient.written)
+            && !longer.plan.has_stopped_program()
+        {
+            return Ok(longer);
+        }
+        Ok(control)
+    }
+
     /// Runs a program without faults, and returns its empty results and its kinds of request.
     fn control(&self, index: usize) -> Result<(TestedProgram, ControlRequests), TestError> {
         let name = self.programs[index].0.clone();
-        let scenario = self.deployment.control().into_document();
-        let case = self.case(index, &scenario, "the control")?.recorded()?;
+        let case = self.record_control(index)?;
         let mut report = case.run(&mut NoTrace)?;
         let mut program = report.programs.swap_remove(0);
 
@@ -213,6 +241,7 @@ impl TestOptions {
             replica_kinds,
             first_request_at: sent.first().map_or(Time::ZERO, |first| first.sent_at),
             regular_work,
+            ends_by_itself: !case.plan.has_stopped_program(),
             files: files.clone(),
             profile: ClientProfile::of_control(self.deployment.mode().name(), &case.plan, used),
             output: ControlOutput::new(index, &first_execution, works_until),
@@ -269,22 +298,11 @@ impl TestOptions {
         (rows, skipped)
     }
 
-    fn is_advisory(&self, failover: FailoverKind) -> bool {
-        failover.properties().in_test == FailoverOffer::Advisory
-            && self.optional.contains(&failover)
-    }
-
     fn empty_result(&self, failover: FailoverKind, combinations: u64) -> FailoverResult {
         let script = self.deployment.script(failover);
-        let is_advisory = self.is_advisory(failover);
         FailoverResult {
             failover,
-            verdict: if is_advisory {
-                Verdict::Clean
-            } else {
-                Verdict::Inconclusive
-            },
-            is_advisory,
+            verdict: Verdict::Inconclusive,
             placements: combinations,
             runs: 0,
             result: Some(TrialResult::NotTested),
@@ -303,6 +321,8 @@ impl TestOptions {
             worst: None,
             record: None,
             harm_changes: Vec::new(),
+            failure_growths: Vec::new(),
+            baseline: None,
             growth_evidence: None,
             failures: Vec::new(),
             doubts: Vec::new(),
@@ -332,16 +352,12 @@ impl TestOptions {
             .map(|(name, plan)| json!([name, plan.program_options()]));
         let requests = programs.iter().map(|program| program.requests.clone());
 
-        // A failover that the command names is not advisory, so naming it makes another test.
-        let mut failovers = self.failovers.clone();
-        failovers.retain(|failover| !self.is_advisory(*failover));
-
         let inputs: [(&str, Value); 9] = [
             ("deployment", deployment.into()),
             ("servers", self.deployment.version.name.into()),
             ("programs", commands.collect()),
             ("requests", requests.collect()),
-            ("failovers", json!(failovers)),
+            ("failovers", json!(self.failovers)),
             ("limits", json!(self.limits)),
             ("--duration", json!(self.deployment.duration)),
             ("--keep", json!(self.folder.to_string_lossy())),
@@ -393,6 +409,7 @@ impl TestOptions {
                 fixed_runs: Some(fixed_runs),
                 depends_on_clock: self.max_time.is_some_and(|limit| !limit.is_zero())
                     && fixed_runs < combinations.len() as u64,
+                baseline_model: None,
                 outdated: None,
                 is_finished_shard: false,
             },
@@ -403,7 +420,7 @@ impl TestOptions {
 /// The results so far, and any error that has ended the test or kept its checkpoint from being saved.
 pub type TestResult = (TestReport, Result<(), Error>);
 
-/// Tests the programs. A row whose harm has grown since the `earlier` results also runs on further
+/// Tests the programs. A row that is worse than in the `earlier` results also runs on further
 /// seeds, for [`TestReport::compare_with`]. If `listener` stops the test, `cancel_runs` must end the runs in progress,
 /// and the report has the finished ones.
 ///

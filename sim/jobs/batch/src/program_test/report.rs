@@ -5,26 +5,26 @@ use std::path::Path;
 
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_recipes::RecipeExcerpt;
-use rebound_sim::results::{Cause, ClientTraffic, RunHarm, UnjudgedRepeat, Verdict};
+use rebound_sim::results::{Cause, CheckId, ClientTraffic, RunHarm, UnjudgedRepeat, Verdict};
 use rebound_sim::scenario::programs::requests::RequestStage;
 use rebound_sim::scenario::programs::{ProgramExecution, ProgramReport};
 use rebound_sim::scenario::scenario_arguments;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
+use rebound_trial::growth::RowHarmChange;
 use rebound_trial::judge::{ReasonKind, TrialResult};
 use rebound_trial::late_errors::LateErrors;
-use rebound_trial::output::NewMessage;
+use rebound_trial::output::{NewMessage, is_same_assertion};
 use rebound_trial::platform::PlatformReport;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::growth::GrowthEvidence;
+use super::growth::{FailureGrowth, GrowthEvidence};
 use super::opened_files::OpenedFiles;
 use super::trial::file_name;
-use super::{BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
-use crate::row_changes::{FailureChange, has_status};
+use super::{BaselineFit, BlindSpot, BlindSpotKind, DiscoveryMode, SavedTrace};
+use crate::row_changes::FailureChange;
 use crate::run_spec::RunSpec;
 use rebound_advice::programs::{ClientProfile, recipe_symptom};
 
@@ -58,6 +58,9 @@ pub struct TestReport {
     /// The number of runs of `--max-time 0`. Releases up to `28c4946` did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub fixed_runs: Option<u64>,
+    /// The model version of the latest result of `--since`, if it is another one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline_model: Option<String>,
     /// True if the wall time has decided the number of further runs.
     #[serde(skip)]
     pub depends_on_clock: bool,
@@ -131,7 +134,7 @@ impl TestedProgram {
 
         let mut failed = Vec::new();
         for row in &self.failovers {
-            if !row.is_advisory && !row.failures.is_empty() {
+            if !row.failures.is_empty() {
                 let kinds = row.failures.iter().filter_map(TestFinding::kind);
                 failed.push((
                     row.failover.name(),
@@ -185,18 +188,12 @@ impl TestedProgram {
 
 /// The results of one program in all combinations of one failover.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
 pub struct FailoverResult {
     /// The failover.
     pub failover: FailoverKind,
     /// Flagged if there are failures, or its harm has regressed. Otherwise inconclusive if there are
-    /// doubts or no run was judged.
-    /// Always clean if the row is advisory.
+    /// doubts, no run was judged, or the comparison with a baseline is undecided.
     pub verdict: Verdict,
-    /// True if its result does not change the exit code, because `--failover all` has gained this
-    /// failover since an earlier release, and the command does not name it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub is_advisory: bool,
     /// The result, which also tells harm from none. Release `4180439` did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub result: Option<TrialResult>,
@@ -238,8 +235,14 @@ pub struct FailoverResult {
     /// The clear changes in its harm since the latest of those results.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub harm_changes: Vec<RowHarmChange>,
+    /// Its failures that are new or have grown since then.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failure_growths: Vec<FailureGrowth>,
+    /// The extent to which that result can vouch for this row. Missing without `--since`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub baseline: Option<BaselineFit>,
     #[serde(skip)]
-    pub(super) growth_evidence: Option<GrowthEvidence>,
+    pub(super) growth_evidence: Option<Box<GrowthEvidence>>,
     /// The program's output in the run of `scenario`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub execution: Option<ProgramExecution>,
@@ -295,8 +298,9 @@ pub struct TestDiagnosis {
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct TestFinding {
-    /// The name of the check, `stopped-early`, `paused`, `no-failover`, `outage`, `new-errors`,
-    /// `busy-loop`, `dropped-job`, `changed-database`, or the option of a limit.
+    /// The name of the check, `stopped-early`, `unfinished`, `paused`, `no-failover`, `outage`,
+    /// `new-errors`, `busy-loop`, `dropped-job`, `changed-database`, `old-data-lost`, or the option of
+    /// a limit.
     pub check: String,
     /// The cause of a check's finding.
     #[serde(default, skip_serializing_if = "String::is_empty")]
@@ -358,12 +362,23 @@ impl TestFinding {
         Cause::ends_run(&self.cause)
     }
 
+    /// Returns the last message of the program, if the finding is its failure.
+    pub(crate) fn assertion(&self) -> Option<&str> {
+        let execution = self.diagnosis.as_ref()?.execution.as_ref()?;
+        let is_exit = self.kind() == Some(ReasonKind::Check(CheckId::ProgramFailed));
+        execution.last_message.as_deref().filter(|_| is_exit)
+    }
+
     pub(super) fn is_like(&self, other: &TestFinding) -> bool {
         self.has_subject_of(other) && self.request_kind == other.request_kind
     }
 
     pub(super) fn has_subject_of(&self, other: &TestFinding) -> bool {
-        (&self.check, &self.cause, &self.subject) == (&other.check, &other.cause, &other.subject)
+        let has_same_subject = match self.assertion().zip(other.assertion()) {
+            Some((own, other)) => is_same_assertion(own, other),
+            None => self.subject == other.subject,
+        };
+        self.check == other.check && self.cause == other.cause && has_same_subject
     }
 }
 
@@ -378,42 +393,17 @@ impl TestReport {
 
     /// Returns the number of runs beyond the fixed ones, unless an earlier release has stored it.
     pub fn extra_runs(&self) -> Option<u64> {
+        Some(self.runs().saturating_sub(self.fixed_runs?))
+    }
+
+    /// Returns whether it lacks some of its fixed runs, as an interrupted test or a shard does.
+    pub(super) fn is_partial(&self) -> bool {
+        self.fixed_runs.is_some_and(|fixed| self.runs() < fixed)
+    }
+
+    fn runs(&self) -> u64 {
         let runs = self.results().map(|(_, row)| row.runs);
-        Some(
-            runs.fold(0, u64::saturating_add)
-                .saturating_sub(self.fixed_runs?),
-        )
-    }
-
-    /// Returns the verdict of the rows that have not failed.
-    pub fn verdict_without_failures(&self) -> Verdict {
-        // Another shard may judge a failover that this one has not.
-        let counts = |row: &FailoverResult| !self.is_finished_shard || !row.doubts.is_empty();
-        let has_open_row = self.results().any(|(_, row)| {
-            // A regression flags a row whatever its own result is.
-            let is_open = !row.is_advisory && row.result().verdict() == Verdict::Inconclusive;
-            (is_open && counts(row)) || (!row.is_advisory && row.may_have_regressed())
-        });
-        let has_empty_limit =
-            !self.is_finished_shard && self.programs.iter().any(|program| program.lacks_output);
-
-        if has_open_row || has_empty_limit {
-            Verdict::Inconclusive
-        } else {
-            Verdict::Clean
-        }
-    }
-
-    /// Derives the verdict from the rows.
-    pub(super) fn update_verdict(&mut self) {
-        let has_failed = self
-            .results()
-            .any(|(_, row)| row.verdict == Verdict::Flagged);
-        self.verdict = if has_failed {
-            Verdict::Flagged
-        } else {
-            self.verdict_without_failures()
-        };
+        runs.fold(0, u64::saturating_add)
     }
 
     /// Returns the recipes of all programs, each once.
@@ -439,34 +429,6 @@ impl TestReport {
 }
 
 impl FailoverResult {
-    /// Derives the verdict from the findings.
-    pub(super) fn update_verdict(&mut self) {
-        self.verdict = if self.is_advisory {
-            Verdict::Clean
-        } else if self.has_regressed() {
-            Verdict::Flagged
-        } else if self.may_have_regressed() && self.failures.is_empty() {
-            Verdict::Inconclusive
-        } else {
-            self.result().verdict()
-        };
-        self.result = self.result.and(Some(self.result()));
-    }
-
-    /// Returns whether further seeds have confirmed that its harm has grown.
-    pub fn has_regressed(&self) -> bool {
-        has_status(&self.harm_changes, HarmChangeStatus::Regressed)
-    }
-
-    fn may_have_regressed(&self) -> bool {
-        has_status(&self.harm_changes, HarmChangeStatus::Unconfirmed)
-    }
-
-    /// Returns whether its result would change the exit code if the command named its failover.
-    pub fn is_excused(&self) -> bool {
-        self.is_advisory && (self.result().verdict() != Verdict::Clean || self.has_regressed())
-    }
-
     /// Returns the worst result of any combination. One that missed the program counts only if all did.
     pub fn result(&self) -> TrialResult {
         let missed = self

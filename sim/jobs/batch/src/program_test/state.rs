@@ -66,6 +66,16 @@ impl FailoverResult {
 
         self.update_verdict();
     }
+
+    /// Returns the row that this one becomes with the `results` of some combinations.
+    pub(super) fn with_runs<'a>(
+        &self,
+        results: impl IntoIterator<Item = &'a CombinationResult>,
+    ) -> FailoverResult {
+        let mut row = self.clone();
+        results.into_iter().for_each(|result| row.add(result));
+        row
+    }
 }
 
 impl TestCheckpointState {

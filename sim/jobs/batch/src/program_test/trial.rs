@@ -16,6 +16,7 @@ use rebound_trial::judge::{ReasonKind, TrialPolicy, TrialReason, TrialRemark, Tr
 use rebound_trial::measure::{MeasuredTrial, Trial};
 use rebound_trial::observation::{TrialRun, last_contact};
 use rebound_trial::output::NewMessage;
+use rebound_trial::prolong::with_time_to_end;
 use rebound_trial::rhythm::{RequestLog, RequestRhythm, RequestSilence};
 use rebound_trial::whole_run::ProgramHabits;
 use serde::{Deserialize, Serialize};
@@ -261,6 +262,14 @@ impl Combination<'_> {
     fn observe(&self, options: &TestOptions, plan: &Plan) -> Result<TrialRun, Error> {
         let mut run = trials::observe(&self.case(options, &plan.written)?)?;
 
+        // Few runs need minutes to end, so only those pay for them.
+        if self.control.ends_by_itself
+            && run.has_unfinished_program()
+            && let Some(patient) = with_time_to_end(plan)
+        {
+            run = trials::observe(&self.case(options, &patient.written)?)?;
+        }
+
         let recorded = Arc::clone(&run.plan);
         if let Some(observed) = ObservedRun::of(&recorded)
             && observed.outages.iter().any(|outage| outage.pause.is_some())
@@ -377,6 +386,7 @@ impl Combination<'_> {
             is_at_start,
             works_until: works_until.min(Some(wind_down)),
             think_time: periods.min().unwrap_or_default(),
+            ends_by_itself: self.control.ends_by_itself,
         })
     }
 

@@ -61,9 +61,6 @@ pub enum FailoverOffer {
     Absent,
     /// Only its name selects it.
     ByName,
-    /// `--failover all` shows it, but it changes the exit code only if it is named. Each new failover
-    /// of `test` has this offer, so that no upgrade fails a command line that passed.
-    Advisory,
     /// `--failover all` or `--drill all` runs it.
     Extended,
     /// A plain `test` runs it. `drill` tests each fix with it, even if it is not selected.

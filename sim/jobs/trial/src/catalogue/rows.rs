@@ -221,7 +221,7 @@ const RETIRED_NODE: FailoverProperties = FailoverProperties {
 
 const ROLLING_RESTART: FailoverProperties = FailoverProperties {
     subject: "A rolling restart",
-    in_test: FailoverOffer::Advisory,
+    in_test: FailoverOffer::Extended,
     in_drill: FailoverOffer::Default,
     is_on_request: false,
     stops: StoppedProcesses::EachInTurn,
@@ -241,7 +241,7 @@ const ROLLING_UPGRADE: FailoverProperties = FailoverProperties {
 
 const ALL_PODS_RESTART: FailoverProperties = FailoverProperties {
     subject: "A restart of all servers",
-    in_test: FailoverOffer::Advisory,
+    in_test: FailoverOffer::Extended,
     in_drill: FailoverOffer::Default,
     is_on_request: false,
     stops: StoppedProcesses::All,
@@ -365,7 +365,7 @@ const DRILL: FailoverProperties = FailoverProperties {
 
 const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
     subject: "A crash during a slot migration",
-    in_test: FailoverOffer::Advisory,
+    in_test: FailoverOffer::Extended,
     is_on_request: false,
     on_services: ServiceOffer::All,
     stops: StoppedProcesses::OneForGood,
@@ -376,7 +376,7 @@ const CRASH_IN_MIGRATION: FailoverProperties = FailoverProperties {
 
 const SCALE_OUT: FailoverProperties = FailoverProperties {
     subject: "A slot migration to a new node",
-    in_test: FailoverOffer::Advisory,
+    in_test: FailoverOffer::Extended,
     is_ambiguous: true,
     is_on_request: false,
     on_services: ServiceOffer::All,

@@ -25,21 +25,21 @@ impl ReasonKind {
         let is_test = command == TrialCommand::Test;
         match self {
             Self::Check(CheckId::LostWrite | CheckId::Bounce)
+            | Self::OldDataLost
             | Self::Limit(LimitKind::Outage | LimitKind::LostWrites) => true,
             Self::Check(CheckId::NotSimulated | CheckId::BudgetExceeded) => false,
             Self::Check(_)
             | Self::StoppedEarly
             | Self::Paused
+            | Self::Unfinished
+            | Self::NewErrors
+            | Self::DroppedJob
             | Self::ChangedDatabase
             | Self::Limit(_) => is_test,
-            Self::OldDataLost | Self::NoRecovery => !is_test,
-            Self::Missed
-            | Self::NoFailover
-            | Self::Outage
-            | Self::NewErrors
-            | Self::BusyLoop
-            | Self::DroppedJob
-            | Self::Library => false,
+            Self::NoRecovery => !is_test,
+            Self::Missed | Self::NoFailover | Self::Outage | Self::BusyLoop | Self::Library => {
+                false
+            }
         }
     }
 

@@ -50,7 +50,7 @@ impl TrialPolicy {
             recent_loss: TrialResult::Ok,
             no_recovery: TrialResult::Ok,
             server_bounce: Harm,
-            old_data_loss: TrialResult::Ok,
+            old_data_loss: Failed,
             unshown_recovery: Inconclusive,
         }
     }
@@ -132,7 +132,7 @@ impl TrialPolicy {
         match reason {
             Finding(fact) => self.severity_of_finding(fact),
             SlowRecovery { .. } | ProgramStopped(_) => self.client_fault,
-            WaitedForFault(_) | ChangedDatabase(_) => self.client_fault,
+            WaitedForFault(_) | ChangedDatabase(_) | DroppedJob(_) => self.client_fault,
             UnshownRecovery(_) => self.unshown_recovery,
             UnexplainedOutage => self.unknown_owner,
 
@@ -147,9 +147,6 @@ impl TrialPolicy {
             // A correct client can meet these too, if the nodes disagree or its attempts run out.
             Bounced { .. } | IgnoredRedirects { .. } | DialStorm(_) => Harm,
             EndedUnserved(_) | BusyLoop(_) => Harm,
-
-            // The worker may have handed the job on in a way that the traffic does not show.
-            DroppedJob(_) => Harm,
 
             // A program may prefer a failed call to a slow one.
             GaveUpInStall(_) => Harm,
@@ -174,14 +171,15 @@ impl TrialPolicy {
             NoRecovery { .. } => self.no_recovery,
 
             Unknown(_) => self.unknown_figure,
-            NotMeasured { .. } => Inconclusive,
+            NotMeasured { .. } | Unfinished(_) => Inconclusive,
 
             // The user has accepted what those checks would find, which is not the same as "ok".
             ChecksOff(_) => Harm,
             ExcusedExit(..) | OutlastedFault | MeasuredHarm { .. } => Harm,
 
             // The wording of a message is weaker evidence than the traffic, so only a limit fails it.
-            NewErrors { .. } => Harm,
+            NewErrors { is_explained, .. } if *is_explained || self.limits.errors.is_some() => Harm,
+            NewErrors { .. } => self.unknown_owner,
 
             Session(problem) => severity_of_session(problem),
         }

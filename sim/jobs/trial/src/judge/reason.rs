@@ -39,6 +39,8 @@ pub enum TrialReason {
     UnexplainedOutage,
     /// A service stopped at this time, without an error.
     ProgramStopped(Time),
+    /// A program that ends by itself without a fault was stopped this long after its load.
+    Unfinished(Duration),
     /// A regular request never resumed.
     WorkStopped {
         request: String,
@@ -114,6 +116,8 @@ pub enum TrialReason {
         harm: MessageHarm,
         /// The number of their occurrences.
         count: u64,
+        /// True if an outage, a timeout or a server that stays down accounts for all of them.
+        is_explained: bool,
     },
     /// A run on request has a problem that belongs to none of its failovers.
     Session(SessionProblem),
@@ -161,6 +165,7 @@ pub enum SessionProblem {
 pub enum ReasonKind {
     Check(CheckId),
     StoppedEarly,
+    Unfinished,
     Paused,
     Limit(LimitKind),
     Missed,
@@ -199,7 +204,7 @@ impl ReasonKind {
         let limits = LimitKind::VARIANTS.iter().copied().map(Self::Limit);
 
         checks
-            .chain([Self::StoppedEarly, Self::Paused])
+            .chain([Self::StoppedEarly, Self::Unfinished, Self::Paused])
             .chain(limits)
             .chain([
                 Self::Missed,
@@ -220,6 +225,7 @@ impl ReasonKind {
         match self {
             Self::Check(check) => check.name(),
             Self::StoppedEarly => "stopped-early",
+            Self::Unfinished => "unfinished",
             Self::Paused => "paused",
             Self::Limit(limit) => limit.option(),
             Self::Missed => "missed",
@@ -254,6 +260,7 @@ impl ReasonKind {
             Self::Limit(LimitKind::FailedCalls) => harm == Harm::FailedCommands,
             Self::Limit(LimitKind::Errors)
             | Self::StoppedEarly
+            | Self::Unfinished
             | Self::Paused
             | Self::Missed
             | Self::NewErrors
@@ -283,6 +290,7 @@ impl TrialReason {
                 ReasonKind::Check(CheckId::StuckClient)
             }
             Self::ProgramStopped(_) | Self::WorkStopped { .. } => ReasonKind::StoppedEarly,
+            Self::Unfinished(_) => ReasonKind::Unfinished,
             Self::WorkPaused { .. } => ReasonKind::Paused,
             Self::Bounced { .. } => ReasonKind::Check(CheckId::Bounce),
             Self::IgnoredRedirects { .. } | Self::GaveUpInStall(_) => {

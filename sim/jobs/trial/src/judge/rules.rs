@@ -7,12 +7,13 @@ use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
 use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
 use crate::figures::OutageLength;
 use crate::harm::FailoverHarm;
+use crate::output::{MessageHarm, NewMessage};
 use crate::rhythm::RequestSilence;
 
 type TrialRule = fn(&TrialFacts, &TrialPolicy) -> Vec<TrialReason>;
 
 /// The rules. Their order decides no result, but reports explain the first reason first.
-pub(super) const ALL: [TrialRule; 21] = [
+pub(super) const ALL: [TrialRule; 22] = [
     slow_recovery,
     unshown_recovery,
     findings,
@@ -29,6 +30,7 @@ pub(super) const ALL: [TrialRule; 21] = [
     limits,
     grave_harm,
     missing_failover,
+    unfinished_program,
     unknown_outage,
     unknown_loss,
     measured_harm,
@@ -300,6 +302,14 @@ fn missing_failover(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason
     }
 }
 
+/// A final check waits longest when something is missing, so a program that was stopped has not passed.
+fn unfinished_program(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
+    match facts.stopped_after {
+        Some(time) if needs_figures(facts, policy) => vec![TrialReason::Unfinished(time)],
+        Some(_) | None => Vec::new(),
+    }
+}
+
 /// "ok" claims that the clients recovered promptly, so the run must show that.
 fn unknown_outage(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
     let mut reasons = Vec::new();
@@ -372,15 +382,26 @@ fn measured_harm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
 
 /// Most services log an error and carry on, so neither their traffic nor their exit code shows it.
 fn new_errors(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
-    if facts.has_met_fault()
-        && let Some(output) = &facts.output
-        && let Some(example) = output.harmful().next()
+    let Some(output) = facts.output.as_ref().filter(|_| facts.has_met_fault()) else {
+        return Vec::new();
+    };
+
+    // The rules for outages and for timeouts have judged the cause of the other errors.
+    let is_unexplained = |message: &&NewMessage| match message.harm {
+        Some(MessageHarm::Continues) => !output.explains(message),
+        Some(MessageHarm::Needless) => facts.stall_timeouts.is_none(),
+        None => false,
+    };
+    let unexplained = output.harmful().find(is_unexplained);
+
+    if let Some(example) = unexplained.or(output.harmful().next())
         && let Some(harm) = example.harm
     {
         return vec![TrialReason::NewErrors {
             example: example.clone(),
             harm,
             count: output.harmful_count(),
+            is_explained: unexplained.is_none(),
         }];
     }
 

@@ -42,6 +42,11 @@ impl TrialReason {
                 "The program neither had a connection nor tried for one after {at}, and did not \
                  fail then. Without a fault, it goes on working."
             ),
+            Self::Unfinished(time) => format!(
+                "Rebound stopped the program {time} after REBOUND_SECONDS, so any final check of \
+                 it did not finish. Without a fault, it ends by itself. Let it exit with an error \
+                 if it still waits for something by then."
+            ),
             Self::WorkStopped { .. } | Self::WorkPaused { .. } => format!(
                 "The program {}. Without the fault, it keeps sending that request.",
                 self.summary().unwrap_or_default()
@@ -143,6 +148,7 @@ impl TrialReason {
                 }
             }),
             Self::ProgramStopped(_)
+            | Self::Unfinished(_)
             | Self::Limit(_)
             | Self::TestFailed(_)
             | Self::NeverFired(_)

@@ -103,17 +103,20 @@ impl LoggedMessage {
             .collect()
     }
 
-    /// Returns whether the program itself rates it below an error, and it names an IP address or a
-    /// server other than the primary.
+    /// Returns whether the program itself rates it below an error, and it names a server.
     pub(super) fn warns_of_server(&self) -> bool {
         let is_warning = self.kind == MessageKind::Warning || self.level == Some(LogLevel::Warning);
-        let names_address = self
-            .text
-            .split(|letter: char| !letter.is_ascii_digit() && letter != '.')
-            .any(|number| number.trim_matches('.').parse::<Ipv4Addr>().is_ok());
-
-        is_warning && (names_address || self.wording.words().any(vocabulary::names_standby))
+        is_warning && names_server(&self.text)
     }
+}
+
+/// Returns whether a message names an IP address, or a server other than the primary.
+pub(super) fn names_server(text: &str) -> bool {
+    let names_address = text
+        .split(|letter: char| !letter.is_ascii_digit() && letter != '.')
+        .any(|number| number.trim_matches('.').parse::<Ipv4Addr>().is_ok());
+
+    names_address || fixed_words(text).any(vocabulary::names_standby)
 }
 
 /// The lines of one message.

@@ -2,8 +2,10 @@
 //!
 //! Most services log an error and carry on, so their output shows failures that their traffic and
 //! their exit code do not. `message` reads the output, `ordinary` holds that of a run without faults,
-//! and `course` has the facts that tell an unavoidable error from a harmful one.
+//! and `course` has the facts that tell an unavoidable error from a harmful one. `assertion`
+//! reads the message with which a program fails.
 
+mod assertion;
 mod course;
 mod message;
 mod ordinary;
@@ -21,10 +23,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::observation::TrialRun;
+pub use assertion::{has_assertion_grown, is_same_assertion};
 use course::FailoverCourse;
 pub(crate) use course::recovered_at;
-use message::LoggedMessage;
 pub use message::MessageKind;
+use message::{LoggedMessage, names_server};
 use ordinary::MAX_COMPARED;
 pub use ordinary::OrdinaryOutput;
 
@@ -91,6 +94,10 @@ pub struct NewOutput {
     pub messages: Vec<NewMessage>,
     /// True if a part of the output was not read, so that there may be more.
     pub is_partial: bool,
+    /// The time until which an outage of the program explains its errors.
+    pub unserved_until: Time,
+    /// True if a server stays down, which a library goes on trying.
+    pub leaves_node_down: bool,
 }
 
 impl NewOutput {
@@ -98,7 +105,9 @@ impl NewOutput {
     pub fn of_run(run: &TrialRun, ordinary: &OrdinaryOutput) -> NewOutput {
         let executions = run.executions();
         let lines = executions.flat_map(|execution| execution.dependencies.printed.iter());
+        let ends = run.outages.iter().map(|outage| Time(outage.until_ns));
         NewOutput {
+            unserved_until: ends.max().unwrap_or_default() + REACTION_TIME,
             is_partial: run
                 .executions()
                 .any(|execution| execution.dependencies.has_unread_log),
@@ -129,7 +138,8 @@ impl NewOutput {
         messages.sort_by_key(|message| Reverse((message.harm, message.kind, message.count)));
         NewOutput {
             messages,
-            is_partial: false,
+            leaves_node_down: course.leaves_node_down,
+            ..NewOutput::default()
         }
     }
 
@@ -138,6 +148,12 @@ impl NewOutput {
         self.messages
             .iter()
             .filter(|message| message.harm.is_some())
+    }
+
+    /// Returns whether an outage, or a server that stays down, accounts for an error that continues.
+    pub(crate) fn explains(&self, message: &NewMessage) -> bool {
+        Time(message.last_at_ns) <= self.unserved_until
+            || (self.leaves_node_down && names_server(&message.text))
     }
 
     /// Returns the number of their occurrences, which is the figure that `--max-errors` limits.

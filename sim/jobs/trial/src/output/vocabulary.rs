@@ -1,4 +1,4 @@
-//! The words by which a message of a program shows its severity.
+//! The words by which a message of a program shows its severity, and what its numbers mean.
 
 /// The level that a logger has given a message.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,6 +49,15 @@ const SURRENDER_WORDS: &str = "giving gave exhausted exceeded final permanently"
 /// The values of a field such as `err=<nil>` that deny an error.
 const EMPTY_VALUES: &str = "0 nil null none false undefined";
 
+/// The words with which an assertion names a harm, beside those of a failure or a problem.
+const HARM_WORDS: &str = "never twice duplicate duplicates duplicated repeated missed loss stranded \
+    extra bad";
+
+/// The words before a number that says when or where, and not how many.
+const TIME_AND_PLACE_WORDS: &str = "at after in elapsed took line ts status";
+
+const TIME_UNITS: &str = "s ms sec secs seconds minutes";
+
 fn is_listed(word: &str, list: &str) -> bool {
     list.split(' ')
         .any(|listed| word.eq_ignore_ascii_case(listed))
@@ -73,6 +82,38 @@ pub(super) fn has_error_phrase(text: &str) -> bool {
 
 pub(super) fn is_problem_word(word: &str) -> bool {
     is_listed(word, PROBLEM_WORDS)
+}
+
+/// Returns whether a word, or a part of a name such as `lost_jobs`, names a harm.
+pub(super) fn is_harm_word(word: &str) -> bool {
+    word.split(['_', '-']).any(|part| {
+        is_listed(part, HARM_WORDS)
+            || is_listed(part, ERROR_WORDS)
+            || is_problem_word(part)
+            || is_counter_word(part)
+    })
+}
+
+pub(super) fn is_plural(word: &str) -> bool {
+    let is_singular = is_listed(word, "is was has does") || word.ends_with("ss");
+    word.ends_with('s') && !is_singular && !word.contains('.')
+}
+
+/// Returns whether a number after this word is a count. After a singular noun, it is an ID.
+pub(super) fn labels_count(word: &str) -> bool {
+    is_harm_word(word) || is_plural(word) || word.ends_with("ed") || word.ends_with("count")
+}
+
+pub(super) fn precedes_time_or_place(word: &str) -> bool {
+    is_listed(word, TIME_AND_PLACE_WORDS)
+}
+
+pub(super) fn is_unit_of_time(word: &str) -> bool {
+    is_listed(word, TIME_UNITS)
+}
+
+pub(super) fn is_comparison(word: &str) -> bool {
+    is_listed(word, "== != !== expected want wanted only")
 }
 
 pub(super) fn is_success_word(word: &str) -> bool {

@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use rebound_engine::Time;
 use rebound_sim::client::CommandOutcome;
+use rebound_sim::scenario::wire_evidence::AskingPlace;
 use rebound_sim::valkey::{CommandKind, ErrorKind, ExternalRequestId, HashSlot};
 
 use crate::classify::{RepeatEffect, is_subscription};
@@ -21,8 +22,7 @@ pub(crate) struct RequestAttempt {
     pub request: ExternalRequestId,
     /// The request whose reply has decided its outcome.
     pub deciding_request: ExternalRequestId,
-    /// True if it directly follows `ASKING`, or is a transaction that contains one.
-    pub is_asking: bool,
+    pub asking: AskingPlace,
     /// A hash of its program and of all its arguments.
     pub fingerprint: u64,
     /// A hash of its script, or of the first command of its transaction. Otherwise zero.
@@ -47,6 +47,11 @@ pub(crate) struct RequestAttempt {
 }
 
 impl RequestAttempt {
+    /// Returns whether it has an `ASKING`, even one in the wrong place.
+    pub(crate) fn is_asking(&self) -> bool {
+        self.asking != AskingPlace::Absent
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         matches!(
             self.outcome,

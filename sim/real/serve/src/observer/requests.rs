@@ -2,6 +2,7 @@
 
 use rebound_engine::{Duration, Time};
 use rebound_sim::scenario::programs::requests::{ProgramRequest, RequestRisk};
+use rebound_sim::scenario::wire_evidence::AskingPlace;
 use rebound_sim::valkey::{CommandKind, ExternalRequestId, HashSlot};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -201,7 +202,11 @@ impl TrafficObserver {
             thread: request.thread,
             request: self.texts.next_id(),
             deciding_request: self.texts.next_id(),
-            is_asking: self.open[&request.connection].is_asking,
+            asking: if self.open[&request.connection].is_asking {
+                AskingPlace::Before
+            } else {
+                AskingPlace::Absent
+            },
             fingerprint: self.connection(request.connection).program.unwrap_or(0) as u64,
             family: 0,
             slot: None,
@@ -231,7 +236,9 @@ impl TrafficObserver {
         let attempt = &mut self.attempts[id as usize];
         // go-redis follows `ASK` with `ASKING` inside `MULTI`, which is still the same transaction.
         if request.kind == CommandKind::Asking {
-            attempt.is_asking = true;
+            if attempt.asking == AskingPlace::Absent {
+                attempt.asking = AskingPlace::InsideTransaction;
+            }
             return;
         }
 

@@ -35,12 +35,17 @@ impl EndedExecutions {
     }
 
     /// Adds the execution on `machine`. Returns a warning for each file that could not be kept.
-    pub(super) fn add(&self, name: &str, machine: &mut ProgramMachine) -> Vec<String> {
+    pub(super) fn add(
+        &self,
+        name: &str,
+        summary: ProgramExecution,
+        machine: &mut ProgramMachine,
+    ) -> Vec<String> {
         let mut summaries = self
             .summaries
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        summaries.push(machine.summarize());
+        summaries.push(summary);
         machine.report_written_files();
         let Some(kept_files) = &self.kept_files else {
             return Vec::new();

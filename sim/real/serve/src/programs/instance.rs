@@ -56,6 +56,7 @@ pub(super) struct ProgramInstance<'a> {
     starts_at: Option<Time>,
     /// The end of its grace period, once it has received `SIGTERM`.
     kill_at: Option<Time>,
+    has_outlived_scenario: bool,
     /// The resolver's answers that are on their way, each with its arrival time.
     dns_answers: Vec<(Time, ProgramSocket, Vec<u8>)>,
     /// Its open connections to the control address.
@@ -124,6 +125,7 @@ impl<'a> ProgramInstance<'a> {
             index,
             starts_at: Some(starts_at),
             kill_at: None,
+            has_outlived_scenario: false,
             dns_answers: Vec::new(),
             control_sockets: BTreeSet::new(),
         })
@@ -174,6 +176,7 @@ impl<'a> ProgramInstance<'a> {
         }
         if self.kill_at.is_none() && now >= self.config.plan.program_deadline() {
             self.log("receives SIGTERM, because the scenario is over", table);
+            self.has_outlived_scenario = true;
             self.terminate(now, EXIT_GRACE);
         }
         for (_, socket, bytes) in self.dns_answers.extract_if(.., |(at, ..)| *at <= now) {
@@ -431,7 +434,9 @@ impl Drop for ProgramInstance<'_> {
             .approximated_calls
             .extend(self.machine.approximations());
         let name = self.config.plan.program_name(self.index);
-        let not_kept = self.program.ended.add(name, &mut self.machine);
+        let mut summary = self.machine.summarize();
+        summary.dependencies.has_outlived_scenario = self.has_outlived_scenario;
+        let not_kept = self.program.ended.add(name, summary, &mut self.machine);
         if self.machine.exposes_rdrand() {
             self.warn(ProgramReport::RDRAND_WARNING.to_owned());
         }

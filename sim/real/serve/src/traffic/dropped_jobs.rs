@@ -50,7 +50,20 @@ pub(super) fn find(facts: &TrafficObserver) -> Vec<DroppedJob> {
         }
     }
 
-    workers.values().flat_map(|jobs| dropped(jobs)).collect()
+    let jobs = workers.values().flat_map(|jobs| dropped(jobs));
+    jobs.filter(|job| !is_handed_on(facts, job)).collect()
+}
+
+/// Returns whether a thread first sent the missing command after the pop, as one that retries does.
+fn is_handed_on(facts: &TrafficObserver, job: &DroppedJob) -> bool {
+    let mut first_times = BTreeMap::new();
+    for attempt in &facts.attempts {
+        if command_name(facts, attempt).eq_ignore_ascii_case(&job.missing_command) {
+            let sender = (facts.connection(attempt.connection).process, attempt.thread);
+            first_times.entry(sender).or_insert(attempt.begun);
+        }
+    }
+    first_times.values().any(|first| *first > job.popped_at)
 }
 
 fn command_name<'a>(facts: &'a TrafficObserver, attempt: &RequestAttempt) -> &'a str {

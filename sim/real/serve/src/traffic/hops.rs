@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use itertools::Itertools;
 use rebound_sim::client::{ClientEvent, is_bounce};
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::wire_evidence::{HopRoute, ObservedHop};
+use rebound_sim::scenario::wire_evidence::{AskingPlace, HopRoute, ObservedHop};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{NodeId, Redirect, RedirectKind};
 
@@ -87,6 +87,7 @@ fn trace_path(
             receiver: receiver.server(),
             route,
             is_certain: all.resends[&resend.later].is_certain,
+            asking: resend.asking(all),
         });
 
         let hop = ClientEvent::Hop {
@@ -148,9 +149,14 @@ impl RedirectedResend {
         self.has_reached_target(all) || (may_be_named && connection.node != Some(self.from))
     }
 
-    fn is_mishandled(&self, all: &ClientCommands) -> bool {
+    /// Returns the place of `ASKING` in the resend, if the redirect called for one.
+    fn asking(&self, all: &ClientCommands) -> Option<AskingPlace> {
         let is_ask = matches!(self.redirect.kind, RedirectKind::Ask(_));
-        let omits_asking = is_ask && !all.facts.attempt(self.later).is_asking;
-        omits_asking || !self.has_reached_target(all)
+        is_ask.then(|| all.facts.attempt(self.later).asking)
+    }
+
+    fn is_mishandled(&self, all: &ClientCommands) -> bool {
+        let asking = self.asking(all);
+        asking.is_some_and(|place| place != AskingPlace::Before) || !self.has_reached_target(all)
     }
 }

@@ -56,6 +56,8 @@ pub struct ProgramDependencies {
     pub printed: Arc<[PrintedLine]>,
     /// True if it appended more text to files than `printed` has.
     pub has_unread_log: bool,
+    /// True if it was still running at the end of the scenario, and so got `SIGTERM`.
+    pub has_outlived_scenario: bool,
     /// The events within its machine, if it starts its own servers and the run keeps them.
     pub journal: Option<Arc<MachineJournal>>,
 }

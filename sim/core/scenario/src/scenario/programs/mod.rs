@@ -265,6 +265,21 @@ impl Plan {
             .deadline
     }
 
+    /// Returns the time between the end of the load and that signal.
+    pub fn time_to_end(&self) -> Duration {
+        self.program_deadline().since(self.limits.load_until)
+    }
+
+    /// Returns whether a program of a recorded run has received that signal.
+    pub fn has_stopped_program(&self) -> bool {
+        let of_programs = self
+            .programs()
+            .into_iter()
+            .flat_map(|programs| &programs.executions);
+        let mut executions = of_programs.flatten();
+        executions.any(|execution| execution.dependencies.has_outlived_scenario)
+    }
+
     /// Returns the program on a host, by its index among the programs.
     pub fn program_at(&self, host: HostId) -> Option<usize> {
         let first_group = self.programs()?.first_group;

@@ -1,55 +1,74 @@
-//! The comparison of a kept failover of `test` with the harm that its entry has stored.
+//! The comparison of a kept failover of `test` with the result and the harm that its entry has stored.
 
-use rebound_sim::harm_change::HarmChange;
-use rebound_trial::figures::FailoverFigures;
-use rebound_trial::growth::{FURTHER_SEEDS, HarmChangeStatus, StoredHarm};
+use rebound_trial::growth::{HarmChangeStatus, StoredHarm};
+use rebound_trial::judge::Objection;
 
 use super::{BaselineComparison, CONFIRMED, KeptHarmChange, UNCONFIRMED};
 use crate::check::file::RegressionEntry;
 use crate::check::tasks::RegressionTask;
-use crate::program_test::KeptTest;
+use crate::program_test::{FailoverResult, KeptTest};
+
+fn meaning(status: HarmChangeStatus) -> &'static str {
+    match status {
+        HarmChangeStatus::Regressed => CONFIRMED,
+        HarmChangeStatus::Unconfirmed | HarmChangeStatus::Chance => UNCONFIRMED,
+        HarmChangeStatus::Improved => "That is an improvement.",
+    }
+}
 
 impl RegressionTask {
-    /// Compares the `figures` of a row with those of its entry, as `test --since` does. Only a
-    /// growth costs further runs.
+    /// Compares a `row` with its entry, as `test --since` does, and returns the objections to it too.
+    /// Only a growth or a new failure costs further runs.
     pub(in crate::check) fn compare_kept_test(
         &self,
         test: &KeptTest,
         entry: &RegressionEntry,
-        figures: Option<&FailoverFigures>,
-    ) -> BaselineComparison {
-        let mut comparison = BaselineComparison::default();
-        let Some((worst, figures)) = entry.test_harm.as_ref().zip(figures) else {
-            return comparison;
-        };
-        let stored = StoredHarm { worst, seeds: 1 };
-        let changes = stored.changes_in(figures);
+        row: &FailoverResult,
+    ) -> (BaselineComparison, Vec<Objection>) {
+        let expected = entry.expected_test_result();
+        let worse_failures = expected.worse_in(row);
 
-        let mut by_seed = vec![Some(figures.clone())];
-        if changes.iter().any(HarmChange::is_regression) {
-            let further = 1..=FURTHER_SEEDS;
-            by_seed.extend(further.map(|distance| test.figures_of_further_seed(distance)));
+        let stored = entry
+            .test_harm
+            .as_ref()
+            .map(|worst| StoredHarm { worst, seeds: 1 });
+        let harm_changes = |further: &[FailoverResult]| {
+            let changes = stored.map(|stored| row.harm_changes_since(stored, further));
+            changes.unwrap_or_default()
+        };
+
+        let has_grown = harm_changes(&[])
+            .iter()
+            .any(|harm| harm.change.is_regression());
+        let mut further = Vec::new();
+        if has_grown || !worse_failures.is_empty() {
+            further = test.rows_of_further_seeds();
         }
 
-        for change in changes {
-            let status = stored.weigh(change, &by_seed).status;
-            let meaning = match status {
-                HarmChangeStatus::Regressed => CONFIRMED,
-                HarmChangeStatus::Unconfirmed | HarmChangeStatus::Chance => UNCONFIRMED,
-                HarmChangeStatus::Improved => "That is an improvement.",
-            };
-            let is_confirmed = status == HarmChangeStatus::Regressed;
-
-            comparison.has_regressed |= is_confirmed;
-            comparison.remarks.push(format!("{change} {meaning}"));
+        let mut comparison = BaselineComparison::default();
+        let mut objections = Vec::new();
+        for failure in worse_failures {
+            let growth = failure.weigh(&further);
+            objections.push(growth.objection());
+            comparison
+                .remarks
+                .push(format!("{growth} {}", meaning(growth.status)));
+        }
+        for harm in harm_changes(&further) {
+            objections.extend(Objection::of_change(harm.status));
+            comparison
+                .remarks
+                .push(format!("{} {}", harm.change, meaning(harm.status)));
             comparison.harm.push(KeptHarmChange {
                 scenario: self.plan.path.clone(),
                 version: self.version.name.to_owned(),
                 seed: entry.seed.clone(),
-                change,
-                is_confirmed,
+                change: harm.change,
+                is_confirmed: harm.status == HarmChangeStatus::Regressed,
             });
         }
-        comparison
+
+        comparison.has_regressed = objections.contains(&Objection::NewFailure);
+        (comparison, objections)
     }
 }

@@ -7,7 +7,7 @@ mod whole_runs;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Owner, RunHarm};
 use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
-use rebound_scenario::scenario::programs::requests::{ProgramRequest, RequestRisk};
+use rebound_scenario::scenario::programs::requests::{DroppedJob, ProgramRequest, RequestRisk};
 use serde_json::{from_value, json};
 
 use super::TrialResult::{Failed, Harm, Inconclusive, NotTested, Ok};
@@ -91,11 +91,25 @@ fn print(facts: &mut TrialFacts, harm: Option<MessageHarm>) {
         new_part: "failed".into(),
         kind: MessageKind::Error,
         count: 3,
-        last_at_ns: 0,
+        last_at_ns: 1,
         harm,
     };
     let output = facts.output.get_or_insert_with(NewOutput::default);
     output.messages.push(message);
+}
+
+fn print_until_served(facts: &mut TrialFacts) {
+    print(facts, Some(MessageHarm::Continues));
+    facts.output.get_or_insert_default().unserved_until = Time(2);
+}
+
+fn drop_job(facts: &mut TrialFacts) {
+    facts.churn.get_or_insert_default().dropped_job = Some(DroppedJob {
+        popped_at: Time(1),
+        queue: "jobs".into(),
+        missing_command: "SET".into(),
+        other_jobs: 20,
+    });
 }
 
 fn bounce(facts: &mut TrialFacts, is_program: bool) {
@@ -200,7 +214,10 @@ const ROWS: &[(&str, FactEdit, [TrialResult; 4])] = &[
     ("a check that is off", |facts| facts.checks_off.push(CheckId::Bounce), [Harm; 4]),
     ("lost messages", |facts| facts.figures.lost_messages = 64, [Harm; 4]),
     ("errors during the outage", |facts| print(facts, None), [Ok; 4]),
-    ("errors that continue", |facts| print(facts, Some(MessageHarm::Continues)), [Harm; 4]),
+    ("errors that continue", |facts| print(facts, Some(MessageHarm::Continues)), [Inconclusive, Harm, Harm, Harm]),
+    ("errors that end with the client's outage", print_until_served, [Harm; 4]),
+    ("a dropped job", drop_job, [Failed, Harm, Harm, Harm]),
+    ("a program that was stopped", |facts| facts.stopped_after = Some(Duration::secs(300)), [Inconclusive; 4]),
     ("many failed calls", |facts| facts.figures.failed_calls = Some(6), [Ok, Failed, Ok, Ok]),
     ("unknown failed calls", |facts| facts.figures.failed_calls = None, [Ok, Inconclusive, Ok, Ok]),
     ("dials of the old primary", |facts| facts.hidden_outages.push(HiddenOutage::DialsOldPrimary), [Ok, Inconclusive, Ok, Ok]),

@@ -76,7 +76,7 @@ fn longest_gap(subscriber: &RealSubscriber<'_>, log: &DeliveryLog<'_>) -> Option
         .max_by_key(|gap| gap.end.since(gap.start))?;
     let middle = Time(period.start.0.midpoint(period.end.0));
 
-    Some(Attribution::MissedMessages(UnservedRequest {
+    let gap = UnservedRequest {
         demand: Demand::new(
             subscriber.client(),
             subscriber.first_attempt().kind,
@@ -85,7 +85,9 @@ fn longest_gap(subscriber: &RealSubscriber<'_>, log: &DeliveryLog<'_>) -> Option
         period,
         kind: FailureKind::Unanswered,
         node: subscriber.node_at(middle),
-    }))
+    };
+    let abandoned = subscriber.abandoned_node(middle);
+    Some(Attribution::MissedMessages { gap, abandoned })
 }
 
 fn describe(

@@ -62,6 +62,16 @@ impl RealSubscriber<'_> {
         self.connection(part).node
     }
 
+    /// Returns the node of its last subscription before a time, if only a timeout can have ended that.
+    pub(super) fn abandoned_node(&self, at: Time) -> Option<NodeId> {
+        let part = self.parts.iter().rfind(|part| part.until <= at)?;
+        let has_died_silently = self
+            .death_during(part)
+            .is_some_and(|death| death + REPLY_TIME < part.until);
+        let has_timed_out = !part.is_lost || has_died_silently;
+        self.connection(part).node.filter(|_| has_timed_out)
+    }
+
     /// Returns the time at which the node of a subscription died under it.
     pub(super) fn death_during(&self, part: &ObservedSubscription) -> Option<Time> {
         self.all

@@ -137,7 +137,7 @@ impl<'a> IdenticalAttempts<'a> {
         let is_same_sender = finder.senders[from as usize] == finder.senders[to as usize];
         let process = finder.facts.connection(from).process;
         let is_same_process = process.is_some() && process == finder.facts.connection(to).process;
-        let is_same_client = is_same_sender || (is_same_process && later.is_asking);
+        let is_same_client = is_same_sender || (is_same_process && later.is_asking());
         if !is_same_client {
             return None;
         }
@@ -158,7 +158,7 @@ impl<'a> IdenticalAttempts<'a> {
     fn certainty_at_target(&self, earlier: &RequestAttempt, index: usize) -> Option<bool> {
         let later = self.attempt_at(index)?;
         self.is_at_target(earlier, later)
-            .then(|| later.is_asking || self.is_too_early_to_be_new(earlier, later))
+            .then(|| later.is_asking() || self.is_too_early_to_be_new(earlier, later))
     }
 
     /// Accepts the attempt at `index` if it came too early to be new. If it may be either, the

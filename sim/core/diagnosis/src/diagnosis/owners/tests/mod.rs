@@ -261,8 +261,17 @@ fn owners_of_missed_messages() {
         ("before a health check", &silent, 10..13, Scenario),
         ("no health check", &silent, 10..90, Client),
     ] {
-        let found = history.owner_of_missed_messages(&request(Unanswered, A, period));
+        let found = history.owner_of_missed_messages(&request(Unanswered, A, period), None);
         assert_eq!(found, owner, "{rule}");
+    }
+
+    let unsubscribed = UnservedRequest {
+        node: None,
+        ..request(Unanswered, A, 10..15)
+    };
+    for (abandoned, owner) in [(None, Client), (Some(A), Scenario)] {
+        let found = silent.owner_of_missed_messages(&unsubscribed, abandoned);
+        assert_eq!(found, owner, "{abandoned:?}");
     }
 }
 
