@@ -18,6 +18,10 @@ pub fn totals(seeds: &[RetestedSeed]) -> String {
         sum(|seed| &seed.new),
     );
 
+    if seeds.iter().any(|seed| !seed.replaced.is_empty()) {
+        text += &format!(", {} replaced by a worse harm", sum(|seed| &seed.replaced));
+    }
+
     let doubtful = seeds.iter().filter(|seed| seed.doubt.is_some()).count();
     if doubtful > 0 {
         text += &format!("; {} not fully judged", count(doubtful as u64, "seed"));

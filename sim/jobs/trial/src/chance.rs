@@ -69,6 +69,11 @@ impl PairedVerdicts {
         self.new > self.gone && rules_out_chance(self.p_value(), tries)
     }
 
+    /// Like [`is_rise`](Self::is_rise), for something that one further seed has newly shown too.
+    pub fn has_spread(&self) -> bool {
+        self.is_rise() || (self.gone == 0 && self.new >= 2)
+    }
+
     /// Returns whether the finding is rarer after the change.
     pub fn is_fall(&self) -> bool {
         self.gone > self.new && self.is_significant()

@@ -10,6 +10,7 @@
 //! 4. `judge` turns the facts and the user's `limits` into a result. Read it first.
 //! 5. `growth` compares the figures of a row with those of a baseline.
 //!
+//! `comparison` compares the same seeds before and after any change, by the one rule of `chance`.
 //! `on_request` collects the same facts for each failover that a test asks for. `benchmark` varies
 //! the servers, and compares the figures of the runs that the judge accepts as measurements.
 //! `fitness` lists the settings that a server needs in order to succeed its primary.
@@ -21,6 +22,7 @@ pub mod benchmark;
 pub mod catalogue;
 pub mod chance;
 pub mod churn;
+pub mod comparison;
 pub mod database_change;
 pub mod facts;
 pub mod features;

@@ -195,8 +195,7 @@ impl RegressionTask {
             CheckOutcome::Failed => deciding.failed_schedule = Some(scheduled),
             // A schedule leaves out most faults, so it must not hide what the seed has gained.
             CheckOutcome::Drifted
-                if entry.other_model_error().is_none()
-                    && baseline.is_some_and(|it| it.compare_seed(&deciding.run).has_regressed) => {}
+                if baseline.is_some_and(|it| it.compare_seed(&deciding.run).has_regressed) => {}
             CheckOutcome::Drifted | CheckOutcome::Passed | CheckOutcome::NotJudged => {
                 deciding.run = scheduled;
                 deciding.is_by_schedule = true;
@@ -237,7 +236,7 @@ impl RegressionTask {
                 outcome = CheckOutcome::NotJudged;
             }
         } else if let Some(baseline) = &baseline {
-            (outcome, comparison) = judge_by_baseline(baseline, entry, &deciding, outcome, fail_on);
+            (outcome, comparison) = judge_by_baseline(baseline, &deciding, outcome, fail_on);
         }
 
         let kept = entry.kept_with_harm(&self.plan, &deciding.run);
@@ -350,7 +349,6 @@ impl RegressionTask {
 /// harm and findings.
 fn judge_by_baseline(
     baseline: &KeptBaseline<'_>,
-    entry: &RegressionEntry,
     deciding: &DecidingRun,
     outcome: CheckOutcome,
     fail_on: Option<&[Owner]>,
@@ -363,14 +361,7 @@ fn judge_by_baseline(
     };
 
     if comparison.has_regressed {
-        // A new model version can move every figure and rename a cause, through no fault of the user.
-        let is_comparable = entry.other_model_error().is_none();
-        let outcome = if is_comparable {
-            CheckOutcome::Failed
-        } else {
-            outcome
-        };
-        return (outcome, comparison);
+        return (CheckOutcome::Failed, comparison);
     }
 
     // `--fail-on` lets a failed seed pass, which a drifted one would not.

@@ -1,7 +1,7 @@
 //! The comparison of a kept seed with the harm and the findings that its entry has stored.
 //!
-//! A run without a clear difference costs nothing further. Otherwise the entry's further runs are
-//! repeated, and `evidence` decides whether the difference is chance.
+//! A run with the kept trace costs nothing further. Otherwise the entry's further runs are repeated.
+//! They decide whether a difference is chance, and can show one that the kept seed does not.
 
 mod evidence;
 mod of_tests;
@@ -13,6 +13,7 @@ use rebound_engine::Schedule;
 use rebound_sim::harm_change::{HarmChange, HarmTrend};
 use rebound_sim::results::{CheckId, FindingIdentity, RunReport, Verdict};
 use rebound_sim::trace::NoTrace;
+use rebound_trial::comparison::HarmFigures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -50,7 +51,7 @@ pub struct KeptHarmChange {
     #[serde(flatten)]
     pub change: HarmChange,
     /// True if further runs do not explain the change by chance. A new or grown harm then fails the
-    /// seed, unless it was kept under another model version or `--fail-on` excuses it.
+    /// seed, unless `--fail-on` excuses it.
     pub is_confirmed: bool,
 }
 
@@ -188,29 +189,39 @@ impl<'a> KeptBaseline<'a> {
             return comparison;
         };
 
-        for change in HarmChange::of_all(|harm| [before.figure(harm), after.figure(harm)]) {
+        for change in before.figures.changes_in(&after.figures) {
             self.judge_harm(change, &mut comparison);
         }
         self.judge_findings(before, &after, &mut comparison);
 
+        // An entry of real software has no trace hash.
+        let is_another_run = if self.entry.has_real_software() {
+            *before != after
+        } else {
+            !self.entry.has_trace_of(&run.report)
+        };
+        if is_another_run && !comparison.has_regressed {
+            self.judge_further_runs(&mut comparison);
+        }
+
         if comparison.has_regressed && self.entry.other_model_error().is_some() {
-            let remark = "The new model version may explain that.";
+            let remark = "The model version has changed too, which may explain that.";
             comparison.remarks.push(remark.to_owned());
         }
         comparison
     }
 
     fn judge_harm(&self, change: HarmChange, comparison: &mut BaselineComparison) {
-        let is_confirmed = self.evidence().confirms_harm(&change);
+        let further = self.evidence().harm();
+        let is_confirmed = further.confirms(&change);
         let meaning = match change.trend {
             HarmTrend::Improved if is_confirmed => "That is an improvement.".to_owned(),
             HarmTrend::Improved => "That improvement may be chance.".to_owned(),
             HarmTrend::New | HarmTrend::Grown if !is_confirmed => UNCONFIRMED.to_owned(),
             HarmTrend::New => "That is a new kind of harm.".to_owned(),
             HarmTrend::Grown => {
-                let evidence = self.evidence();
-                let moves = evidence.moves_of_harm(&change);
-                let runs = evidence.0.len();
+                let moves = further.moves(&change);
+                let runs = further.0.len();
                 format!(
                     "Of {runs} further runs, {} rose too, and {} fell.",
                     moves.new, moves.gone
@@ -220,13 +231,46 @@ impl<'a> KeptBaseline<'a> {
 
         comparison.has_regressed |= is_confirmed && change.is_regression();
         comparison.remarks.push(format!("{change} {meaning}"));
-        comparison.harm.push(KeptHarmChange {
+        comparison.harm.push(self.of_seed(change, is_confirmed));
+    }
+
+    fn of_seed(&self, change: HarmChange, is_confirmed: bool) -> KeptHarmChange {
+        KeptHarmChange {
             scenario: self.task.plan.path.clone(),
             version: self.task.version.name.to_owned(),
             seed: self.entry.seed.clone(),
             change,
             is_confirmed,
-        });
+        }
+    }
+
+    /// Fails the entry for a harm that has grown in the further runs, or a finding that has become
+    /// more frequent in them.
+    fn judge_further_runs(&self, comparison: &mut BaselineComparison) {
+        let evidence = self.evidence();
+        let runs = evidence.0.len();
+
+        for (check, [before, after]) in evidence.more_frequent_checks() {
+            comparison.has_regressed = true;
+            comparison.remarks.push(format!(
+                "The further runs with {} rose from {before} to {after} of {runs}.",
+                check.name()
+            ));
+        }
+        for change in evidence.harm().growths() {
+            comparison.has_regressed = true;
+            let remark = format!("The {runs} further runs have more harm. {change}");
+            comparison.remarks.push(remark);
+            comparison.harm.push(self.of_seed(change, true));
+        }
+    }
+
+    /// Returns the clear changes of harm in a run of the seed on other software. A growth is
+    /// among them only if the further runs confirm it.
+    pub fn changes_in(&self, record: &RunHarm) -> Vec<HarmChange> {
+        let mut changes = self.kept.figures.changes_in(&HarmFigures::of(record));
+        changes.retain(|change| !change.is_regression() || self.evidence().harm().confirms(change));
+        changes
     }
 
     /// Remarks on the findings of a kept check that have come or gone. The report already names a
@@ -252,7 +296,8 @@ impl<'a> KeptBaseline<'a> {
             }
 
             let is_confirmed = self.evidence().confirms_finding(&any_harm);
-            comparison.has_regressed |= is_confirmed;
+            // Another model version can give the same harm another cause or owner.
+            comparison.has_regressed |= is_confirmed && self.entry.other_model_error().is_none();
             if before.has_check(finding.signature.check) {
                 let meaning = if is_confirmed { CONFIRMED } else { UNCONFIRMED };
                 remarks.push(format!("The finding {name} is new. {meaning}"));

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use itertools::Itertools;
-use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, FindingIdentity, Harm, RunHarm, RunReport};
+use rebound_trial::comparison::HarmFigures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -14,22 +14,16 @@ pub(super) const MAX_SEEDS: u64 = 32;
 /// The part of a run's result that a later run is compared with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct KeptRunRecord {
-    /// The figure of each kind of harm. One that is zero may be missing.
-    pub figures: BTreeMap<Harm, u64>,
+    pub figures: HarmFigures,
     pub findings: BTreeSet<FindingIdentity>,
 }
 
 impl KeptRunRecord {
     pub fn new(harm: &RunHarm, findings: BTreeSet<FindingIdentity>) -> KeptRunRecord {
-        let figures = Harm::OF_CLIENTS.map(|kind| (kind, HarmChange::figure(harm, kind)));
         KeptRunRecord {
-            figures: figures.into(),
+            figures: HarmFigures::of(harm),
             findings,
         }
-    }
-
-    pub fn figure(&self, harm: Harm) -> u64 {
-        self.figures.get(&harm).copied().unwrap_or(0)
     }
 
     pub fn has_check(&self, check: CheckId) -> bool {
@@ -131,7 +125,7 @@ impl FurtherRuns {
 
         let mut harm = BTreeMap::new();
         for kind in Harm::OF_CLIENTS {
-            let figures = column(&|run| run.figure(kind));
+            let figures = column(&|run| run.figures.get(kind));
             if figures.0.iter().any(|figure| *figure > 0) {
                 harm.insert(kind, figures);
             }
@@ -162,7 +156,7 @@ impl FurtherRuns {
         let figures = self.harm.iter().map(|(kind, all)| (*kind, all.0[run]));
         let shown = self.findings.iter().filter(|kept| kept.runs.0[run] > 0);
         Some(KeptRunRecord {
-            figures: figures.collect(),
+            figures: HarmFigures(figures.collect()),
             findings: shown.map(|kept| kept.finding.clone()).collect(),
         })
     }
@@ -201,11 +195,11 @@ mod tests {
     #[test]
     fn each_run_is_read_back_and_an_unknown_one_is_not_zero() {
         let crashed = KeptRunRecord {
-            figures: [(Harm::LostData, 7)].into(),
+            figures: HarmFigures([(Harm::LostData, 7)].into()),
             findings: [FindingIdentity::of_crash("dbAdd")].into(),
         };
         let clean = KeptRunRecord {
-            figures: [(Harm::LostData, 0)].into(),
+            figures: HarmFigures([(Harm::LostData, 0)].into()),
             findings: BTreeSet::new(),
         };
         let runs = [Some(clean), None, Some(crashed)];

@@ -3,6 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, Owner, RunReport};
 use rebound_sim::trace::NoTrace;
 
@@ -18,6 +19,8 @@ use rebound_trial::paired::{is_conclusive, rules_out};
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub(super) enum FindingFate {
     Gone,
+    /// The runs lack it, but have a harm that is as bad or worse.
+    Replaced,
     Remains,
     New,
     NotJudged,
@@ -41,6 +44,8 @@ pub(super) type CausesByCheck = BTreeMap<String, BTreeSet<String>>;
 pub(super) struct RetestEvidence {
     /// By the name of the check, or of an audit's symptom.
     pub fates: BTreeMap<String, FindingFate>,
+    /// The clear changes in the harm of the kept seed.
+    pub harm_changes: Vec<HarmChange>,
     /// The reason why the runs could have missed a finding.
     pub doubt: Option<String>,
     /// The first run that fails the retest. `--fail-on` can excuse all of them.
@@ -97,6 +102,12 @@ impl SeedRetest<'_> {
 
         let mut evidence = self.judge_runs(&runs, fail_on);
         self.judge_symptom(&runs[0], &mut evidence);
+        // A run in which a step has failed met another failover, so its figures say nothing.
+        if is_conclusive(&runs[0])
+            && let Some(harm) = &runs[0].harm
+        {
+            self.judge_harm(harm, &mut evidence)?;
+        }
         if !evidence.with_fate(FindingFate::Gone).is_empty() {
             self.confirm_with_control(&mut evidence)?;
             // A scenario with its own choices has the same run for every seed.
@@ -123,7 +134,7 @@ impl SeedRetest<'_> {
 
     /// Returns the checks whose findings the entry has kept. The others only say that a run showed
     /// nothing.
-    fn kept_checks(&self) -> impl Iterator<Item = CheckId> {
+    pub(super) fn kept_checks(&self) -> impl Iterator<Item = CheckId> {
         let checks = self.entry.findings.iter().copied();
         checks.filter(|check| !check.is_inconclusive())
     }

@@ -2,6 +2,7 @@
 //! findings are gone, remain or are new. It writes no file.
 
 mod evidence;
+mod harm;
 mod other_seeds;
 mod report;
 mod target;
@@ -26,7 +27,7 @@ pub use report::RetestedSeed;
 /// Runs every kept seed of the folder on the subject, whichever version it was kept under. The
 /// report has a [`RetestedSeed`] for each item. The changes are those of the runs as they were kept.
 ///
-/// An item passes if no finding remains and none is new. A seed that cannot run, or whose runs show
+/// An item passes if no finding remains, none is new, and no worse harm has come. A seed that cannot run, or whose runs show
 /// nothing, is not judged.
 ///
 /// # Errors

@@ -217,7 +217,7 @@ impl OtherSeedResults {
         for (harm, &witness) in &self.harms {
             let is_kept_check = matches!(
                 evidence.fates.get(&harm.check),
-                Some(FindingFate::Gone | FindingFate::Remains)
+                Some(FindingFate::Gone | FindingFate::Replaced | FindingFate::Remains)
             );
             // Another cause is another bug, which the kept seed never claimed to test.
             let is_kept_cause =
@@ -279,9 +279,12 @@ fn judge_unkept_harm(
 fn add_harm(harm: &CheckAndCause, witness: Option<u64>, evidence: &mut RetestEvidence) {
     let fate = match evidence.fates.get(&harm.check) {
         None | Some(FindingFate::New) => FindingFate::New,
-        Some(FindingFate::Gone | FindingFate::Remains | FindingFate::NotJudged) => {
-            FindingFate::Remains
-        }
+        Some(
+            FindingFate::Gone
+            | FindingFate::Replaced
+            | FindingFate::Remains
+            | FindingFate::NotJudged,
+        ) => FindingFate::Remains,
     };
     evidence.fates.insert(harm.check.clone(), fate);
 

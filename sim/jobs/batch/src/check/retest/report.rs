@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use itertools::Itertools;
+use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult};
 use rebound_sim::scenario::{replay_command, shell_path};
 use schemars::JsonSchema;
@@ -26,6 +28,9 @@ pub struct RetestedSeed {
     pub version: String,
     /// The kept findings that no run has, although each could have shown them.
     pub gone: Vec<String>,
+    /// The kept findings that no run has, but in whose place the seed has a worse harm.
+    #[serde(default)]
+    pub replaced: Vec<String>,
     /// The kept findings that the seed, its schedule or another seed still has.
     pub remaining: Vec<String>,
     /// The findings of the seed or its schedule that were not kept, and those of other seeds that the
@@ -33,6 +38,9 @@ pub struct RetestedSeed {
     pub new: Vec<String>,
     /// The kept findings that the runs could not have shown.
     pub not_judged: Vec<String>,
+    /// The clear changes in the seed's harm. A growth is listed only if further runs confirm it.
+    #[serde(default)]
+    pub harm_changes: Vec<HarmChange>,
     /// The reason why the runs could have missed a finding. Missing if nothing casts doubt on them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
@@ -55,6 +63,8 @@ impl RetestedSeed {
             kept_under: retest.entry.version.clone(),
             version: retest.task.version.name.to_owned(),
             gone: evidence.with_fate(FindingFate::Gone),
+            replaced: evidence.with_fate(FindingFate::Replaced),
+            harm_changes: evidence.harm_changes.clone(),
             remaining: evidence.with_fate(FindingFate::Remains),
             new: evidence.with_fate(FindingFate::New),
             not_judged: evidence.with_fate(FindingFate::NotJudged),
@@ -123,6 +133,11 @@ impl RetestedSeed {
 
         let lists = [
             (&self.new, "is new", "are new"),
+            (
+                &self.replaced,
+                "is replaced by a worse harm",
+                "are replaced by a worse harm",
+            ),
             (&self.remaining, "remains", "remain"),
             (&self.gone, "is gone", "are gone"),
             (&not_judged, "was not judged", "were not judged"),
@@ -140,7 +155,14 @@ impl RetestedSeed {
         if explained.is_empty() || !not_judged.is_empty() {
             clauses.extend(self.doubt.clone());
         }
-        (!clauses.is_empty()).then(|| clauses.join("; "))
+
+        let findings = (!clauses.is_empty()).then(|| clauses.join("; "));
+        let harm = self.harm_changes.iter().join(" ");
+        match findings {
+            _ if harm.is_empty() => findings,
+            Some(findings) => Some(format!("{findings}. {harm}")),
+            None => Some(harm),
+        }
     }
 
     fn describe_witness(&self, witness: Option<&RetestWitness>, kept_seed: u64) -> Option<String> {

@@ -17,6 +17,8 @@ pub(super) struct SeedRetest<'a> {
     pub seed: u64,
     /// The seed's scenario with the overrides and programs, under the behaviour to test.
     pub task: RegressionTask,
+    /// The task as it was kept.
+    pub kept: RegressionTask,
     /// The run as it was kept. Only the model can repeat that, since old builds are not at hand.
     pub control: Option<RunSpec>,
     /// The reason why the seed cannot run.
@@ -78,8 +80,9 @@ impl<'a> SeedRetest<'a> {
                 plan,
                 version,
                 what: RegressionTaskKind::Seed(seed, expected),
-                location: kept.location,
+                location: kept.location.clone(),
             },
+            kept,
         })
     }
 
