@@ -98,7 +98,7 @@ fn generate(seed: u64, backend: ScenarioBackend) -> Value {
 
 /// The checks that no random scenario turns off. A change to this list changes the scenario of every
 /// seed.
-const ALWAYS_ON: [CheckId; 10] = [
+const ALWAYS_ON: [CheckId; 11] = [
     CheckId::ServerCrash,
     CheckId::UnsafeElection,
     CheckId::BrokenInvariant,
@@ -109,6 +109,7 @@ const ALWAYS_ON: [CheckId; 10] = [
     CheckId::BrokenDurability,
     CheckId::StillBlocked,
     CheckId::SentinelDisagreement,
+    CheckId::LongOutage,
 ];
 
 /// Turns some checks on or off.

@@ -132,7 +132,8 @@ impl MeasuredTrial {
         let mut facts = Vec::new();
         for (index, run) in self.runs.iter().enumerate() {
             for finding in run.report.worst_first() {
-                if run.is_about_idle_time(finding) {
+                // A row has its own figures and limits for the outage.
+                if finding.check == CheckId::LongOutage || run.is_about_idle_time(finding) {
                     continue;
                 }
 

@@ -18,6 +18,7 @@ fn period(finding: &Finding) -> Option<(u64, u64)> {
     let is_state = matches!(
         finding.check,
         CheckId::NoPrimary
+            | CheckId::LongOutage
             | CheckId::TwoPrimaries
             | CheckId::StuckClient
             | CheckId::OrphanedReplica

@@ -14,7 +14,7 @@ use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckClass, CheckId, Owner};
 use rebound_server::sentinel::InstanceId;
-use rebound_server::valkey::{CommandKind, ErrorKind, HashSlot, NodeId};
+use rebound_server::valkey::{CommandKind, ErrorKind, FailoverState, HashSlot, NodeId};
 
 use super::attempts::AttemptFailure;
 use super::findings::RedirectLoopDiagnosis;
@@ -339,6 +339,11 @@ impl ServiceHistory {
                 && has_write(election.replica, election.at)
                 && !has_write(election.winner, election.at)
         })
+    }
+
+    /// Returns whether a node has demoted itself for a `FAILOVER` that is still in progress.
+    pub fn is_handing_over(&self, node: NodeId) -> bool {
+        self.state.node(node).failover == FailoverState::InProgress
     }
 
     /// Returns the owner of a redirect chain. `is_mishandled` says that the client did not go where

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use super::chains::{RedirectChain, TrackedRedirect};
 use super::event_kind::{EventKind, EventKinds};
-use super::owners::is_mishandled;
 use super::redirects::RedirectChainAnalysis;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -12,10 +11,10 @@ use rebound_client::{ClientEvent, ClientId};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_scenario::results::{
-    BouncedClient, Cause, CommandFate, Owner, RedirectChainHop, RedirectEndpoints,
+    BouncedClient, Cause, CommandFate, RedirectChainHop, RedirectEndpoints,
 };
 use rebound_scenario::scenario::Plan;
-use rebound_scenario::scenario::wire_evidence::{HopRoute, ObservedHop};
+use rebound_scenario::scenario::wire_evidence::HopRoute;
 
 pub(super) struct BounceCheck {
     plan: Arc<Plan>,
@@ -149,18 +148,8 @@ impl BounceCheck {
         let reason = redirects.diagnose();
         let cause = reason.cause();
         findings.mark_affected(cause, client);
-        // The owner is the party responsible, if known: the scenario, the client or the servers.
-        let demand = state.demand_of((client, chain.command, chain.kind), None);
-        let is_mishandled = is_mishandled(&self.plan, client, chain);
-        let mut owner =
-            state
-                .service
-                .owner_of_chain(&reason, demand, chain.hops[0].at..at, is_mishandled);
+        let owner = state.owner_of_bounce(client, chain, &reason, at);
         let observed = self.plan.observed_hops(client, chain.command);
-        // A chain that only a guess has joined may be several commands, so it blames no client.
-        if owner == Owner::Client && self.rests_on_guess(observed) {
-            owner = Owner::Unknown;
-        }
 
         findings.add_with_fate(cause, owner, Some(fate), || {
             let mut path = chain.hops.clone();
@@ -197,12 +186,6 @@ impl BounceCheck {
             let first = &chain.hops[0];
             state.with_deciding_fact(found.about_node(first.from).during(first.at, at))
         });
-    }
-
-    /// Returns whether a real client's chain is too long only with its uncertain hops.
-    fn rests_on_guess(&self, hops: &[ObservedHop]) -> bool {
-        let mut certain_parts = hops.split(|hop| !hop.is_certain);
-        !hops.is_empty() && certain_parts.all(|part| part.len() <= self.max_hops as usize)
     }
 
     /// Converts a chain for the report. Hops that differ only in time share one `RedirectEndpoints`.

@@ -16,6 +16,7 @@ use rebound_server::valkey::CommandKind;
 /// The redirects of one command.
 #[derive(Debug)]
 pub(crate) struct RedirectChain {
+    client: ClientId,
     pub(super) command: u32,
     pub(super) kind: CommandKind,
     /// Each has the address that its redirect named, wherever the client went.
@@ -191,6 +192,7 @@ impl RedirectChains {
                 hops.clear();
                 hops.push(hop);
                 let chain = RedirectChain {
+                    client,
                     command,
                     kind,
                     hops,
@@ -238,6 +240,20 @@ impl RedirectChains {
     #[inline]
     pub(super) fn ended(&self) -> Option<&RedirectChain> {
         self.last_ended.as_ref()
+    }
+
+    /// Returns the chain of a command that is open or has just ended, and whether it is open.
+    pub(super) fn of_command(
+        &self,
+        client: ClientId,
+        command: u32,
+    ) -> Option<(&RedirectChain, bool)> {
+        let open = &self.open_chains[client.0 as usize];
+        if let Ok(position) = find_chain(open, command) {
+            return Some((&open[position], true));
+        }
+        let ended = self.ended()?;
+        (ended.client == client && ended.command == command).then_some((ended, false))
     }
 
     /// Returns the chains of unfinished commands, in client order.

@@ -219,9 +219,10 @@ impl ErrorSurfacedCheck {
         findings.mark_affected(Cause::Error(code), error.command.0);
 
         let wait = self.wait_of(error);
-        let owner = state
-            .service
-            .owner_of_error(&wait, self.noticed.entry(request.demand).or_default());
+        let noticed = self.noticed.entry(request.demand).or_default();
+        let of_error = state.service.owner_of_error(&wait, noticed);
+        let of_bounce = state.owner_if_bouncing(error.command.1, request);
+        let owner = of_bounce.unwrap_or(of_error);
 
         let wire_code = recorded_reply(&self.plan, error)
             .and_then(|reply| reply.split(' ').next())

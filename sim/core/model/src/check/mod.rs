@@ -17,6 +17,7 @@ mod false_quorum;
 mod history;
 mod inconsistent_slots;
 mod linearizability;
+mod long_outage;
 mod lost_message;
 mod lost_write;
 mod missing_redirect;
@@ -68,6 +69,7 @@ use self::failover_log::FailoverLog;
 use self::false_quorum::FalseQuorumCheck;
 use self::inconsistent_slots::InconsistentSlotsCheck;
 use self::linearizability::LinearizabilityCheck;
+use self::long_outage::LongOutageCheck;
 use self::lost_message::LostMessageCheck;
 use self::lost_write::LostWriteCheck;
 use self::missing_redirect::MissingRedirectCheck;
@@ -345,6 +347,11 @@ impl Findings {
     fn of_check(&self, check: CheckId) -> impl Iterator<Item = &CauseFindings> {
         let all = self.by_cause.iter();
         all.filter(move |by_cause| by_cause.cause.check() == check)
+    }
+
+    fn flags_run(&self) -> bool {
+        let mut all = self.by_cause.iter();
+        all.any(|found| found.total > 0 && !found.cause.check().is_inconclusive())
     }
 
     fn total_count(&self, check: CheckId) -> u64 {
@@ -709,6 +716,8 @@ checks! {
     inconsistent_slots: InconsistentSlots, InconsistentSlotsCheck;
     missing_redirect: MissingRedirect, MissingRedirectCheck;
     sentinel_disagreement: SentinelDisagreement, SentinelDisagreementCheck;
+    // This one asks whether the others have a finding, and so comes last.
+    long_outage: LongOutage, LongOutageCheck;
 }
 
 impl Checks {

@@ -3,22 +3,26 @@
 use std::ops::Range;
 
 use rebound_client::{ClientEvent, ClientId, CommandOutcome};
+use rebound_diagnosis::diagnosis::findings::RedirectLoopDiagnosis;
 use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
 use rebound_diagnosis::events::Annotation;
-use rebound_diagnosis::state::service::Demand;
+use rebound_diagnosis::state::service::{Demand, REACTION_TIME};
 use rebound_diagnosis::words::Wording;
 use rebound_engine::Time;
 use rebound_net::HostId;
+use rebound_scenario::results::Owner;
 use rebound_scenario::scenario::Plan;
+use rebound_server::valkey::FailoverState::InProgress;
 use rebound_server::valkey::{CommandKind, HashSlot};
 
-use super::chains::RedirectChain;
+use super::chains::{RedirectChain, TrackedRedirect};
+use super::redirects::RedirectChainAnalysis;
 use super::{CheckState, Checks, Findings, RawFinding};
 use crate::check::observed::{Attribution, ObservedRun};
 use crate::trace::Event;
 
 /// Returns whether a client did not go where a redirect led, or went there without `ASKING`.
-pub(super) fn is_mishandled(plan: &Plan, client: ClientId, chain: &RedirectChain) -> bool {
+fn is_mishandled(plan: &Plan, client: ClientId, chain: &RedirectChain) -> bool {
     if let Some(run) = ObservedRun::of(plan)
         && plan.is_external(client)
     {
@@ -43,7 +47,66 @@ fn loop_period(
     is_loop.then(|| chain.hops[0].at..end)
 }
 
+/// Returns whether a real client's chain is too long only with its uncertain hops.
+fn rests_on_guess(plan: &Plan, client: ClientId, chain: &RedirectChain) -> bool {
+    let hops = plan.observed_hops(client, chain.command);
+    let max_hops = plan.checks.bounce.max_hops as usize;
+    let mut certain_parts = hops.split(|hop| !hop.is_certain);
+    !hops.is_empty() && certain_parts.all(|part| part.len() <= max_hops)
+}
+
 impl CheckState {
+    /// Returns the owner of a chain that has lasted until `end` for this `reason`.
+    pub(super) fn owner_of_bounce(
+        &self,
+        client: ClientId,
+        chain: &RedirectChain,
+        reason: &RedirectLoopDiagnosis<'_>,
+        end: Time,
+    ) -> Owner {
+        let demand = self.demand_of((client, chain.command, chain.kind), None);
+        let period = chain.hops[0].at..end;
+        let is_mishandled = is_mishandled(&self.plan, client, chain);
+        let owner = self
+            .service
+            .owner_of_chain(reason, demand, period, is_mishandled);
+
+        // A chain that only a guess has joined may be several commands, so it blames no client.
+        if owner == Owner::Client && rests_on_guess(&self.plan, client, chain) {
+            return Owner::Unknown;
+        }
+        owner
+    }
+
+    /// Returns the owner of a command that was still bouncing at the end of its `wait`. Its error
+    /// or its lateness is then a part of the bounce, and has no owner of its own.
+    pub(super) fn owner_if_bouncing(&self, number: u32, wait: &UnservedRequest) -> Option<Owner> {
+        let client = wait.demand.client;
+        let Range { start, end } = wait.period;
+        let (chain, is_open) = self.chains.of_command(client, number)?;
+        if end.since(chain.hops.last()?.at) > REACTION_TIME {
+            return None;
+        }
+
+        if !chain.is_longer_than(self.plan.checks.bounce.max_hops) {
+            // A library that gives up early meets the same loop, but its last redirect is no hop.
+            let is_in_hand_over = |hop: &TrackedRedirect| hop.status.failover == InProgress;
+            let is_loop = chain.hops.iter().any(is_in_hand_over)
+                || wait
+                    .node
+                    .is_some_and(|node| self.service.is_handing_over(node));
+            return (wait.kind == FailureKind::Redirected && is_loop).then_some(Owner::Servers);
+        }
+
+        let analysis = RedirectChainAnalysis {
+            plan: &self.plan,
+            state: self,
+            hops: &chain.hops,
+            issued_at: (!is_open).then_some(start),
+        };
+        Some(self.owner_of_bounce(client, chain, &analysis.diagnose(), end))
+    }
+
     /// Returns the service that a command needs. `key` is that of a modelled client's command.
     pub(super) fn demand_of(
         &self,

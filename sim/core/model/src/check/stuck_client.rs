@@ -47,7 +47,8 @@ impl StuckClientCheck {
             kind: FailureKind::Unanswered,
             node: None,
         };
-        let owner = state.service.owner_of_wait(&wait, true);
+        let of_bounce = state.owner_if_bouncing(command.1, &wait);
+        let owner = of_bounce.unwrap_or_else(|| state.service.owner_of_wait(&wait, true));
 
         findings.add_owned(Cause::EndedLate, owner, || {
             let late = if issued_at < self.healed_at {
@@ -148,7 +149,8 @@ impl StuckClientCheck {
             kind: FailureKind::Unanswered,
             node,
         };
-        state.service.owner_of_wait(&wait, command.waits.is_none())
+        let of_bounce = state.owner_if_bouncing(command.command.1, &wait);
+        of_bounce.unwrap_or_else(|| state.service.owner_of_wait(&wait, command.waits.is_none()))
     }
 
     /// Reports the external clients that were stuck without an open command, once each.

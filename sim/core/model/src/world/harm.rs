@@ -21,6 +21,7 @@ impl TraceRecorder {
             Some(HarmfulOutage {
                 client: outage.client,
                 kind: outage.kind,
+                shard: outage.shard,
                 since: outage.since,
                 until: outage.until,
                 harm,

@@ -367,6 +367,8 @@ pub enum Cause {
     SlotsOnReplica,
     /// A node's reply to `DBSIZE` contradicts its keys.
     WrongKeyCount,
+    /// A client went unserved for too long.
+    Unserved,
 }
 
 impl From<StallReason> for Cause {
@@ -470,6 +472,7 @@ impl Cause {
             Cause::Requests => CheckId::ThunderingHerd,
             Cause::NoPrimaryYet => CheckId::EarlyUnblock,
             Cause::FromReplica | Cause::FromPrimary | Cause::FromNode => CheckId::StaleRead,
+            Cause::Unserved => CheckId::LongOutage,
             Cause::NoOrder => CheckId::Linearizability,
             Cause::Stopped | Cause::Undecided => CheckId::BudgetExceeded,
             Cause::DeadPrimary | Cause::NeverSynced => CheckId::OrphanedReplica,

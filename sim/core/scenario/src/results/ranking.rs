@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use rebound_client::ClientId;
 use rebound_engine::{Duration, Time};
+use rebound_server::valkey::NodeId;
 
 use super::{Cause, CheckId, CommandFate, Finding, Harm, ReadOrWrite, RunHarm, RunReport};
 
@@ -12,6 +13,8 @@ use super::{Cause, CheckId, CommandFate, Finding, Harm, ReadOrWrite, RunHarm, Ru
 pub struct HarmfulOutage {
     pub client: ClientId,
     pub kind: ReadOrWrite,
+    /// The first primary of the shard that its commands needed, if that is known.
+    pub shard: Option<NodeId>,
     pub since: Time,
     pub until: Time,
     /// [`Harm::NoRecovery`] or [`Harm::LongOutage`].
@@ -19,6 +22,10 @@ pub struct HarmfulOutage {
 }
 
 impl HarmfulOutage {
+    pub fn length(&self) -> Duration {
+        self.until.since(self.since)
+    }
+
     /// Returns whether a command that ended `at` a time was part of it. The run may end after a
     /// real client, so an outage without a recovery has no upper bound.
     pub fn includes(&self, client: ClientId, kind: ReadOrWrite, at: Time) -> bool {

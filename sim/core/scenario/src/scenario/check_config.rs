@@ -66,6 +66,7 @@ checks_config! {
     BrokenDurability: broken_durability, DurabilityCheckConfig;
     StillBlocked: still_blocked, StillBlockedCheckConfig;
     SentinelDisagreement: sentinel_disagreement, CheckToggle;
+    LongOutage: long_outage, CheckToggle;
 }
 
 impl ChecksConfig {

@@ -91,6 +91,8 @@ pub enum CheckId {
     NotJudged,
     /// The Sentinels do not agree on a running primary at the end of the run.
     SentinelDisagreement,
+    /// A client went unserved for too long, and no other check has flagged the run.
+    LongOutage,
 }
 
 /// The properties of a check that reports, audits and drivers depend on.
@@ -478,6 +480,14 @@ impl CheckId {
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
                 real_time: Err("needs the state of several servers at one instant"),
+            },
+            CheckId::LongOutage => CheckDescription {
+                summary: "A client went unserved for a long time.",
+                class: CheckClass::Clients,
+                harm: Harm::LongOutage,
+                follows_outage: true,
+                evidence: CheckEvidence::Trace,
+                real_time: Err("needs the outages of the model's clients"),
             },
             CheckId::ProgramFailed => CheckDescription {
                 summary: "A program exited with an error.",

@@ -120,6 +120,8 @@ impl Symptom {
             {
                 vec![guarantee(true)]
             }
+            // The outages of two builds are compared by their lengths.
+            (CheckId::LongOutage, _) => Vec::new(),
             (CheckId::ErrorSurfaced, _) => {
                 vec![Symptom::ClientFinding(check, Some(finding.cause.clone()))]
             }

@@ -46,7 +46,9 @@ impl FailoverPeriod<'_> {
         let mut examples: Vec<FindingFact> = Vec::new();
         for finding in findings {
             let mut known = examples.iter();
-            if !known.any(|example| is_same_kind(&example.finding, finding)) {
+            let is_known = known.any(|example| is_same_kind(&example.finding, finding));
+            // A row has its own figures and limits for the outage.
+            if !is_known && finding.check != CheckId::LongOutage {
                 examples.push(run.fact_of(finding));
             }
         }
