@@ -158,7 +158,15 @@ pub fn classify(earlier: &[FindingsOfReport], report: &SweepReport) -> Vec<Findi
 fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
     let expected = "expected the output of `rebound sweep --format json`";
     match read_expecting(path, expected)? {
-        ReportInput::Document(document) => findings_of(&document, path),
+        ReportInput::Document(document) => findings_of(&document, path).and_then(|findings| {
+            if findings.is_incomplete {
+                return Err(Failure::usage(format!(
+                    "--since {}: that sweep was stopped before its last seed: expected a finished one",
+                    path.display()
+                )));
+            }
+            Ok(findings)
+        }),
         ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
             "{} is not a report: {expected}",
             path.display()

@@ -19,7 +19,7 @@ use crate::arguments::{
 use crate::commands::versions::rules::describe_change;
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, Style};
-use crate::render::text::format::{count, grouped, row, wrap, wrapped_row};
+use crate::render::text::format::{count, grouped, wrap, wrapped_row};
 use crate::render::text::own_versions;
 
 /// Arguments of `rebound bisect`.
@@ -103,8 +103,11 @@ fn text(out: &Output, report: &BisectReport, options: &BisectOptions, suggest: &
     text += &version_rows(report);
     // A turn is a pair of adjacent versions of which only one has the finding.
     for turn in &report.turns {
-        let state = if report.runs_of(&turn.without).altered > 0 {
+        let unaffected = report.runs_of(&turn.without);
+        let state = if unaffected.altered > 0 {
             "affected in another form"
+        } else if unaffected.replaced_by.is_some() {
+            "with a worse harm instead"
         } else {
             "not affected"
         };
@@ -151,6 +154,11 @@ fn remedy_rows(report: &BisectReport, start: &Behaviour) -> String {
     let (changes, others): (Vec<_>, Vec<_>) =
         (others.into_iter()).partition(|row| row.runs == 0 && runs(row).altered > 0);
 
+    let (worse, others): (Vec<_>, Vec<_>) =
+        (others.into_iter()).partition(|row| runs(row).replaced_by.is_some());
+    let (unjudged, others): (Vec<_>, Vec<_>) =
+        (others.into_iter()).partition(|row| runs(row).is_not_judged());
+
     let mut fixing = remedy_names(&fixes, start);
     let mut others_label = "do not";
     let own_versions = report.own_versions.as_ref();
@@ -164,6 +172,16 @@ fn remedy_rows(report: &BisectReport, start: &Behaviour) -> String {
     let mut text = wrapped_row("fix it", &fixing);
     if !changes.is_empty() {
         text += &wrapped_row("change it", &remedy_names(&changes, start));
+    }
+    for row in worse {
+        let name = remedy_names(&[row], start);
+        text += &wrapped_row(
+            "worsens it",
+            &format!("{name}. {}", describe_harm(runs(row))),
+        );
+    }
+    if !unjudged.is_empty() {
+        text += &wrapped_row("not judged", &remedy_names(&unjudged, start));
     }
     text + &wrapped_row(others_label, &remedy_names(&others, start))
 }
@@ -192,10 +210,15 @@ fn version_rows(report: &BisectReport) -> String {
             runs += &format!(", {} more in another form", grouped(tried.altered));
             has_other_form = true;
         }
-        if tried.inconclusive > 0 {
+        if tried.inconclusive == report.seeds {
+            "not judged, because no run was conclusive".clone_into(&mut runs);
+        } else if tried.inconclusive > 0 {
             runs += &format!(", {} inconclusive", grouped(tried.inconclusive));
         }
-        text += &row(&version.version, &runs);
+        if let Some(change) = tried.replaced_by {
+            runs += &format!(", but worse. {change}");
+        }
+        text += &wrapped_row(&version.version, &runs);
     }
 
     if has_other_form {
@@ -212,7 +235,11 @@ fn describe_rules(report: &BisectReport, turn: &BisectedVersionPair) -> String {
     let with = &turn.with;
     let without = &turn.without;
     let statement = |words: String, runs: &BisectedVersion| {
-        format!("{}        {}\n", wrap(&words, "      "), runs.command)
+        format!(
+            "{}        {}\n",
+            wrap(words.trim_end(), "      "),
+            runs.command
+        )
     };
 
     let mut text = String::new();
@@ -244,15 +271,24 @@ fn describe_adoption(runs: &BisectedVersion, version: &str, seeds: u64) -> Strin
         ("fails in another form", runs.altered)
     } else if runs.inconclusive > 0 {
         ("is inconclusive", runs.inconclusive)
+    } else if runs.replaced_by.is_some() {
+        let harm = describe_harm(runs);
+        return format!("this change gives {version} a worse harm instead. {harm}");
     } else {
-        return format!("this change fixes {version}:");
+        return format!("this change fixes {version}. {}", describe_harm(runs));
     };
     format!("with this change, {version} {state} in {number} of {seeds} runs:")
+}
+
+/// Gives both figures of each harm that has clearly changed.
+fn describe_harm(runs: &BisectedVersion) -> String {
+    runs.harm_changes.iter().join(" ")
 }
 
 /// Describes the `runs` of the unaffected `version` with a rule of the affected one.
 fn describe_reversal(runs: &BisectedVersion, version: &str, seeds: u64) -> String {
     match (runs.runs, runs.altered) {
+        (0, 0) if runs.is_not_judged() => format!("without it, {version} is inconclusive:"),
         (0, 0) => format!("reverting it does not break {version}:"),
         (0, altered) => {
             format!("without it, {version} fails in another form in {altered} of {seeds} runs:")

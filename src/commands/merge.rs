@@ -7,6 +7,7 @@ use rebound_batch::audit::AuditReport;
 use rebound_batch::compare::CompareReport;
 use rebound_batch::files;
 use rebound_batch::stored::{ReportFromCheckpoints, combine};
+use rebound_trial::judge::Objection;
 
 use crate::arguments::baseline::BaselineArguments;
 use crate::arguments::ci::CiArguments;
@@ -90,6 +91,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
                     fail_on: arguments.fail_on.owners(),
                     ..FinishedSweep::stored(&sweep, &earlier)
                 };
+                let finished = finished.with_growths(&earlier)?;
                 let wants_fix = arguments.advice.is_wanted(out, formats.is_given());
                 finished.print(wants_fix, &mut ci_report, out)?;
                 Ok(finished.exit(&arguments.since))
@@ -145,7 +147,8 @@ fn print_audit(
     let folder = arguments.keep.as_deref();
     let folder = folder.unwrap_or(Path::new(audit::DEFAULT_FOLDER));
     let exit = audit::print(&mut report, Some(folder), ci_report, out)?;
-    let is_excused = exit == Exit::Flagged && !arguments.since.fails([]);
+    let is_excused =
+        exit == Exit::Flagged && !Objection::NewFailure.fails(arguments.since.tolerance());
     Ok(if is_excused { Exit::Clean } else { exit })
 }
 

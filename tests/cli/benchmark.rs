@@ -220,16 +220,16 @@ fn new_bounces_fail_a_job_with_few_seeds_and_with_many() {
     for seeds in each_in_ci(2, [2, 16]) {
         let options =
             format!("--versions 8.0.1,8.0.0-rc1 --failover slow-hand-over --seeds {seeds}");
-        text(&lab, &options, 3);
+        text(&lab, &options, 1);
         text(&lab, &format!("{options} --max-regression 1m"), 1);
     }
 }
 
 #[test]
 #[ignore = "large: bounds a regression over 40 seeds for each of three limits"]
-fn the_regression_of_9_0_has_its_phase_and_its_rule_and_fails_only_a_tight_limit() {
+fn the_regression_of_9_0_has_its_phase_and_its_rule_and_passes_only_a_wide_limit() {
     for (limit, code) in [
-        ("", 0),
+        ("", 1),
         ("--max-regression 1s", 1),
         ("--max-regression 5s", 0),
     ] {

@@ -18,7 +18,9 @@ use rebound_batch::check::{
     RegressionFile, RegressionTaskKind, regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
+use rebound_sim::results::Verdict;
 use rebound_sim::scenario::shell_path;
+use rebound_trial::judge::{Objection, Tolerance, verdict};
 
 use self::keep_advice::KeepAdvice;
 use crate::arguments::ci::CiArguments;
@@ -313,31 +315,37 @@ fn check_and_print(
         return Ok(nothing.exit);
     }
 
-    // An untested seed's run proves nothing, as when its fault never fired. A drifted seed has
-    // another trace, and no change that further runs confirm.
-    Ok(if report.totals.failed > 0 {
-        Exit::Flagged
-    } else if report.items.iter().any(text::is_untested) {
+    // A seed that was skipped proves nothing, and nor does one whose fault never fired.
+    let skips_seeds = !arguments.keep && report.skipped.iter().any(|file| file.has_seeds);
+    let is_untested = report.items.iter().any(text::is_untested);
+    let objections = [
+        (report.totals.failed > 0).then_some(Objection::NewFailure),
+        (skips_seeds || is_untested).then_some(Objection::Doubt),
+    ];
+
+    let verdict = verdict(objections.into_iter().flatten(), Tolerance::None);
+    if verdict == Verdict::Inconclusive {
         let mut files = folders.keys().map(|folder| regression_file(folder));
-        print_message(
-            if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
-                "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
-            } else if mode == CheckMode::Retest && text::has_outdated_seed(&report, &advice) {
-                "a retest cannot judge a finding that is also gone under the kept version"
-            } else if mode == CheckMode::Retest {
-                "an untested seed cannot show that its findings are gone"
-            } else if arguments.keep {
-                "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
-            } else {
-                "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
-            },
-        );
-        Exit::Inconclusive
-    } else if report.totals.drifted > 0 {
-        Exit::Drifted
-    } else {
-        Exit::Clean
-    })
+        print_message(if !is_untested {
+            "a skipped seed cannot show a bug: give the options that it needs, or move it to another folder"
+        } else if files.any(|file| RegressionFile::has_foreign_seeds(&file)) {
+            "an untested seed cannot show a bug: if it comes from another architecture, check it there, or delete its entry and keep a seed here"
+        } else if mode == CheckMode::Retest && text::has_outdated_seed(&report, &advice) {
+            "a retest cannot judge a finding that is also gone under the kept version"
+        } else if mode == CheckMode::Retest {
+            "an untested seed cannot show that its findings are gone"
+        } else if arguments.keep {
+            "a run that tests nothing was not kept: make its fault meet the clients, or save a new one with `rebound test`"
+        } else {
+            "an untested seed cannot show a bug: make its fault meet the clients, and keep it again with --keep"
+        });
+    }
+
+    // A drifted seed has another trace, and no change that further runs confirm.
+    if verdict == Verdict::Clean && report.totals.drifted > 0 {
+        return Ok(Exit::Drifted);
+    }
+    Ok(verdict.into())
 }
 
 fn why_nothing_ran(arguments: &Arguments, mode: CheckMode, report: &CheckReport) -> String {

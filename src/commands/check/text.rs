@@ -42,9 +42,7 @@ pub fn text(
     passed: bool,
 ) -> String {
     let mut text = String::new();
-    if !out.quiet() {
-        text.push_str(&list_skipped_files(out, &report.skipped));
-    }
+    text.push_str(&list_skipped_files(out, &report.skipped));
     for warning in &report.warnings {
         let word = out.paint(Style::Warning, "warning");
         text.push_str(&format!("{word}  {}\n", escape(&warning.to_string())));
@@ -175,10 +173,13 @@ fn list_next_commands(out: &Output, report: &CheckReport) -> String {
     format!("\nNext:\n{}", lines.format(""))
 }
 
-/// Lists each reason once, followed by its files.
+/// Lists each reason once, followed by its files. `--quiet` keeps those that affect the exit code.
 fn list_skipped_files(out: &Output, files: &[SkippedFile]) -> String {
     let mut text = String::new();
-    for reason in files.iter().map(|skipped| &skipped.reason).unique() {
+    let listed = files
+        .iter()
+        .filter(|skipped| skipped.has_seeds || !out.quiet());
+    for reason in listed.map(|skipped| &skipped.reason).unique() {
         let word = out.paint(Style::Warning, "skipped");
         text.push_str(&format!("{word}  {}\n", escape(reason)));
         for skipped in files.iter().filter(|skipped| skipped.reason == *reason) {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rebound_advice::report::FindingFix;
 use rebound_sim::results::CheckId;
+use rebound_trial::judge::{Tolerance, verdict};
 
 use super::finished::FinishedSweep;
 use super::text::{current_plan, seed_to_inspect, seeds_done, verdicts, worst};
@@ -75,6 +76,12 @@ fn summary_metrics(finished: &FinishedSweep<'_>) -> Vec<(&'static str, String)> 
     let mut figures: Vec<_> = followed
         .map(|finding| (finding.course.name(), baseline::line(finding)))
         .collect();
+    figures.extend(
+        finished
+            .remarks()
+            .into_iter()
+            .map(|remark| ("harm", remark)),
+    );
     figures.extend([
         ("seeds", seeds_done(report, finished.seeds)),
         ("verdicts", verdicts(report)),
@@ -165,7 +172,7 @@ impl FinishedSweep<'_> {
         }
 
         CiCase {
-            status: self.deciding_verdict().into(),
+            status: verdict(self.objections(), Tolerance::None).into(),
             expected: "every run clean".to_owned(),
             found: format!(
                 "{}; {}",

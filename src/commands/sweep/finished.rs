@@ -4,13 +4,17 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_advice::report::FindingFix;
+use rebound_batch::baseline::FindingBaselineStatus::{Ongoing, Regressed};
 use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
 use rebound_batch::stored::SweepFromCheckpoints;
+use rebound_batch::sweep_growth::find_growths;
 use rebound_batch::{Seeds, SweepOptions, SweepProgress};
 use rebound_sim::results::{Owner, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
 use rebound_sim::valkey::Behaviour;
+use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
+use rebound_trial::judge::{Objection, verdict};
 
 use super::featured::FeaturedRun;
 use super::{cases, text};
@@ -19,6 +23,7 @@ use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
 use crate::render::report::SweepWithFix;
+use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
 use crate::render::text::summary::warnings::SimulatedVersions;
 
@@ -38,6 +43,10 @@ pub struct FinishedSweep<'a> {
     pub progress: Option<&'a SweepProgress>,
     /// The status of each finding relative to the `--since` reports.
     pub followed: Vec<FindingWithStatus>,
+    /// The growths of harm since the latest of those reports.
+    pub growths: Vec<RowHarmChange>,
+    /// True if another model version wrote that report.
+    pub has_other_model: bool,
     /// True if the JSON report includes wall-clock figures.
     pub timing: bool,
 }
@@ -59,6 +68,8 @@ impl<'a> FinishedSweep<'a> {
             report,
             progress,
             followed: baseline::classify(earlier, report),
+            growths: Vec::new(),
+            has_other_model: false,
             timing: false,
         }
     }
@@ -77,8 +88,41 @@ impl<'a> FinishedSweep<'a> {
             report: &sweep.report,
             progress: None,
             followed: baseline::classify(earlier, &sweep.report),
+            growths: Vec::new(),
+            has_other_model: false,
             timing: false,
         }
+    }
+
+    /// Compares the harm with that of the latest `earlier` report.
+    pub fn with_growths(mut self, earlier: &[FindingsOfReport]) -> Result<Self, Failure> {
+        let Some(latest) = earlier.last() else {
+            return Ok(self);
+        };
+        let subject = text::current_plan(&self).map(|plan| (plan, self.version));
+        self.growths = find_growths(&latest.harm, self.report, subject)?;
+        self.has_other_model = latest.is_of_other_model;
+
+        let has_grown = |harm| {
+            let mut growths = self.growths.iter();
+            growths.any(|it| it.change.harm == harm && it.status == HarmChangeStatus::Regressed)
+        };
+        for finding in &mut self.followed {
+            if finding.course == Ongoing && has_grown(finding.same.check.description().harm) {
+                finding.course = Regressed;
+            }
+        }
+        Ok(self)
+    }
+
+    /// Returns the sentences about the harm since the latest `--since` report.
+    pub fn remarks(&self) -> Vec<String> {
+        let describe = |growth| describe_harm_change("The harm of an affected run", growth);
+        let mut remarks: Vec<String> = self.growths.iter().map(describe).collect();
+        if self.has_other_model {
+            remarks.push("The model version has changed too.".to_owned());
+        }
+        remarks
     }
 
     /// Returns the scenario's path, or its likely file name if the checkpoint has no path.
@@ -181,21 +225,18 @@ impl<'a> FinishedSweep<'a> {
 
     /// Returns the overall verdict. An incomplete sweep without findings is inconclusive.
     pub fn verdict(&self) -> Verdict {
-        let verdicts = &self.report.verdicts;
-        if verdicts.flagged > 0 {
+        if self.report.verdicts.flagged > 0 {
             Verdict::Flagged
+        } else if self.is_conclusive() {
+            Verdict::Clean
         } else {
-            self.verdict_ignoring_findings()
+            Verdict::Inconclusive
         }
     }
 
-    fn verdict_ignoring_findings(&self) -> Verdict {
-        let done = self.report.verdicts.total();
-        if self.report.verdicts.inconclusive > 0 || done < self.seeds.count() {
-            Verdict::Inconclusive
-        } else {
-            Verdict::Clean
-        }
+    fn is_conclusive(&self) -> bool {
+        let verdicts = &self.report.verdicts;
+        verdicts.inconclusive == 0 && verdicts.total() >= self.seeds.count()
     }
 
     /// Returns whether the findings of a check, or of one of its causes, count under `--fail-on`.
@@ -209,24 +250,36 @@ impl<'a> FinishedSweep<'a> {
         })
     }
 
-    /// Returns the verdict without the findings that `--fail-on` excuses.
-    pub fn deciding_verdict(&self) -> Verdict {
-        let mut checks = self.report.findings.keys();
-        if self.fail_on.is_none()
-            || checks.any(|check| !is_inconclusive(check) && self.counts(check, None))
-        {
-            self.verdict()
-        } else if self
-            .report
-            .findings
-            .keys()
-            .any(|check| is_inconclusive(check))
-            || self.report.steps.iter().any(|step| step.failed > 0)
-        {
-            Verdict::Inconclusive
-        } else {
-            self.verdict_ignoring_findings()
+    /// Returns the reasons why the sweep may not pass, without those that `--fail-on` excuses.
+    pub fn objections(&self) -> Vec<Objection> {
+        let report = self.report;
+        let mut objections = Vec::new();
+
+        let is_new = |check: &str| {
+            let mut own = self
+                .followed
+                .iter()
+                .filter(|it| it.same.check.name() == check);
+            own.any(|it| it.course < Ongoing && self.counts(check, Some(&it.same.cause)))
+        };
+        for check in report.findings.keys() {
+            if is_inconclusive(check) {
+                objections.push(Objection::Doubt);
+            } else if self.counts(check, None) {
+                objections.push(Objection::of_failure(!is_new(check)));
+            }
         }
+
+        // A growth has no owner, so `--fail-on` excuses it only together with all findings.
+        if self.fail_on.is_none() || !objections.is_empty() {
+            let growths = self.growths.iter();
+            objections.extend(growths.filter_map(|growth| Objection::of_change(growth.status)));
+        }
+
+        if !self.is_conclusive() || report.steps.iter().any(|step| step.failed > 0) {
+            objections.push(Objection::Doubt);
+        }
+        objections
     }
 
     /// Returns the exit code, taking `--fail-on` and `--exit-zero-on-findings` into account.
@@ -235,16 +288,6 @@ impl<'a> FinishedSweep<'a> {
         if self.report.verdicts.total() == idle_runs {
             return Exit::NothingRan;
         }
-
-        let verdict = self.deciding_verdict();
-        let mut statuses = self.followed.clone();
-        statuses.retain(|status| self.counts(status.same.check.name(), Some(&status.same.cause)));
-        if verdict == Verdict::Flagged
-            && !baseline.fails(statuses.iter().map(|status| status.course))
-        {
-            self.verdict_ignoring_findings().into()
-        } else {
-            verdict.into()
-        }
+        verdict(self.objections(), baseline.tolerance()).into()
     }
 }

@@ -113,6 +113,7 @@ fn sweep_and_print(
         requested: arguments.version.version.clone(),
         ..FinishedSweep::new(&options, &result.report, Some(&result.progress), &earlier)
     };
+    let finished = finished.with_growths(&earlier)?;
     let wants_fix = arguments
         .advice
         .is_wanted(out, arguments.formats.is_given());

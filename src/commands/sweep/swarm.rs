@@ -224,7 +224,10 @@ fn text(
     text.push_str(&render_findings(&ranked));
 
     if !out.quiet() {
-        text.push_str(&crate::render::text::baseline::text(&finished.followed));
+        text.push_str(&crate::render::text::baseline::text(
+            &finished.followed,
+            &[],
+        ));
         text.push_str(&render_warnings(out, finished));
         text.push('\n');
         text.push_str(&summary(out, finished));

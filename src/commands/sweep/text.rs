@@ -104,7 +104,7 @@ fn add_figures(layout: &mut OneScreenReport, out: &Output, finished: &FinishedSw
     let report = finished.report;
     let table = findings_table(report);
     layout.shortenable(PartRank::MainDetail, table, name_checks(report));
-    layout.required(baseline::text(&finished.followed));
+    layout.required(baseline::text(&finished.followed, &finished.remarks()));
 
     layout.required("\n");
     layout.required(seed_lists(out, report));

@@ -13,6 +13,11 @@ use super::summary::findings::signature_text;
 pub fn frequency(finding: &FindingWithStatus) -> String {
     let seen = &finding.seen;
     let share = format!("{} of {}", grouped(seen.runs), count(seen.of, "run"));
+    if let Some(before) = &finding.grown_from {
+        let before = format!("{} of {}", grouped(before.runs), grouped(before.of));
+        return format!("{share}, up from {before}, first seed {}", seen.seed);
+    }
+
     match finding.missed_by_chance() {
         None => format!("{share}, first seed {}", seen.seed),
         Some(missed) if missed < 1.0 => format!("was in {share}"),
@@ -32,8 +37,8 @@ pub fn line(finding: &FindingWithStatus) -> String {
 }
 
 /// Returns the section for a terminal, which is empty without earlier reports.
-pub fn text(followed: &[FindingWithStatus]) -> String {
-    if followed.is_empty() {
+pub fn text(followed: &[FindingWithStatus], remarks: &[String]) -> String {
+    if followed.is_empty() && remarks.is_empty() {
         return String::new();
     }
     let mut text = "\n  since the last report\n".to_owned();
@@ -44,6 +49,7 @@ pub fn text(followed: &[FindingWithStatus]) -> String {
             &line(finding),
         );
     }
+    text.extend(remarks.iter().map(|remark| wrap(remark, "    ")));
     text
 }
 

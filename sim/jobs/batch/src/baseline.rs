@@ -10,14 +10,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::{
-    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, OwnedCause,
+    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, Margin, OwnedCause,
     RealServersReport, RunReport, SweepReport,
 };
 use rebound_sim::scenario::quoted;
+use rebound_trial::chance::SeedShare;
+use rebound_trial::comparison::HarmFigures;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
+use crate::seeds::Seeds;
+use crate::sweep_growth::typical_harm;
 
 /// The placeholder cause for reports that record none.
 const UNRECORDED: &str = "an unrecorded cause";
@@ -32,6 +36,11 @@ pub struct FindingsOfReport {
     unclassified: BTreeSet<FindingSignature>,
     /// The owners of the causes. It is empty if the report has none that can be compared.
     owners: Vec<OwnedCause>,
+    /// The harm of a typical affected run.
+    pub harm: HarmFigures,
+    /// True if the sweep was stopped before its last seed.
+    pub is_incomplete: bool,
+    pub is_of_other_model: bool,
 }
 
 /// The frequency of a finding in one report.
@@ -43,6 +52,20 @@ pub struct FindingFrequency {
     pub of: u64,
     /// The lowest seed that has the finding.
     pub seed: String,
+}
+
+impl FindingFrequency {
+    /// Returns whether it is clearly above an `earlier` one. Both reports have `findings` to search.
+    fn exceeds(&self, earlier: &FindingFrequency, findings: usize) -> bool {
+        let share = |frequency: &FindingFrequency| SeedShare {
+            count: frequency.runs,
+            of: frequency.of,
+        };
+        // With millions of seeds, even a trifling rise is no chance.
+        let expected = earlier.runs.saturating_mul(self.of) / earlier.of.max(1);
+        Margin::TOTAL_OF_SEEDS.is_worse(self.runs, expected)
+            && share(self).exceeds(share(earlier), findings)
+    }
 }
 
 impl FindingsOfReport {
@@ -67,6 +90,9 @@ impl FindingsOfReport {
             runs,
             unclassified: unclassified.cloned().collect(),
             owners: Vec::new(),
+            harm: HarmFigures::default(),
+            is_incomplete: false,
+            is_of_other_model: model != MODEL,
             findings: found
                 .into_iter()
                 .map(|(same, seen)| (same.into(), seen))
@@ -101,6 +127,10 @@ impl FindingsOfReport {
         if report.model == MODEL {
             findings.owners = report.owners.iter().cloned().collect();
         }
+        findings.harm = typical_harm(report);
+
+        let seeds = report.seeds.to_string().parse::<Seeds>();
+        findings.is_incomplete = seeds.is_ok_and(|seeds| report.seeds.done < seeds.count());
         findings
     }
 
@@ -163,8 +193,14 @@ impl From<&RunReport> for FindingsOfReport {
             };
             (same, frequency())
         });
-        FindingsOfReport::new(&report.scenario, &report.model, 1, found.collect())
-            .with_crashes(report.real_servers.as_ref())
+        let mut findings =
+            FindingsOfReport::new(&report.scenario, &report.model, 1, found.collect());
+        findings.harm = report
+            .harm
+            .as_ref()
+            .map(HarmFigures::of)
+            .unwrap_or_default();
+        findings.with_crashes(report.real_servers.as_ref())
     }
 }
 
@@ -234,7 +270,7 @@ fn hop_patterns(swept: &CauseSummary) -> Vec<(Option<String>, u64, &String)> {
 pub enum FindingBaselineStatus {
     /// No earlier report has it.
     New,
-    /// The previous report lacks it, but an older one has it.
+    /// The previous report had clearly less of it, or lacks it although an older one has it.
     Regressed,
     /// The previous report also has it.
     Ongoing,
@@ -263,6 +299,8 @@ pub struct FindingWithStatus {
     pub same: FindingSignature,
     /// The frequency in the current report, or in the previous one if the finding is resolved.
     pub seen: FindingFrequency,
+    /// The frequency in the previous report, if the finding has become clearly more frequent.
+    pub grown_from: Option<FindingFrequency>,
     /// The number of runs in the current report.
     pub runs_now: u64,
 }
@@ -305,6 +343,7 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
         course,
         same: same.signature.clone(),
         seen: seen.clone(),
+        grown_from: None,
         runs_now: now.runs,
     };
     let present = now.findings.iter().map(|found| {
@@ -314,6 +353,13 @@ pub fn follow(earlier: &[FindingsOfReport], now: &FindingsOfReport) -> Vec<Findi
             (false, false) => FindingBaselineStatus::New,
         };
         let mut finding = tracked(course, found);
+
+        if let Some(before) = last.and_then(|last| last.findings.get(found.0))
+            && found.1.exceeds(before, now.findings.len())
+        {
+            finding.course = FindingBaselineStatus::Regressed;
+            finding.grown_from = Some(before.clone());
+        }
 
         // Only the runs of its new owner show what has changed.
         if let Some(owned) = last.and_then(|last| last.new_owner(found.0, now)) {

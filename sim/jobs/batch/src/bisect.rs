@@ -2,12 +2,16 @@
 
 use std::sync::Arc;
 
+use itertools::Itertools;
+use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{
-    CheckId, FindingIdentity, FindingSignature, Recurrence, RunReport, Verdict,
+    CheckId, FindingIdentity, FindingSignature, Harm, Recurrence, RunReport, Verdict,
 };
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{Behaviour, Remedy, VersionRuleAccessor};
 use rebound_sim::world::ScenarioRunner;
+use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarm, replacement};
+use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -52,7 +56,7 @@ pub struct BisectReport {
     pub same: Option<FindingSignature>,
     /// The result for each server version, oldest first.
     pub versions: Vec<VersionFindingRate>,
-    /// The pairs of adjacent versions of which only one has the finding.
+    /// The pairs of adjacent versions of which only one has the finding. Those with a cure come first.
     pub turns: Vec<BisectedVersionPair>,
     /// The result for the starting behaviour with each applicable remedy added on its own.
     pub remedies: Vec<VersionFindingRate>,
@@ -88,41 +92,96 @@ pub struct BisectedVersion {
     pub runs: u64,
     /// The number that have its cause only with another owner, harm or order of redirects.
     pub altered: u64,
-    /// The number of inconclusive runs.
+    /// The number of runs that were inconclusive, or that lack the finding but also a step's effect.
     pub inconclusive: u64,
+    /// If no run has the finding: the clear changes of harm, compared with an affected version.
+    pub harm_changes: Vec<HarmChange>,
+    /// The one of those that is as bad as the finding or worse. Null if there is none.
+    pub replaced_by: Option<HarmChange>,
     /// The command that repeats the runs.
     pub command: String,
 }
 
+/// The part of a run that a bisection keeps.
+struct BisectedRun {
+    recurrence: Recurrence,
+    is_inconclusive: bool,
+    gaps: Vec<EvidenceGap>,
+    figures: Option<HarmFigures>,
+}
+
+impl BisectedRun {
+    fn of(report: &RunReport, finding: Option<&FindingIdentity>) -> BisectedRun {
+        BisectedRun {
+            recurrence: finding.map_or(Recurrence::Gone, |finding| finding.recurrence_in(report)),
+            is_inconclusive: report.verdict == Verdict::Inconclusive,
+            gaps: evidence_gaps(report),
+            figures: report.harm.as_ref().map(HarmFigures::of),
+        }
+    }
+}
+
 impl BisectedVersion {
-    fn without_runs(options: &BisectOptions, version: &Behaviour) -> BisectedVersion {
+    /// Compares the `runs` of a version with those of an `affected` one, whose finding is behind
+    /// `harm`.
+    fn new(
+        options: &BisectOptions,
+        version: &Behaviour,
+        runs: &[BisectedRun],
+        affected: &[BisectedRun],
+        harm: Harm,
+    ) -> BisectedVersion {
         let scenario = options.plan.arguments();
         let seeds = &options.seeds;
-        BisectedVersion {
+        let mut row = BisectedVersion {
             version: version.name.to_owned(),
             runs: 0,
             altered: 0,
             inconclusive: 0,
+            harm_changes: Vec::new(),
+            replaced_by: None,
             command: format!(
                 "rebound sweep {scenario} --seeds {seeds} {}",
                 version.options()
             ),
-        }
-    }
+        };
 
-    fn add(&mut self, report: &RunReport, finding: Option<&FindingIdentity>) {
-        match finding.map(|finding| finding.recurrence_in(report)) {
-            Some(Recurrence::Same) => self.runs += 1,
-            Some(Recurrence::Altered) => self.altered += 1,
-            Some(Recurrence::Gone) | None => {}
+        let mut pairs = PairedHarm::default();
+        for (before, after) in affected.iter().zip(runs) {
+            let is_judged =
+                !after.is_inconclusive && added_gap(&before.gaps, &after.gaps).is_none();
+            match after.recurrence {
+                Recurrence::Same => row.runs += 1,
+                Recurrence::Altered => row.altered += 1,
+                Recurrence::Gone => row.inconclusive += u64::from(!is_judged),
+            }
+            if is_judged && let Some((old, new)) = before.figures.clone().zip(after.figures.clone())
+            {
+                pairs.0.push(FigurePair::of_seed(old, new));
+            }
         }
-        self.inconclusive += u64::from(report.verdict == Verdict::Inconclusive);
+
+        if row.lacks_finding() {
+            row.harm_changes = pairs.changes();
+            row.replaced_by = replacement(&row.harm_changes, harm);
+        }
+        row
     }
 
     /// Returns whether the runs rule the finding out. One that has its cause in another form does
     /// not, and nor does one in which the failover did not happen.
-    pub fn is_cured(&self) -> bool {
+    pub fn lacks_finding(&self) -> bool {
         self.runs + self.altered + self.inconclusive == 0
+    }
+
+    /// Returns whether the finding is gone, and no worse harm has come.
+    pub fn is_cured(&self) -> bool {
+        self.lacks_finding() && self.replaced_by.is_none()
+    }
+
+    /// Returns whether the runs show neither the finding nor its absence.
+    pub fn is_not_judged(&self) -> bool {
+        self.runs + self.altered == 0 && self.inconclusive > 0
     }
 
     fn rate(&self) -> VersionFindingRate {
@@ -177,8 +236,8 @@ pub struct BisectedRuleEffect {
     pub with: String,
     /// The rule's value in the other version.
     pub without: String,
-    /// The number of runs with the finding when the affected version adopts the other's rule. Zero
-    /// means that the rule fixes it.
+    /// The number of runs with the finding when the affected version adopts the other's rule. The
+    /// row in `tried` says whether that fixes it.
     pub runs_cured: u64,
     /// The number of runs with the finding when the unaffected version adopts this rule. More than
     /// zero means that the rule introduces it.
@@ -192,7 +251,10 @@ pub struct BisectedRuleEffect {
 /// If the model panics.
 pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let (finding, under) = find_first(options, &pool)?;
+    let (finding, start) = find_first(options, &pool)?;
+    let harm =
+        (finding.as_ref()).map_or(Harm::Unnoticed, |it| it.signature.check.description().harm);
+    let under = BisectedVersion::new(options, options.version, &start, &start, harm);
 
     let mut report = BisectReport {
         schema: BisectReport::SCHEMA.to_owned(),
@@ -214,14 +276,16 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
         options,
         pool,
         finding,
+        harm,
         tried: report.tried,
     };
     let versions: Vec<&Behaviour> = (options.version.base.lineage())
         .filter_map(|base| Behaviour::named(base.name()))
         .collect();
-    report.versions = bisection.try_all(&versions)?;
-    report.turns = bisection.find_boundaries(&versions, &report.versions)?;
-    report.remedies = bisection.try_remedies()?;
+    let rows = bisection.try_all(&versions, &start)?;
+    report.versions = rows.iter().map(BisectedVersion::rate).collect();
+    report.turns = bisection.find_boundaries(&versions, &rows, &start)?;
+    report.remedies = bisection.try_remedies(&start)?;
 
     let rows = [&[options.version], &versions[..]].concat();
     let vary_nodes = |uniform| bisection.command_for(uniform);
@@ -234,24 +298,24 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
 fn find_first(
     options: &BisectOptions,
     pool: &Pool,
-) -> Result<(Option<FindingIdentity>, BisectedVersion), Error> {
+) -> Result<(Option<FindingIdentity>, Vec<BisectedRun>), Error> {
     let runner = || ScenarioRunner::new(Arc::clone(&options.plan), options.version);
     let work = |runner: &mut ScenarioRunner, seed, _: &StopFlag| {
         try_run(&options.plan, options.version, runner, seed).into()
     };
 
     let mut identity = None;
-    let mut under = BisectedVersion::without_runs(options, options.version);
+    let mut runs = Vec::new();
     // Runs arrive in seed order, so the first finding does not depend on the threads.
     let mut count = |_: usize, report: RunReport| {
         if identity.is_none() {
             let finding = select_finding(&report, options.check).ok();
             identity = finding.map(FindingIdentity::of);
         }
-        under.add(&report, identity.as_ref());
+        runs.push(BisectedRun::of(&report, identity.as_ref()));
     };
     pool.run(options.seeds.0.clone(), runner, work, &mut count)?;
-    Ok((identity, under))
+    Ok((identity, runs))
 }
 
 /// The context for counting one finding under several behaviours.
@@ -259,33 +323,46 @@ struct Bisection<'a> {
     options: &'a BisectOptions,
     pool: Pool,
     finding: FindingIdentity,
+    /// The harm that the finding is behind.
+    harm: Harm,
     tried: Vec<BisectedVersion>,
 }
 
 impl Bisection<'_> {
+    fn run(&self, version: &'static Behaviour) -> Result<Vec<BisectedRun>, Error> {
+        let plan = &self.options.plan;
+        let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
+        let runs = self.options.seeds.0.clone().map(|seed| {
+            let report = try_run(plan, version, &mut runner, seed)?;
+            Ok(BisectedRun::of(&report, Some(&self.finding)))
+        });
+        runs.collect()
+    }
+
+    /// Runs each version, and compares it with the runs of an `affected` one.
     fn try_all(
         &mut self,
         versions: &[&'static Behaviour],
-    ) -> Result<Vec<VersionFindingRate>, Error> {
-        let plan = &self.options.plan;
-        let results = self.pool.map(versions, |version| {
-            let mut runner = ScenarioRunner::new(Arc::clone(plan), version);
-            let mut runs = BisectedVersion::without_runs(self.options, version);
-            for seed in self.options.seeds.0.clone() {
-                let report = try_run(plan, version, &mut runner, seed)?;
-                runs.add(&report, Some(&self.finding));
-            }
-            Ok(runs)
+        affected: &[BisectedRun],
+    ) -> Result<Vec<BisectedVersion>, Error> {
+        let rows = self.pool.map(versions, |version| {
+            let runs = self.run(version)?;
+            Ok(BisectedVersion::new(
+                self.options,
+                version,
+                &runs,
+                affected,
+                self.harm,
+            ))
         })?;
 
-        let rates = results.iter().map(BisectedVersion::rate).collect();
-        for runs in results {
-            // The starting behaviour is usually one of the versions too.
-            if !self.tried.contains(&runs) {
-                self.tried.push(runs);
+        for row in &rows {
+            // The starting version is usually one of the others too.
+            if self.tried.iter().all(|known| known.version != row.version) {
+                self.tried.push(row.clone());
             }
         }
-        Ok(rates)
+        Ok(rows)
     }
 
     /// Returns the command that bisects `uniform`, in which no node has its own version. It starts
@@ -330,15 +407,20 @@ impl Bisection<'_> {
     fn find_boundaries(
         &mut self,
         versions: &[&'static Behaviour],
-        tried: &[VersionFindingRate],
+        rows: &[BisectedVersion],
+        start: &[BisectedRun],
     ) -> Result<Vec<BisectedVersionPair>, Error> {
+        let judged = versions
+            .iter()
+            .zip(rows)
+            .filter(|(_, row)| !row.is_not_judged());
+
         let mut turns = Vec::new();
-        for (pair, tried) in versions.windows(2).zip(tried.windows(2)) {
-            let (with, without) = match (tried[0].runs, tried[1].runs) {
-                (0, 0) => continue,
-                (0, _) => (pair[1], pair[0]),
-                (_, 0) => (pair[0], pair[1]),
-                (_, _) => continue,
+        for (older, newer) in judged.tuple_windows() {
+            let ((&with, _), (&without, unaffected)) = match (older.1.runs, newer.1.runs) {
+                (0, 1..) => (newer, older),
+                (1.., 0) => (older, newer),
+                (0, 0) | (1.., 1..) => continue,
             };
 
             // For each rule: the version with the finding and the other's rule, then the reverse.
@@ -347,10 +429,15 @@ impl Bisection<'_> {
             let swapped: Vec<&Behaviour> = (rules.iter())
                 .flat_map(|rule| [rule.swap_in(with, without), rule.swap_in(without, with)])
                 .collect();
-            let tried = self.try_all(&swapped)?;
+            let tried = if with.name == self.options.version.name {
+                self.try_all(&swapped, start)?
+            } else {
+                let affected = self.run(with)?;
+                self.try_all(&swapped, &affected)?
+            };
 
             let rules = rules.iter().zip(tried.chunks_exact(2));
-            turns.push(BisectedVersionPair {
+            let turn = BisectedVersionPair {
                 with: with.name.to_owned(),
                 without: without.name.to_owned(),
                 rules: rules
@@ -362,18 +449,22 @@ impl Bisection<'_> {
                         runs_broken: tried[1].runs,
                     })
                     .collect(),
-            });
+            };
+            turns.push((!unaffected.is_cured(), turn));
         }
-        Ok(turns)
+
+        turns.sort_by_key(|(lacks_cure, _)| *lacks_cure);
+        Ok(turns.into_iter().map(|(_, turn)| turn).collect())
     }
 
     /// Tries the starting behaviour with each applicable remedy.
-    fn try_remedies(&mut self) -> Result<Vec<VersionFindingRate>, Error> {
+    fn try_remedies(&mut self, start: &[BisectedRun]) -> Result<Vec<VersionFindingRate>, Error> {
         let own = self.options.version;
         let name = |remedy: &Remedy| format!("{}+{}", own.name, remedy.name());
         let with: Vec<&Behaviour> = (own.compatible_remedies().iter())
             .filter_map(|remedy| Behaviour::named(&name(remedy)))
             .collect();
-        self.try_all(&with)
+        let rows = self.try_all(&with, start)?;
+        Ok(rows.iter().map(BisectedVersion::rate).collect())
     }
 }

@@ -48,6 +48,7 @@ pub mod shrink;
 pub mod stored;
 mod summary;
 pub mod swarm;
+pub mod sweep_growth;
 pub mod trials;
 
 pub use bisect::{BisectOptions, BisectReport, bisect};

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use rebound_diagnosis::harm_change::{HarmChange, HarmTrend};
 use rebound_scenario::results::{Harm, Margin, RunHarm};
+use serde::{Deserialize, Serialize};
 
 use crate::chance::PairedVerdicts;
 
@@ -61,29 +62,18 @@ impl FigurePair {
 pub struct PairedHarm(pub Vec<FigurePair>);
 
 impl PairedHarm {
-    /// Returns the clear changes in the totals of all runs, or for outages in the longest one.
+    pub fn tally(&self) -> PairedHarmTally {
+        let mut tally = PairedHarmTally::default();
+        for pair in &self.0 {
+            tally.add(pair);
+        }
+        tally
+    }
+
+    /// Returns the clear changes in the totals. A growth is among them only if it is confirmed.
     pub fn changes(&self) -> Vec<HarmChange> {
-        HarmChange::of_all(|harm| {
-            let before = self.0.iter().map(|pair| pair.before.get(harm));
-            let after = self.0.iter().map(|pair| pair.after.get(harm));
-            [combine(harm, before), combine(harm, after)]
-        })
-    }
-
-    /// Returns the change that replaces `harm` with one that is as bad or worse, if there is one.
-    /// A finding that is behind `harm` is then neither "fixed" nor "gone".
-    pub fn replacement_of(&self, harm: Harm) -> Option<HarmChange> {
-        let mut changes = self.changes().into_iter();
-        changes.find(|change| outweighs(change, harm) && self.confirms(change))
-    }
-
-    /// Returns the growths that these runs show on their own, when no single run has pointed to one.
-    pub fn growths(&self) -> Vec<HarmChange> {
-        let has_moved = |harm: &Harm| self.0.iter().any(|pair| pair.change_of(*harm).is_some());
-        let tries = Harm::OF_CLIENTS.into_iter().filter(has_moved).count();
-
-        let mut changes = self.changes();
-        changes.retain(|change| change.is_regression() && self.moves(change).is_rise_among(tries));
+        let mut changes = self.tally().changes();
+        changes.retain(|change| !change.is_regression() || self.confirms(change));
         changes
     }
 
@@ -117,15 +107,83 @@ impl PairedHarm {
     /// Counts the runs whose harm has clearly moved as in `change` as `new`, and those whose harm has
     /// moved the other way as `gone`.
     pub fn moves(&self, change: &HarmChange) -> PairedVerdicts {
-        let mut moves = PairedVerdicts::default();
-        for own in self.0.iter().filter_map(|pair| pair.change_of(change.harm)) {
-            if agrees(&own, change) {
-                moves.new += 1;
-            } else {
-                moves.gone += 1;
-            }
+        self.tally().moves(change)
+    }
+}
+
+/// The totals of paired runs. Unlike the runs themselves, they have a fixed size.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PairedHarmTally(BTreeMap<Harm, FigureTally>);
+
+#[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
+struct FigureTally {
+    /// The sums before and after the change, or for outages the longest ones.
+    totals: [u64; 2],
+    /// The runs in which the figure has clearly risen.
+    risen: u64,
+    fallen: u64,
+}
+
+impl PairedHarmTally {
+    pub fn add(&mut self, pair: &FigurePair) {
+        for harm in Harm::OF_CLIENTS {
+            let has_risen = pair.change_of(harm).map(|change| change.is_regression());
+            let of_pair = FigureTally {
+                totals: [pair.before.get(harm), pair.after.get(harm)],
+                risen: u64::from(has_risen == Some(true)),
+                fallen: u64::from(has_risen == Some(false)),
+            };
+            self.insert(harm, of_pair);
         }
-        moves
+    }
+
+    /// Adds the runs of other seeds.
+    pub fn append(&mut self, other: &PairedHarmTally) {
+        for (harm, more) in &other.0 {
+            self.insert(*harm, *more);
+        }
+    }
+
+    fn insert(&mut self, harm: Harm, more: FigureTally) {
+        let tally = self.0.entry(harm).or_default();
+        tally.risen += more.risen;
+        tally.fallen += more.fallen;
+
+        for (total, figure) in tally.totals.iter_mut().zip(more.totals) {
+            *total = if harm == Harm::LongOutage {
+                figure.max(*total)
+            } else {
+                figure.saturating_add(*total)
+            };
+        }
+    }
+
+    fn of(&self, harm: Harm) -> FigureTally {
+        self.0.get(&harm).copied().unwrap_or_default()
+    }
+
+    fn changes(&self) -> Vec<HarmChange> {
+        HarmChange::of_all(|harm| self.of(harm).totals)
+    }
+
+    fn moves(&self, change: &HarmChange) -> PairedVerdicts {
+        let FigureTally { risen, fallen, .. } = self.of(change.harm);
+        let (new, gone) = if change.is_regression() {
+            (risen, fallen)
+        } else {
+            (fallen, risen)
+        };
+        PairedVerdicts { gone, new }
+    }
+
+    /// Returns the growths that the runs show on their own, when no single run has pointed to one.
+    pub fn growths(&self) -> Vec<HarmChange> {
+        let has_moved = |tally: &&FigureTally| tally.risen + tally.fallen > 0;
+        let tries = self.0.values().filter(has_moved).count();
+
+        let mut changes = self.changes();
+        changes.retain(|change| change.is_regression() && self.moves(change).is_rise_among(tries));
+        changes
     }
 }
 
@@ -133,22 +191,18 @@ fn agrees(one: &HarmChange, other: &HarmChange) -> bool {
     one.is_regression() == other.is_regression()
 }
 
-fn combine(harm: Harm, figures: impl Iterator<Item = u64>) -> u64 {
-    if harm == Harm::LongOutage {
-        figures.max().unwrap_or(0)
-    } else {
-        figures.fold(0, u64::saturating_add)
-    }
-}
-
-/// Returns whether `change` is a growth of `harm` itself, or of a worse kind.
-pub fn outweighs(change: &HarmChange, harm: Harm) -> bool {
+/// Returns the first of `changes` that replaces `harm` with more of it, or with a worse kind. A
+/// finding that is behind `harm` is then neither "fixed" nor "gone".
+pub fn replacement(changes: &[HarmChange], harm: Harm) -> Option<HarmChange> {
     // A server that holds commands instead of bouncing them makes its clients wait a moment longer.
-    let is_brief_wait = change.harm == Harm::LongOutage
-        && harm != Harm::LongOutage
-        && !Margin::OUTAGE_OF_CHANGE.is_worse(change.after, change.before);
+    let is_brief_wait = |change: &HarmChange| {
+        change.harm == Harm::LongOutage
+            && harm != Harm::LongOutage
+            && !Margin::OUTAGE_OF_CHANGE.is_worse(change.after, change.before)
+    };
 
-    change.is_regression() && change.harm <= harm && !is_brief_wait
+    let mut changes = changes.iter().copied();
+    changes.find(|change| change.is_regression() && change.harm <= harm && !is_brief_wait(change))
 }
 
 #[cfg(test)]
@@ -187,8 +241,11 @@ mod tests {
         assert!(!losses(&before, &one_falls).confirms(&loss(15, 3)));
         assert!(!losses(&before, &shuffled).confirms(&loss(15, 3)));
 
-        assert_eq!(losses(&before, &one_falls).growths(), [loss(68, 244)]);
-        assert_eq!(losses(&before, &shuffled).growths(), []);
+        assert_eq!(
+            losses(&before, &one_falls).tally().growths(),
+            [loss(68, 244)]
+        );
+        assert_eq!(losses(&before, &shuffled).tally().growths(), []);
     }
 
     #[test]
@@ -217,11 +274,11 @@ mod tests {
     fn only_a_worse_harm_replaces_a_finding_and_a_brief_wait_is_none() {
         let wait = |millis| {
             let [before, after] = [86, millis].map(|millis| Duration::millis(millis).0);
-            seeds(Harm::LongOutage, &[before], &[after])
+            seeds(Harm::LongOutage, &[before], &[after]).changes()
         };
-        assert!(wait(8_000).replacement_of(Harm::Bounces).is_some());
-        assert!(wait(3_000).replacement_of(Harm::Bounces).is_some());
-        assert!(wait(900).replacement_of(Harm::Bounces).is_none());
-        assert!(wait(8_000).replacement_of(Harm::LostData).is_none());
+        assert!(replacement(&wait(8_000), Harm::Bounces).is_some());
+        assert!(replacement(&wait(3_000), Harm::Bounces).is_some());
+        assert!(replacement(&wait(900), Harm::Bounces).is_none());
+        assert!(replacement(&wait(8_000), Harm::LostData).is_none());
     }
 }

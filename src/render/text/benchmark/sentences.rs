@@ -271,8 +271,11 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
 
     Some(match (worst, rows[0].result.criteria.max_regression) {
         (RegressionCheck::Passed, _) => return None,
-        (RegressionCheck::Failed, limit) => {
-            format!("--max-regression {} fails in {names}.", limit?)
+        (RegressionCheck::Failed, None) => {
+            format!("The second build fails, because it is worse in {names}.")
+        }
+        (RegressionCheck::Failed, Some(limit)) => {
+            format!("--max-regression {limit} fails in {names}.")
         }
         (RegressionCheck::Undecided, Some(limit)) => {
             format!("--max-regression {limit} is undecided in {names}.")
@@ -282,7 +285,7 @@ fn of_exit_code(rows: &[BenchmarkRow]) -> Option<String> {
             count(inconclusive as u64, "failover")
         ),
         (RegressionCheck::Undecided, None) => {
-            format!("The new harm in {names} is no pass: --max-regression judges it.")
+            format!("The new harm in {names} may be chance, and needs more seeds.")
         }
     })
 }

@@ -193,6 +193,15 @@ pub fn matters(
     let Some(difference) = against_first(column, metric) else {
         return false;
     };
+    // A version under which a step fails has met another failover.
+    let failed_steps = |column: &VersionResults| {
+        let steps = column.steps.iter().filter(|step| step.failed > 0);
+        steps.map(|step| step.index).collect_vec()
+    };
+    if failed_steps(column) != failed_steps(first) {
+        return false;
+    }
+
     let all = column.against_first.iter().flatten();
     let tests = all.filter(|(_, difference)| difference.is_noisy()).count();
 

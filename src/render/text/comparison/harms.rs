@@ -269,7 +269,9 @@ pub fn describe_changes(changes: &[FindingChange]) -> Vec<String> {
         });
         format!("{}: {}.", heading(trend), items.join(", "))
     };
-    trends.map(sentence).collect()
+    let replacements = changes.iter().filter_map(|change| change.replaced_by);
+    let replacements = replacements.map(|change| change.to_string()).unique();
+    trends.map(sentence).chain(replacements).collect()
 }
 
 const fn heading(trend: FindingTrend) -> &'static str {
@@ -277,6 +279,7 @@ const fn heading(trend: FindingTrend) -> &'static str {
         FindingTrend::Gone => "Gone",
         FindingTrend::Rarer => "Rarer",
         FindingTrend::PerhapsGone => "Perhaps gone",
+        FindingTrend::Replaced => "Replaced by a worse harm",
         FindingTrend::Remains => "Remains",
         FindingTrend::PerhapsNew => "Perhaps new",
         FindingTrend::MoreFrequent => "More frequent",

@@ -74,12 +74,6 @@ impl RunHarm {
     /// Returns the part of the harm that a report shows. Only the run itself knows the writes at
     /// risk, and all clients that never recovered.
     pub fn of_report(report: &RunReport) -> RunHarm {
-        let count_findings = |harm: Harm| {
-            let causes = Cause::all().filter(|cause| cause.harm() == harm);
-            // A program's exit code does not say what went wrong.
-            let causes = causes.filter(|cause| cause.check() != CheckId::ProgramFailed);
-            causes.map(|cause| report.count_findings(cause)).sum()
-        };
         let has_findings = !report.causes.is_empty();
 
         let has_bounced = report.causes.contains_key(CheckId::Bounce.name());
@@ -92,7 +86,8 @@ impl RunHarm {
             ..RunHarm::default()
         };
         if has_findings {
-            harm.wrong_data = count_findings(Harm::WrongData);
+            let causes = Cause::all().filter(|cause| cause.is_wrong_data());
+            harm.wrong_data = causes.map(|cause| report.count_findings(cause)).sum();
         }
         if has_bounced {
             harm.repeated_redirects = report.bounces.total;
@@ -214,6 +209,12 @@ impl RunReport {
 }
 
 impl Cause {
+    /// Returns whether its findings count as wrong data. A program's exit code does not say what
+    /// went wrong.
+    pub fn is_wrong_data(self) -> bool {
+        self.harm() == Harm::WrongData && self.check() != CheckId::ProgramFailed
+    }
+
     /// Returns the harm of a typical finding with this cause.
     pub fn harm(self) -> Harm {
         match (self.check(), self) {

@@ -10,7 +10,7 @@ use super::reruns::Rerun;
 use crate::change::{Change, ChangeBasis};
 use crate::rule::{ChangeAssessment, ChangeEffect, ChangedFigures, HarmAmounts};
 use rebound_trial::chance::PairedVerdicts;
-use rebound_trial::paired::{EvidenceGap, added_gap};
+use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
 
 const LOSS: TargetHarm = TargetHarm::of(Harm::LostData);
 
@@ -30,7 +30,7 @@ impl RunPair {
 
         if let Some(stop) = &after.stopped {
             Some(format!("its run exceeds {}", stop.setting))
-        } else if let Some(gap) = added_gap(before, after) {
+        } else if let Some(gap) = added_gap(&evidence_gaps(before), &evidence_gaps(after)) {
             Some(match gap {
                 EvidenceGap::FailedStep(action) => {
                     format!("the step \"{action}\" then does not take effect")

@@ -24,6 +24,7 @@ use rebound_sim::results::{
 };
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::{Record, Sink};
+use rebound_trial::paired::evidence_gaps;
 use rebound_view::{StoryLine, describe_choice};
 
 pub use report::{
@@ -38,6 +39,7 @@ pub use crate::delay_search::{
     NeededDelay, RequestRace,
 };
 use crate::error::Error;
+use crate::explain::steps::sufficient_steps;
 use crate::observer::ProgressListener;
 use crate::pool::available_threads;
 use crate::run_spec::RunSpec;
@@ -103,6 +105,7 @@ pub fn cause(
         case,
         schedule_file: options.schedule_file.as_deref(),
         wanted: FindingIdentity::of(finding),
+        gaps: evidence_gaps(&run),
         threads: options.threads,
     };
 
@@ -118,7 +121,7 @@ pub fn cause(
         }
     }
 
-    let steps = ablate_steps(&variations, &decided, &step_times)?;
+    let steps = ablate_steps(&variations, finding, &decided, &step_times)?;
     let losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
     let (choices, needed_choices) = test_choices(&variations, finding, &decided, losses.as_ref())?;
 
@@ -276,6 +279,7 @@ fn summarize_step(step: &NeededEvent) -> TimelineStepAblation {
 /// one without which the scenario cannot run.
 fn ablate_steps(
     variations: &RootCauseRerunner,
+    finding: &Finding,
     decided: &[RecordedChoice],
     times: &StepTimes,
 ) -> Result<Vec<NeededEvent>, Error> {
@@ -285,8 +289,7 @@ fn ablate_steps(
     let written = variations.case.plan.written["timeline"].as_array();
     for (index, step) in written.into_iter().flatten().enumerate() {
         if let Some(run) = Counterfactual::without_steps(variations.case, [index]) {
-            let at_ns = times.0.get(&index).map(|at| at.nanos());
-            steps.push((at_ns, describe_step(step)));
+            steps.push((Some(index), describe_step(step)));
             runs.push(run);
         }
     }
@@ -295,17 +298,29 @@ fn ablate_steps(
         runs.push(variations.without_choices(&[fault]));
     }
 
-    let results = runs.iter().zip(variations.recurrences(&runs)?);
-    let tested = steps.into_iter().zip(results);
-    let tested = tested.filter_map(|((at_ns, words), (run, recurrence))| {
-        Some(NeededEvent {
-            at_ns,
-            words,
-            without: recurrence?,
-            command: variations.command(run),
-        })
-    });
-    Ok(tested.collect())
+    let fates = variations.fates(&runs)?;
+
+    // The removal of a step can stall a sequence, so that the step behind the finding never runs.
+    // Such a step is needed only if the finding does not occur without that whole part either.
+    let mut sufficient = Vec::new();
+    if fates.iter().flatten().any(|fate| !fate.is_judged) {
+        sufficient = sufficient_steps(variations.case, finding)?;
+    }
+
+    let mut events = Vec::new();
+    for (((index, words), run), fate) in steps.into_iter().zip(&runs).zip(fates) {
+        let is_needed = index.is_none_or(|index| sufficient.contains(&index));
+        if let Some(fate) = fate.filter(|fate| fate.is_judged || is_needed) {
+            let time = index.and_then(|index| times.0.get(&index));
+            events.push(NeededEvent {
+                at_ns: time.map(|at| at.nanos()),
+                words,
+                without: fate.recurrence,
+                command: variations.command(run),
+            });
+        }
+    }
+    Ok(events)
 }
 
 /// Executes the run and returns its non-default choices. Those of a `given` schedule have no time.

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, Time};
-use rebound_sim::results::{FindingIdentity, Recurrence};
+use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
+use rebound_trial::paired::{EvidenceGap, added_gap, evidence_gaps};
 
 use crate::counterfactual::Counterfactual;
 use crate::error::Error;
@@ -29,7 +30,17 @@ pub(super) struct RootCauseRerunner<'a> {
     /// The path from which the run's schedule was read, if it has one.
     pub schedule_file: Option<&'a str>,
     pub wanted: FindingIdentity,
+    /// The gaps that the original run has too.
+    pub gaps: Vec<EvidenceGap>,
     pub threads: usize,
+}
+
+/// The fate of the finding in a changed run.
+#[derive(Copy, Clone)]
+pub(super) struct RerunFate {
+    pub recurrence: Recurrence,
+    /// False if the run lacks the finding, but another step has lost its effect too.
+    pub is_judged: bool,
 }
 
 impl RootCauseRerunner<'_> {
@@ -54,13 +65,16 @@ impl RootCauseRerunner<'_> {
     }
 
     /// Returns the fate of the finding in each run, or `None` for one that ends without a report.
-    pub(super) fn recurrences<'r>(
-        &self,
-        runs: impl IntoIterator<Item = &'r Counterfactual, IntoIter: Send>,
-    ) -> Result<Vec<Option<Recurrence>>, Error> {
-        Pool::new(self.threads, ResultOrder::OfJobs).map(runs, |run| {
-            Ok(run.run()?.map(|report| self.wanted.recurrence_in(&report)))
-        })
+    pub(super) fn fates(&self, runs: &[Counterfactual]) -> Result<Vec<Option<RerunFate>>, Error> {
+        let fate = |report: RunReport| {
+            let recurrence = self.wanted.recurrence_in(&report);
+            let has_gap = added_gap(&self.gaps, &evidence_gaps(&report)).is_some();
+            RerunFate {
+                recurrence,
+                is_judged: recurrence != Recurrence::Gone || !has_gap,
+            }
+        };
+        Pool::new(self.threads, ResultOrder::OfJobs).map(runs, |run| Ok(run.run()?.map(fate)))
     }
 
     /// Returns the run in which `choices` have their defaults.
@@ -68,13 +82,15 @@ impl RootCauseRerunner<'_> {
         Counterfactual::without_choices(self.case, choices.iter().map(|choice| &choice.name))
     }
 
-    /// Returns the fate of the finding without each one of `choices`.
+    /// Returns the fate of the finding without each one of `choices`, if that run shows it.
     pub(super) fn reset_each(
         &self,
         choices: &[&RecordedChoice],
     ) -> Result<Vec<Option<Recurrence>>, Error> {
         let runs = choices.iter().map(|choice| self.without_choices(&[choice]));
-        self.recurrences(&runs.collect::<Vec<_>>())
+        let fates = self.fates(&runs.collect::<Vec<_>>())?.into_iter();
+        let judged = fates.map(|fate| fate.filter(|fate| fate.is_judged));
+        Ok(judged.map(|fate| Some(fate?.recurrence)).collect())
     }
 
     /// Returns the command that executes `run`.

@@ -132,7 +132,7 @@ impl<E: Into<Error>> From<E> for RegressionCheckError {
 ///
 /// Real servers get a scenario's first expectation that names their release. Without one, they get
 /// those that name the modelled version nearest to theirs, and those that name no version. A
-/// regression entry is for either the model or real servers. Keeping also adds the flagged seeds of
+/// regression entry runs on the software that it was kept with. Keeping also adds the flagged seeds of
 /// real servers and programs.
 ///
 /// # Errors
@@ -163,6 +163,9 @@ pub fn check(
     let mut selection = TaskSelection::default();
     if !subject.names_runs() {
         selection = TaskSelection::new(pinned, &scenarios, subject)?;
+        if subject.has_real_software() && !keeps && selection.tasks().next().is_some() {
+            selection.add_seeds_of_model(&options.folder, &stored, subject)?;
+        }
         selection.skip_other_entries(&file, &stored, subject);
     }
 

@@ -9,10 +9,12 @@ use rebound_sim::valkey::Behaviour;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::RegressionCheckError;
 use super::file::RegressionEntry;
 use super::subject::CheckSubject;
 use super::tasks::{
-    PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, is_unrelated_file,
+    PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, discover_kept_seeds,
+    is_unrelated_file,
 };
 use crate::error::Error;
 use crate::files;
@@ -25,6 +27,9 @@ pub struct SkippedFile {
     pub file: String,
     /// Why it was skipped.
     pub reason: String,
+    /// True if kept seeds were skipped, so that the check cannot pass.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_seeds: bool,
 }
 
 /// The work that applies to the software under test. Its plans have the overrides and the programs.
@@ -45,7 +50,7 @@ impl TaskSelection {
         let mut selection = TaskSelection::default();
         for mut entry in pinned {
             if let Some(reason) = subject.obstacle(&entry.task.plan) {
-                selection.skip(&entry.task.plan.path, reason);
+                selection.skip_seeds(&entry.task.plan.path, reason);
             } else {
                 entry.task.plan = subject.apply(&entry.task.plan)?;
                 selection.pinned.push(entry);
@@ -75,16 +80,39 @@ impl TaskSelection {
 
     /// Lists `file` as skipped, once for each reason.
     pub fn skip(&mut self, file: &str, reason: String) {
-        let skipped = SkippedFile {
-            file: file.to_owned(),
-            reason,
-        };
-        if !self.skipped.contains(&skipped) {
-            self.skipped.push(skipped);
+        let is_same = |known: &SkippedFile| known.file == file && known.reason == reason;
+        if !self.skipped.iter().any(is_same) {
+            self.skipped.push(SkippedFile {
+                file: file.to_owned(),
+                reason,
+                has_seeds: false,
+            });
         }
     }
 
-    /// Lists the regression file if it has entries that are not about `subject`.
+    fn skip_seeds(&mut self, file: &str, reason: String) {
+        let known = self.skipped.len();
+        self.skip(file, reason);
+        if let Some(skipped) = self.skipped.get_mut(known) {
+            skipped.has_seeds = true;
+        }
+    }
+
+    /// Adds the seeds that need no real software to a check that has some. A folder with both kinds
+    /// of seed could otherwise never be checked as a whole.
+    pub fn add_seeds_of_model(
+        &mut self,
+        folder: &Path,
+        entries: &[RegressionEntry],
+        subject: &CheckSubject,
+    ) -> Result<(), RegressionCheckError> {
+        let mut kept = discover_kept_seeds(folder, entries, subject)?;
+        kept.retain(|pinned| !entries[pinned.entry].has_real_software());
+        self.pinned.extend(kept);
+        Ok(())
+    }
+
+    /// Lists the regression file if it has entries of the selected scenarios that do not run.
     pub fn skip_other_entries(
         &mut self,
         file: &Path,
@@ -93,19 +121,30 @@ impl TaskSelection {
     ) {
         let path = file.to_string_lossy();
         if !subject.overrides.is_empty() && file.exists() {
-            self.skip(
+            self.skip_seeds(
                 &path,
                 "regression seeds have their own settings; --retest runs them with --set"
                     .to_owned(),
             );
         }
-        for entry in entries.iter().filter(|entry| !entry.applies_to(subject)) {
+
+        let folder = file.parent().unwrap_or(file);
+        for (index, entry) in entries.iter().enumerate() {
+            let mut named = subject.scenarios.iter();
+            let is_selected = subject.scenarios.is_empty()
+                || named.any(|scenario| entry.has_scenario(folder, scenario));
+            let is_running =
+                entry.applies_to(subject) || self.pinned.iter().any(|it| it.entry == index);
+            if !is_selected || is_running {
+                continue;
+            }
+
             let reason = match &*entry.required_options().join(" ") {
                 "" => "regression seeds of the model, which run without --server and programs, or with --retest"
                     .to_owned(),
                 options => format!("regression seeds that run with exactly {options}"),
             };
-            self.skip(&path, reason);
+            self.skip_seeds(&path, reason);
         }
     }
 

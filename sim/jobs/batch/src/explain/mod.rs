@@ -6,7 +6,7 @@
 
 pub mod caveats;
 mod report;
-mod steps;
+pub(crate) mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

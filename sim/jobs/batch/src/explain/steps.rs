@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_sim::results::{FindingIdentity, Recurrence, RunReport};
+use rebound_sim::results::{Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::ActionTarget;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::NodeId;
@@ -123,6 +123,20 @@ impl StepSubsets<'_> {
 fn without(steps: &[usize], removed: usize) -> Vec<usize> {
     let others = steps.iter().copied().filter(|step| *step != removed);
     others.collect()
+}
+
+/// Returns a small set of steps with which the run of `case` has `finding`.
+///
+/// # Errors
+/// If Rebound panics.
+pub(crate) fn sufficient_steps(case: &RunSpec, finding: &Finding) -> Result<Vec<usize>, Error> {
+    let mut subsets = StepSubsets {
+        case,
+        affordable: u64::MAX,
+        reports: BTreeMap::new(),
+    };
+    let node = finding.data.as_ref().and_then(|data| data.node);
+    subsets.sufficient(&FindingIdentity::of_mechanism(finding), node)
 }
 
 /// Returns the steps of the most harmful findings, as far as the budget allows.

@@ -223,7 +223,7 @@ fn more_evidence_of_new_harm_never_passes() {
     for harmed in [outage(-70000), losing(1), bouncing] {
         for seeds in 1..30 {
             let pairs = vec![[outage(100), harmed]; seeds];
-            assert_eq!(compare(&pairs, None).check(), Undecided);
+            assert_eq!(compare(&pairs, None).check(), Failed);
             let limited = compare(&pairs, Some(60_000));
             assert_eq!(limited.check(), Failed);
             assert_eq!(limited.verdict(), Worse);
@@ -251,14 +251,8 @@ fn a_limit_passes_only_a_change_that_is_known_to_be_within_it() {
             "{entries:?}"
         );
     }
-    assert_eq!(
-        compare(&[[losing(10), losing(12)]; 20], Some(1000)).check(),
-        Passed
-    );
-    assert_eq!(
-        compare(&[[losing(10), losing(99)]; 20], Some(1000)).check(),
-        Failed
-    );
+    let losing_more = [[losing(10), losing(12)]; 20];
+    assert_eq!(compare(&losing_more, Some(60_000)).check(), Failed);
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! The verdict of a case, its check against `--max-regression`, and its need for further seeds.
 
+use rebound_engine::Duration;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -41,7 +42,7 @@ pub enum RegressionCheck {
     Passed,
     /// Exit code 3.
     Undecided,
-    /// Exit code 1, which needs `--max-regression`.
+    /// Exit code 1.
     Failed,
 }
 
@@ -97,18 +98,17 @@ impl CaseComparison {
         }
     }
 
-    /// Judges the second build against `--max-regression`.
+    /// Judges the second build by its confirmed losses. `--max-regression` tolerates only a slowdown.
     pub fn check(&self) -> RegressionCheck {
-        let Some(limit) = self.criteria.max_regression else {
-            return self.check_without_limit();
-        };
+        let limit = self.criteria.max_regression.unwrap_or(Duration::ZERO);
 
         let exceeds_limit = |difference: &BuildDifference| {
             let size = match self.tail {
                 Some(tail) if difference.measure == LongDelay => tail.change_ns(),
                 Some(_) | None => difference.size() as i64,
             };
-            difference.is_worse() && i128::from(size) > i128::from(limit.0)
+            let is_slowdown = matches!(difference.measure, Outage | Pause | LongDelay);
+            difference.is_worse() && (!is_slowdown || i128::from(size) > i128::from(limit.0))
         };
         let harms = self
             .new_harm
@@ -122,12 +122,13 @@ impl CaseComparison {
             return RegressionCheck::Failed;
         }
 
-        // A pass claims that each change is within the limit, as far as it can be measured.
+        // With a limit, a pass claims that each change is within it, as far as it can be measured.
         let is_outage_bounded =
             (self.mean_outage).is_some_and(|mean| mean.is_within(limit.max(self.criteria.pace)));
         let is_pause_bounded =
             (self.mean_pause).is_none_or(|mean| mean.is_within(limit.max(NEGLIGIBLE)));
-        let is_bounded = is_outage_bounded && is_pause_bounded;
+        let is_bounded =
+            self.criteria.max_regression.is_none() || (is_outage_bounded && is_pause_bounded);
         // Nothing is slower than a baseline that never recovers.
         let lacks_baseline = self
             .builds
@@ -135,15 +136,6 @@ impl CaseComparison {
             .is_some_and(|[old, _]| old.never_recovered == self.measured_seeds);
 
         if self.is_measured() && harms.count() == 0 && (is_bounded || lacks_baseline) {
-            RegressionCheck::Passed
-        } else {
-            RegressionCheck::Undecided
-        }
-    }
-
-    /// Only a limit can fail a build, but the proof of new harm must not pass what its suspicion did not.
-    fn check_without_limit(&self) -> RegressionCheck {
-        if self.is_measured() && self.new_harm.is_empty() {
             RegressionCheck::Passed
         } else {
             RegressionCheck::Undecided

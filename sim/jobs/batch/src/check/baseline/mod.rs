@@ -257,7 +257,7 @@ impl<'a> KeptBaseline<'a> {
                 check.name()
             ));
         }
-        for change in evidence.harm().growths() {
+        for change in evidence.harm().tally().growths() {
             comparison.has_regressed = true;
             let remark = format!("The {runs} further runs have more harm. {change}");
             comparison.remarks.push(remark);

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_sim::harm_change::HarmChange;
-use rebound_sim::results::{CheckId, Owner, RunReport};
+use rebound_sim::results::{CheckId, Harm, Owner, RunReport};
 use rebound_sim::trace::NoTrace;
 
 use super::target::SeedRetest;
@@ -180,7 +180,12 @@ impl SeedRetest<'_> {
         for (run, witness) in runs.iter().zip(witnesses) {
             let found = run.found().filter_map(CheckId::named);
             for check in found.filter(|check| !check.is_inconclusive()) {
-                let fate = if self.entry.findings.contains(&check) {
+                // That check was silent about the kept outage if another one had flagged the run.
+                let had_outage =
+                    (self.entry.harm.as_ref()).is_some_and(|harm| harm.has(Harm::LongOutage));
+                let is_kept = self.entry.findings.contains(&check)
+                    || (check == CheckId::LongOutage && had_outage);
+                let fate = if is_kept {
                     FindingFate::Remains
                 } else {
                     FindingFate::New

@@ -4,7 +4,7 @@
 //! following a redirect. Its finding is then replaced, and not gone.
 
 use rebound_sim::results::{CheckId, Harm, RunHarm};
-use rebound_trial::comparison::outweighs;
+use rebound_trial::comparison::replacement;
 
 use super::evidence::{FindingFate, RetestEvidence, RetestWitness};
 use super::target::SeedRetest;
@@ -31,10 +31,7 @@ impl SeedRetest<'_> {
         };
         evidence.harm_changes = baseline.changes_in(harm);
 
-        let is_outweighed = |harm: Harm| {
-            let mut changes = evidence.harm_changes.iter();
-            changes.any(|change| outweighs(change, harm))
-        };
+        let is_outweighed = |harm| replacement(&evidence.harm_changes, harm).is_some();
         let harm_of = |check: CheckId| check.description().harm;
         for check in self.kept_checks() {
             if let Some(fate @ FindingFate::Gone) = evidence.fates.get_mut(check.name())
@@ -60,8 +57,10 @@ impl SeedRetest<'_> {
 
         let run = self.kept.measure(self.seed, None)?;
         let mut entry = self.entry.kept_with_harm(&self.kept.plan, &run);
-        let events = run.report.events;
-        entry.further_runs = Some(self.kept.measure_further_runs(self.seed, &entry, events));
+        entry.further_runs = Some(
+            self.kept
+                .measure_further_runs(self.seed, &entry, run.events),
+        );
         Ok(entry)
     }
 }

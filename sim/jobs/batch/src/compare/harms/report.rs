@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rebound_sim::harm_change::HarmChange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -84,6 +85,9 @@ pub struct FindingChange {
     pub p_value: f64,
     /// The conclusion.
     pub trend: FindingTrend,
+    /// The harm that has taken the finding's place. Missing unless the trend is `replaced`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced_by: Option<HarmChange>,
 }
 
 /// The conclusion from a check's findings in paired seeds.
@@ -98,6 +102,8 @@ pub enum FindingTrend {
     Rarer,
     /// No seed has it any more, but too few had it to rule out chance.
     PerhapsGone,
+    /// Fewer seeds have it, but its harm or a worse one has significantly grown.
+    Replaced,
     /// Both rows have it, and neither in significantly more seeds.
     Remains,
     /// Only this row has it, but in too few seeds to rule out chance.

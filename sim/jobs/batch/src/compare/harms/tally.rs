@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_pool::sinks::metrics::{Metric, RunMetrics};
+use rebound_sim::harm_change::HarmChange;
 use rebound_sim::results::{CheckId, ClientGroupReport, LatencyAndOutageReport, RunReport};
 use rebound_sim::valkey::{Behaviour, RedirectDuringFailover};
 use serde::{Deserialize, Serialize};
@@ -10,6 +11,8 @@ use serde::{Deserialize, Serialize};
 use super::report::{FindingChange, FindingTrend, GroupHarm, HarmRow};
 use crate::compare::report::VersionResults;
 use rebound_trial::chance::PairedVerdicts;
+use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarmTally, replacement};
+use rebound_trial::paired::is_conclusive;
 
 /// The harm in one row of a comparison.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -20,6 +23,8 @@ pub(in crate::compare) struct HarmTally {
     groups: Vec<GroupHarmTally>,
     /// By the name of the check.
     findings: BTreeMap<String, PairedFindingTally>,
+    #[serde(default)]
+    figures: PairedHarmTally,
 }
 
 #[derive(Copy, Clone, Debug, Default, Serialize, Deserialize)]
@@ -67,6 +72,14 @@ impl HarmTally {
             tally.stale_reads.add(counts.stale_reads);
         }
 
+        let figures_of = |report: &RunReport| {
+            let harm = report.harm.as_ref().filter(|_| is_conclusive(report));
+            harm.map(HarmFigures::of)
+        };
+        if let Some((before, after)) = figures_of(&baseline.0).zip(figures_of(&run.0)) {
+            self.figures.add(&FigurePair::of_seed(before, after));
+        }
+
         let names: BTreeSet<&str> = baseline.0.found().chain(run.0.found()).collect();
         let checks = names.into_iter().filter_map(CheckId::named);
         for check in checks.filter(|check| !check.is_inconclusive()) {
@@ -78,6 +91,7 @@ impl HarmTally {
     /// Adds the runs of other seeds.
     pub fn append(&mut self, other: &HarmTally) {
         self.runs += other.runs;
+        self.figures.append(&other.figures);
 
         self.grow_to(other.groups.len());
         for (tally, more) in self.groups.iter_mut().zip(&other.groups) {
@@ -121,8 +135,9 @@ impl HarmTally {
             };
             group_harm(group, tally)
         });
+        let growths = self.figures.growths();
         let changes = self.findings.iter();
-        let changes = changes.map(|(check, tally)| tally.report(check));
+        let changes = changes.map(|(check, tally)| tally.report(check, &growths));
 
         let hand_overs = results.figures.get(Metric::HandOver.name());
         let had_hand_over = hand_overs.is_some_and(|hand_overs| hand_overs.max > 0);
@@ -231,7 +246,14 @@ impl PairedFindingTally {
         }
     }
 
-    fn report(&self, check: &str) -> FindingChange {
+    fn report(&self, check: &str, growths: &[HarmChange]) -> FindingChange {
+        let trend = self.trend();
+        let is_gain = trend <= FindingTrend::PerhapsGone;
+        let harm = CheckId::named(check).map(|check| check.description().harm);
+        let replaced_by = harm
+            .filter(|_| is_gain)
+            .and_then(|harm| replacement(growths, harm));
+
         FindingChange {
             check: check.to_owned(),
             before: self.before,
@@ -240,7 +262,8 @@ impl PairedFindingTally {
             new: self.new,
             not_judged: self.not_judged,
             p_value: self.verdicts().p_value(),
-            trend: self.trend(),
+            trend: replaced_by.map_or(trend, |_| FindingTrend::Replaced),
+            replaced_by,
         }
     }
 }
