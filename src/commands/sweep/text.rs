@@ -8,6 +8,7 @@ use rebound_advice::report::FindingFix;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{ChainLengthBucket, MODEL, SweepReport, TruncatedSeedList, Verdict};
 use rebound_sim::scenario::Plan;
+use rebound_trial::judge::{Tolerance, verdict};
 
 use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
@@ -45,7 +46,7 @@ pub fn text(
         excuse(
             finished.fail_on,
             finished.verdict(),
-            finished.deciding_verdict()
+            verdict(finished.objections(), Tolerance::None)
         )
     ));
 
