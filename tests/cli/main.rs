@@ -68,3 +68,4 @@ mod validators;
 mod variants;
 mod verdicts;
 mod widths;
+mod worse_harm;

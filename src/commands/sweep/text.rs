@@ -8,7 +8,7 @@ use rebound_advice::report::FindingFix;
 use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{ChainLengthBucket, MODEL, SweepReport, TruncatedSeedList, Verdict};
 use rebound_sim::scenario::Plan;
-use rebound_trial::judge::{Tolerance, verdict};
+use rebound_trial::judge::{self, Tolerance};
 
 use super::featured::FeaturedRun;
 use super::finished::FinishedSweep;
@@ -46,7 +46,7 @@ pub fn text(
         excuse(
             finished.fail_on,
             finished.verdict(),
-            verdict(finished.objections(), Tolerance::None)
+            judge::verdict(finished.objections(), Tolerance::None)
         )
     ));
 
