@@ -81,6 +81,7 @@ def harmful_cases(gate: Baselines, kept: KeptScenario, limit: int) -> Iterator[t
     # The sample must not miss the few changes that plant the rarer kinds of harm.
     sample |= {name: scenario for name, scenario in changes if name in kept.mistakes}
     sample["20 times as long"] = kept.scenario(20)
+    del sample["20 times as long"]["phases"]
 
     for name, scenario in sample.items():
         after = recount(gate.change(scenario))

@@ -1,5 +1,7 @@
 //! The gaps that keep a run from showing that a finding is gone.
 
+use std::sync::Arc;
+
 use rebound_scenario::results::{CheckId, Harm, JudgedExtent, RunReport, Verdict};
 use rebound_scenario::scenario::Plan;
 
@@ -7,7 +9,7 @@ use rebound_scenario::scenario::Plan;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EvidenceGap {
     /// The action of a step that did not take effect.
-    FailedStep(String),
+    FailedStep(Arc<str>),
     /// A finding which says that the run was cut short, or escaped its checks.
     Finding(CheckId),
 }

@@ -11,7 +11,7 @@ use std::cell::OnceCell;
 
 use rebound_engine::Schedule;
 use rebound_sim::harm_change::{HarmChange, HarmTrend};
-use rebound_sim::results::{CheckId, FindingIdentity, RunReport, Verdict};
+use rebound_sim::results::{CheckId, FindingIdentity, RunHarm, RunReport, Verdict};
 use rebound_sim::trace::NoTrace;
 use rebound_trial::comparison::HarmFigures;
 use schemars::JsonSchema;
@@ -198,7 +198,7 @@ impl<'a> KeptBaseline<'a> {
         let is_another_run = if self.entry.has_real_software() {
             *before != after
         } else {
-            !self.entry.has_trace_of(&run.report)
+            !self.entry.has_trace_of(run)
         };
         if is_another_run && !comparison.has_regressed {
             self.judge_further_runs(&mut comparison);
