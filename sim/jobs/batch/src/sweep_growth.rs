@@ -32,6 +32,7 @@ pub(crate) fn typical_harm(report: &SweepReport) -> HarmFigures {
 
     let lost = report.writes.lost + notable.harm.writes_at_risk;
     let losing_runs = runs_with(CheckId::LostWrite).max(notable.harm.runs_at_risk);
+    // Unlike `bounces`, the hops have one meaning in the reports of every release.
     let redirected: u64 = report.hops.histogram.iter().skip(1).sum();
     let repeated_redirects = report.hops.total.saturating_sub(redirected);
     let failed = mean(report.commands.failed, runs_with(CheckId::ErrorSurfaced));
