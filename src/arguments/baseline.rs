@@ -3,9 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use rebound_batch::baseline::{
-    FindingBaselineStatus, FindingWithStatus, FindingsOfReport, check_scenario, follow,
-};
+use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, check_scenario, follow};
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
 use rebound_sim::results::SweepReport;
@@ -127,21 +125,6 @@ impl BaselineArguments {
             None => Tolerance::None,
             Some(ExitZeroOn::All) if self.since.is_empty() => Tolerance::All,
             Some(ExitZeroOn::All | ExitZeroOn::Known) => Tolerance::Known,
-        }
-    }
-
-    /// Returns whether a flagged result with these findings fails the command.
-    pub fn fails(&self, statuses: impl IntoIterator<Item = FindingBaselineStatus>) -> bool {
-        let is_new = |status| {
-            matches!(
-                status,
-                FindingBaselineStatus::New | FindingBaselineStatus::Regressed
-            )
-        };
-        match self.exit_zero_on_findings {
-            None => true,
-            Some(ExitZeroOn::All) => false,
-            Some(ExitZeroOn::Known) => statuses.into_iter().any(is_new),
         }
     }
 }

@@ -121,7 +121,7 @@ impl HarmChange {
     }
 
     /// Formats a figure of this kind of harm in its unit.
-    pub fn format_figure(&self, figure: u64) -> String {
+    pub(crate) fn format_figure(&self, figure: u64) -> String {
         if self.harm == Harm::LongOutage {
             short_span(figure)
         } else {

@@ -232,7 +232,7 @@ impl PathTable {
 
     /// Returns whether any path has had a fault in this run.
     #[inline]
-    pub fn has_had_faults(&self) -> bool {
+    pub(crate) fn has_had_faults(&self) -> bool {
         self.faults.len() > 1
     }
 

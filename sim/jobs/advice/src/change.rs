@@ -352,7 +352,7 @@ impl Change {
         override_texts(&self.settings)
     }
 
-    pub fn is_upgrade(&self) -> bool {
+    pub(crate) fn is_upgrade(&self) -> bool {
         matches!(self.remedy.edit, Edit::Upgrade(_))
     }
 

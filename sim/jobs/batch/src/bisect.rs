@@ -170,7 +170,7 @@ impl BisectedVersion {
 
     /// Returns whether the runs rule the finding out. One that has its cause in another form does
     /// not, and nor does one in which the failover did not happen.
-    pub fn lacks_finding(&self) -> bool {
+    pub(crate) fn lacks_finding(&self) -> bool {
         self.runs + self.altered + self.inconclusive == 0
     }
 

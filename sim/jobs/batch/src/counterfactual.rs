@@ -36,7 +36,7 @@ impl Counterfactual {
     }
 
     /// Returns `case` with these random choices at their defaults.
-    pub fn without_choices<'c>(
+    pub(crate) fn without_choices<'c>(
         case: &RunSpec,
         choices: impl IntoIterator<Item = &'c RandomChoiceName>,
     ) -> Counterfactual {

@@ -90,7 +90,10 @@ impl DrillEvidence {
     }
 
     /// Returns the runs of one trial that show its remarks, or else its first run.
-    pub fn of_trial(measured: &MeasuredTrial, judgement: &TrialJudgement) -> Vec<DrillEvidence> {
+    pub(crate) fn of_trial(
+        measured: &MeasuredTrial,
+        judgement: &TrialJudgement,
+    ) -> Vec<DrillEvidence> {
         let mut remarks = judgement.remarks.clone();
         remarks.retain(|remark| !remark.reason.is_grave_harm());
 

@@ -15,7 +15,7 @@ use crate::rehearsal::Rehearsal;
 
 /// Makes a row of prompt clients inconclusive if it meets limits that a common library exceeds.
 /// The assumed client would otherwise decide a pass.
-pub fn doubt_pass(
+pub(crate) fn doubt_pass(
     mut row: DrillOutcome,
     rehearsal: &Rehearsal<'_>,
     measure: impl Fn(&[(usize, Trial)]) -> Result<DrillOutcome, Error>,

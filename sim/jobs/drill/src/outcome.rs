@@ -460,7 +460,7 @@ impl DrillOutcome {
     }
 
     /// Returns the harm of a drill that ran to its end, as a basis for advice.
-    pub fn whole_harm(&self) -> Option<&FailoverFigures> {
+    pub(crate) fn whole_harm(&self) -> Option<&FailoverFigures> {
         let figures = self.figures.as_ref()?;
         figures.is_complete.then_some(&figures.measured)
     }

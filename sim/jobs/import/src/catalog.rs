@@ -75,7 +75,7 @@ const RELEVANT: &[(&str, &str)] = &[
 ];
 
 /// The parameter of ElastiCache that selects the steps of a planned failover.
-pub const CLOSE_ON_REPLICA_WRITE: &str = "close-on-replica-write";
+pub(crate) const CLOSE_ON_REPLICA_WRITE: &str = "close-on-replica-write";
 
 const OF_ELASTICACHE: &str = "exists only in ElastiCache";
 
@@ -190,7 +190,7 @@ pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static s
 ///
 /// # Errors
 /// A description of the valid values.
-pub fn check_value(name: &str, value: &str) -> Result<(), String> {
+pub(crate) fn check_value(name: &str, value: &str) -> Result<(), String> {
     let default = RELEVANT
         .iter()
         .find(|(setting, _)| *setting == name)

@@ -57,7 +57,7 @@ impl ImportWarning {
     }
 
     #[track_caller]
-    pub fn of_defect(kind: DefectKind, text: impl Into<String>) -> ImportWarning {
+    pub(crate) fn of_defect(kind: DefectKind, text: impl Into<String>) -> ImportWarning {
         ImportWarning {
             defect: Some(kind),
             ..ImportWarning::new(text)
@@ -69,12 +69,12 @@ impl ImportWarning {
         self
     }
 
-    pub fn of_setting(mut self, name: &'static str) -> ImportWarning {
+    pub(crate) fn of_setting(mut self, name: &'static str) -> ImportWarning {
         self.setting = Some(name);
         self
     }
 
-    pub fn with_figures(mut self, figures: impl Into<Vec<u64>>) -> ImportWarning {
+    pub(crate) fn with_figures(mut self, figures: impl Into<Vec<u64>>) -> ImportWarning {
         self.concern.figures = figures.into();
         self
     }

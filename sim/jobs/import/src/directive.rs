@@ -58,7 +58,7 @@ impl ConfigDirective {
     }
 
     /// Refuses a placeholder in `value`, and quotes it. `value` must not be a secret.
-    pub fn check_rendered(&self, value: &str) -> Result<(), String> {
+    pub(crate) fn check_rendered(&self, value: &str) -> Result<(), String> {
         find_placeholder(value).map_or(Ok(()), |range| {
             let found = quoted(&value[range]);
             Err(self.error(&format!("{found} is a template's placeholder: {RENDER}")))
@@ -107,7 +107,7 @@ fn parse_line(line: &InputLine) -> Result<ConfigDirective, String> {
 }
 
 /// Returns the hash by which an ACL rule names a password.
-pub fn sha256(text: &str) -> String {
+pub(crate) fn sha256(text: &str) -> String {
     hmac_sha256::Hash::hash(text.as_bytes())
         .map(|byte| format!("{byte:02x}"))
         .concat()

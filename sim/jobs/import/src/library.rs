@@ -18,7 +18,7 @@ pub struct ReportedLibrary {
 
 /// The relation between a reported version and the preset that is nearest to it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum VersionCoverage {
+pub(crate) enum VersionCoverage {
     Covered,
     Uncovered,
     /// The client gave no version, so the preset is that of the latest release.
@@ -40,7 +40,7 @@ impl ReportedLibrary {
     }
 
     /// Returns the preset with the defaults of the nearest release, if the library has one in `mode`.
-    pub fn nearest_preset(
+    pub(crate) fn nearest_preset(
         &self,
         mode: DeploymentMode,
     ) -> Option<(&'static ClientLibraryPreset, VersionCoverage)> {

@@ -63,7 +63,7 @@ impl NetworkSettings {
     }
 
     /// Returns whether a server listens on `port`, or a placeholder leaves that open.
-    pub fn may_listen_on(&self, port: &str) -> bool {
+    pub(crate) fn may_listen_on(&self, port: &str) -> bool {
         let matches = |port| {
             [false, true].into_iter().any(|is_tls| {
                 self.port(is_tls)
@@ -75,7 +75,7 @@ impl NetworkSettings {
 
     /// Returns whether `bind` may cover `host`, an address of the process's own machine. A socket on
     /// the loopback interface gets no connection to another interface, and vice versa.
-    pub fn may_bind(&self, host: &str) -> bool {
+    pub(crate) fn may_bind(&self, host: &str) -> bool {
         // Linux connects to the loopback interface if the destination is 0.0.0.0.
         let uses_loopback = is_loopback(host) || host == "0.0.0.0";
         let covers = |entry: &str| {
@@ -92,7 +92,7 @@ impl NetworkSettings {
     }
 
     /// Returns the directive `name` if it has only loopback addresses.
-    pub fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
+    pub(crate) fn only_loopback(&self, name: &str) -> Option<&ConfigDirective> {
         self.get(name)
             .filter(|directive| directive.value().split_whitespace().all(is_loopback))
     }
@@ -119,7 +119,7 @@ pub fn may_be_port(text: &str) -> bool {
 
 /// Returns the cluster domain in `host`, which is empty if the search list supplies it. Returns `None`
 /// unless `host` is a DNS name of `pod` or of one of its Services. DNS ignores case.
-pub fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
+pub(crate) fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
     let mut labels = host.split_terminator('.');
     let first = labels.next()?;
     let is_same = |(label, expected): (&str, &str)| label.eq_ignore_ascii_case(expected);
@@ -156,6 +156,6 @@ pub fn cluster_domain(pod: &ContainerFacts, host: &str) -> Option<String> {
 }
 
 /// Returns whether DNS may lead from `host` to `pod`, whichever domain the cluster has.
-pub fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
+pub(crate) fn resolves_in_cluster(pod: &ContainerFacts, host: &str) -> bool {
     cluster_domain(pod, host).is_some()
 }

@@ -255,7 +255,7 @@ impl ImportNotes {
 
     /// Turns the unread services and objects into unknowns. Those of a whole namespace make one for
     /// each scope.
-    pub fn report_bystanders(&mut self) {
+    pub(crate) fn report_bystanders(&mut self) {
         const MAX_NAMED: usize = 8;
         let bystanders = std::mem::take(&mut self.bystanders);
 
@@ -286,7 +286,7 @@ impl ImportNotes {
     }
 
     /// Marks the unknowns that `report` adds as concerning only the settings of some processes.
-    pub fn about_settings(
+    pub(crate) fn about_settings(
         &mut self,
         are_sentinels: impl IntoIterator<Item = bool>,
         report: impl FnOnce(&mut Self),
@@ -341,7 +341,7 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    pub fn topology_problem(&mut self, text: String) {
+    pub(crate) fn topology_problem(&mut self, text: String) {
         self.concerns.push(Concern::of_caller());
         self.problems.push(KnownProblem {
             warning: text.clone(),
@@ -351,7 +351,7 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    pub fn problem_at(&mut self, place: &impl Display, text: impl Into<String>) {
+    pub(crate) fn problem_at(&mut self, place: &impl Display, text: impl Into<String>) {
         let text = text.into();
         self.concerns.push(Concern::of_caller());
         self.problems.push(KnownProblem {
@@ -374,7 +374,7 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    pub fn unknown_within(&mut self, scope: UnknownScope, text: impl Into<String>) {
+    pub(crate) fn unknown_within(&mut self, scope: UnknownScope, text: impl Into<String>) {
         self.concerns.push(Concern::of_caller());
         self.unknowns.push(ImportUnknown {
             text: text.into(),
@@ -388,7 +388,7 @@ impl ImportNotes {
     /// Notes an unknown that a run with the deployment's own scripts answers. Of those that differ
     /// only in their place, the first is kept.
     #[track_caller]
-    pub fn unknown_in_script_at(
+    pub(crate) fn unknown_in_script_at(
         &mut self,
         script: &'static str,
         place: &InputPlace,
@@ -410,7 +410,7 @@ impl ImportNotes {
 
     /// Like [`Self::unknown_in_script_at`], for a text that has no place. A repeated text is dropped.
     #[track_caller]
-    pub fn unknown_in_script(&mut self, script: &'static str, text: String) {
+    pub(crate) fn unknown_in_script(&mut self, script: &'static str, text: String) {
         if self.mark_reported(&text) {
             self.push_script_unknown(script, text);
         }
@@ -489,7 +489,7 @@ impl ImportNotes {
     }
 
     /// Notes an assumption about `subject`, and its plausible extremes.
-    pub fn assume_within(
+    pub(crate) fn assume_within(
         &mut self,
         subject: AssumedSubject,
         extremes: impl Into<Vec<Variation>>,

@@ -122,7 +122,7 @@ impl ContainerFacts {
     }
 
     /// Returns a name that is equal for containers with the same loopback interface.
-    pub fn network_namespace(&self) -> &str {
+    pub(crate) fn network_namespace(&self) -> &str {
         self.shared_network.as_ref().unwrap_or(&self.host)
     }
 }
@@ -194,7 +194,7 @@ pub enum DataStorage {
 
 impl ProcessConfig {
     /// Describes the process that reads a file with these directives.
-    pub fn of_file(place: &InputPlace, directives: Vec<ConfigDirective>) -> ProcessConfig {
+    pub(crate) fn of_file(place: &InputPlace, directives: Vec<ConfigDirective>) -> ProcessConfig {
         ProcessConfig {
             place: place.clone(),
             is_sentinel: directives
@@ -207,7 +207,7 @@ impl ProcessConfig {
 
     /// Returns the place from which a restart takes the setting `name`, or its default. It is `None`
     /// if the inputs do not show what a restart does.
-    pub fn source_of(&self, name: &str) -> Option<SettingSource> {
+    pub(crate) fn source_of(&self, name: &str) -> Option<SettingSource> {
         let Some(facts) = &self.container else {
             return (!self.is_reply).then_some(SettingSource::WritableFile);
         };

@@ -27,7 +27,7 @@ pub struct InputPlace {
 
 impl InputPlace {
     /// Returns one line at this place.
-    pub fn with_text(&self, text: impl Into<String>) -> InputLine {
+    pub(crate) fn with_text(&self, text: impl Into<String>) -> InputLine {
         InputLine {
             place: self.clone(),
             text: text.into(),
@@ -62,7 +62,7 @@ impl InputLine {
 }
 
 /// Returns the text of `lines`, without a final line end.
-pub fn join_lines(lines: &[InputLine]) -> String {
+pub(crate) fn join_lines(lines: &[InputLine]) -> String {
     lines.iter().map(|line| &line.text).join("\n")
 }
 
@@ -147,7 +147,7 @@ impl InputText {
 }
 
 /// Returns the texts whose paths share the longest ending with `path`, which may have wildcards.
-pub fn find_by_path<'t>(
+pub(crate) fn find_by_path<'t>(
     texts: impl IntoIterator<Item = &'t InputText>,
     path: &str,
 ) -> Vec<&'t InputText> {
@@ -174,7 +174,7 @@ pub fn find_by_path<'t>(
 }
 
 /// Returns whether `text` matches `pattern`, in which `*` stands for any text.
-pub fn matches_glob(text: &str, pattern: &str) -> bool {
+pub(crate) fn matches_glob(text: &str, pattern: &str) -> bool {
     // No input has a zero byte, so this turns the wildcard for one character off.
     WildMatchPattern::<'*', '\0'>::new(pattern).matches(text)
 }

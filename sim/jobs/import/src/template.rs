@@ -22,11 +22,11 @@ const BRACKETS: [(&str, &str, bool); 11] = [
 const MAX_LENGTH: usize = 200;
 
 /// The output of a program that is not followed.
-pub const UNKNOWN_OUTPUT: &str = "‹command-output›";
+pub(crate) const UNKNOWN_OUTPUT: &str = "‹command-output›";
 
 /// Returns the placeholder for a value that only the running container has. None of its characters
 /// means anything to a shell or ends a pattern of `sed`.
-pub fn unknown_value(name: &str) -> String {
+pub(crate) fn unknown_value(name: &str) -> String {
     format!(
         "‹{}›",
         name.replace(
@@ -58,13 +58,13 @@ pub fn host_of(address: &str) -> &str {
 }
 
 /// Returns the name of a variable with which `text` starts. It may be empty.
-pub fn leading_identifier(text: &str) -> &str {
+pub(crate) fn leading_identifier(text: &str) -> &str {
     let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_');
     &text[..end.unwrap_or(text.len())]
 }
 
 /// Returns the position of the first placeholder.
-pub fn find_placeholder(text: &str) -> Option<Range<usize>> {
+pub(crate) fn find_placeholder(text: &str) -> Option<Range<usize>> {
     text.match_indices(['{', '<', '$', '%', '@', '_', '‹'])
         .find_map(|(start, _)| {
             let rest = &text[start..text.floor_char_boundary(start + MAX_LENGTH)];
@@ -87,7 +87,7 @@ pub fn is_placeholder(text: &str) -> bool {
 }
 
 /// Removes the spaces inside placeholders, so that each is one argument.
-pub fn join_placeholders(mut text: &str) -> String {
+pub(crate) fn join_placeholders(mut text: &str) -> String {
     let mut joined = String::new();
     while let Some(range) = find_placeholder(text) {
         joined += &text[..range.start];

@@ -87,7 +87,7 @@ pub fn catch_run_panic<T>(
     }
 }
 
-pub fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
+pub(crate) fn process_error(plan: &Plan, seed: u64, message: &dyn Display) -> Error {
     Error::Process(format!("{}, seed {seed}: {message}", plan.name))
 }
 

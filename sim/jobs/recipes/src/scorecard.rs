@@ -88,7 +88,7 @@ impl ScorecardRow {
     }
 
     /// Returns whether a workload that the program lacks is stuck with the recipe.
-    pub fn has_unrelated_failure(&self, usage: &RecipeUse) -> bool {
+    pub(crate) fn has_unrelated_failure(&self, usage: &RecipeUse) -> bool {
         self.recipe.iter().any(|outcome| {
             let is_of_workload = matches!(
                 outcome,

@@ -88,7 +88,7 @@ impl RecipeUse {
     }
 
     /// Returns [`read_timeout`](Self::read_timeout) in seconds.
-    pub fn read_timeout_seconds(&self) -> u64 {
+    pub(crate) fn read_timeout_seconds(&self) -> u64 {
         self.longest_command.as_nanos().div_ceil(1_000_000_000) + STALL_MARGIN_SECONDS
     }
 

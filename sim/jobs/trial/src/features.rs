@@ -17,7 +17,7 @@ pub fn oldest_version(plan: &Plan, version: &Behaviour) -> Base {
 }
 
 /// Returns whether cluster nodes have `cluster-announce-hostname`, which is new in Redis 7.0.
-pub fn has_cluster_hostnames(plan: &Plan, version: &Behaviour) -> bool {
+pub(crate) fn has_cluster_hostnames(plan: &Plan, version: &Behaviour) -> bool {
     let oldest = oldest_version(plan, version).behaviour();
     oldest.redis.cluster_hostnames
 }

@@ -173,7 +173,7 @@ impl FailoverFigures {
 
     /// Returns whether a client was still unserved at the end. An outage also stays open if one of a
     /// program's processes exits in it, but that process no longer waits.
-    pub fn is_unserved_at_end(&self) -> bool {
+    pub(crate) fn is_unserved_at_end(&self) -> bool {
         !self.recovered && self.outage().needs_repair()
     }
 

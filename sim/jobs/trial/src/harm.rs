@@ -92,7 +92,7 @@ impl FailoverFigures {
     }
 
     /// Returns the harm to acknowledged writes.
-    pub fn harm_of_loss(&self) -> Option<FailoverHarm> {
+    pub(crate) fn harm_of_loss(&self) -> Option<FailoverHarm> {
         let lost = self.harm.lost_writes.filter(|lost| *lost > 0);
         if lost.is_none() && !self.probe_lost_writes {
             (self.harm.writes_at_risk > 0).then_some(FailoverHarm::WritesAtRisk)

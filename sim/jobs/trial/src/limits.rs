@@ -93,7 +93,7 @@ impl UnmetLimit {
     }
 
     /// Returns false if the limit may still hold.
-    pub fn is_exceeded(&self) -> bool {
+    pub(crate) fn is_exceeded(&self) -> bool {
         use LimitEvidence::*;
 
         match self.evidence {

@@ -8,7 +8,7 @@ use rebound_scenario::scenario::{ActionKind, Plan};
 use crate::observation::TrialRun;
 
 /// The time that is added to a fault. It outlasts the usual timeouts and DNS caches of 30 s.
-pub const PROLONGATION: Duration = Duration::secs(45);
+pub(crate) const PROLONGATION: Duration = Duration::secs(45);
 
 /// The time after its load that a program gets to end by itself. A final check may wait for a queue
 /// to redeliver a job, which takes minutes.
@@ -91,7 +91,7 @@ pub fn with_time_to_end(plan: &Plan) -> Option<Plan> {
 
 /// Returns the run's scenario with [`PROLONGATION`] inserted just before `end`, unless that scenario
 /// would be too long.
-pub fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
+pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
     let plan = &run.plan;
     let mut steps = steps::read(plan);
     for (&index, &due) in &run.step_times {

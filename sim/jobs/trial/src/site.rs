@@ -11,10 +11,10 @@ use crate::platform::Platform;
 use crate::rollout::Rollout;
 
 /// The name of the primary to which a program's request goes.
-pub const REQUEST_PRIMARY: &str = "request/primary";
+pub(crate) const REQUEST_PRIMARY: &str = "request/primary";
 
 /// The time in which an operator notices a failure.
-pub const OPERATOR_DELAY: Duration = Duration::secs(2);
+pub(crate) const OPERATOR_DELAY: Duration = Duration::secs(2);
 
 /// Returns the time within which a deployment replaces a failed primary, or `None` if it has neither
 /// Sentinel nor a cluster.

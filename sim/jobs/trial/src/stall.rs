@@ -20,7 +20,7 @@ pub struct StallTimeouts {
 
 impl TrialRun {
     /// Returns the period of a stall, if that was the run's only fault and no replica took over.
-    pub fn brief_stall(&self) -> Option<Range<Time>> {
+    pub(crate) fn brief_stall(&self) -> Option<Range<Time>> {
         let (first, others) = self.plan.timeline.split_first()?;
         let Action::Pause(_, length) = first.action else {
             return None;

@@ -19,11 +19,11 @@ pub(crate) struct StruckSentinelWatch {
 
 impl StruckSentinelWatch {
     /// Returns whether a Sentinel was disabled while no client had a connection to it.
-    pub fn has_missed_clients(&self) -> bool {
+    pub(crate) fn has_missed_clients(&self) -> bool {
         self.struck.is_some() && !self.is_used
     }
 
-    pub fn note_step(&mut self, plan: &Plan, at: Time, step: &TimelineStep) {
+    pub(crate) fn note_step(&mut self, plan: &Plan, at: Time, step: &TimelineStep) {
         if matches!(step.action.kind(), ActionKind::Pause | ActionKind::HostDown)
             && let ActionTarget::Sentinel(SentinelTarget::This(id)) = step.action.target()
         {
@@ -37,7 +37,7 @@ impl StruckSentinelWatch {
         }
     }
 
-    pub fn note_record(&mut self, plan: &Plan, record: &Record) {
+    pub(crate) fn note_record(&mut self, plan: &Plan, record: &Record) {
         if let Event::Net(TcpEvent::Closed { conn, .. }) = record.event {
             self.open.remove(&conn);
         } else if let Event::Net(TcpEvent::Dialled { conn, from, to }) = record.event

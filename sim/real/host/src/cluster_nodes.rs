@@ -101,14 +101,14 @@ impl<'a> ClusterNodesLine<'a> {
     }
 
     /// Returns whether it is importing a slot.
-    pub fn is_importing(&self) -> bool {
+    pub(crate) fn is_importing(&self) -> bool {
         self.slot_words().any(|word| word.contains("-<-"))
     }
 }
 
 /// The last line of `nodes.conf`, such as `vars currentEpoch 5 lastVoteEpoch 4`.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
-pub struct SavedVariables {
+pub(crate) struct SavedVariables {
     /// `currentEpoch`.
     pub current_epoch: u64,
     /// `lastVoteEpoch`.
@@ -117,7 +117,7 @@ pub struct SavedVariables {
 
 impl SavedVariables {
     /// Parses the line. Returns `None` for any other line.
-    pub fn parse(line: &str) -> Option<SavedVariables> {
+    pub(crate) fn parse(line: &str) -> Option<SavedVariables> {
         let words: Vec<&str> = line.strip_prefix("vars ")?.split(' ').collect();
         let number = |name| {
             words

@@ -80,7 +80,7 @@ fn parse_number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
 
 /// An incremental splitter of RESP2, RESP3 and inline commands, which does not decode them.
 #[derive(Debug, Default)]
-pub struct RespFrameSplitter {
+pub(crate) struct RespFrameSplitter {
     buffer: Vec<u8>,
     /// The part of the next frame that has been scanned.
     scanned: std::ops::Range<usize>,
@@ -89,24 +89,24 @@ pub struct RespFrameSplitter {
 }
 
 impl RespFrameSplitter {
-    pub fn push(&mut self, bytes: &[u8]) {
+    pub(crate) fn push(&mut self, bytes: &[u8]) {
         self.buffer.drain(..self.scanned.start);
         self.scanned = 0..self.scanned.len();
         self.buffer.extend_from_slice(bytes);
     }
 
     /// Returns the bytes after the last frame.
-    pub fn unread(&self) -> &[u8] {
+    pub(crate) fn unread(&self) -> &[u8] {
         &self.buffer[self.scanned.start..]
     }
 
     /// Discards bytes between two frames.
-    pub fn skip(&mut self, count: usize) {
+    pub(crate) fn skip(&mut self, count: usize) {
         self.scanned = self.scanned.start + count..self.scanned.start + count;
     }
 
     /// Returns the tokens of the next frame, if all of it has arrived.
-    pub fn next_frame(&mut self) -> Option<impl Iterator<Item = RawRespToken<'_>> + Clone> {
+    pub(crate) fn next_frame(&mut self) -> Option<impl Iterator<Item = RawRespToken<'_>> + Clone> {
         while self.scanned.is_empty() || self.missing_tokens > 0 {
             let mut rest = &self.buffer[self.scanned.end..];
             let children = RawRespToken::split_off(&mut rest)?.children;

@@ -182,7 +182,7 @@ impl TcpHalfConnection {
     }
 
     /// Drops all items and returns their number.
-    pub fn drop_all<M>(&mut self, items: &mut PipeItems<M>) -> usize {
+    pub(crate) fn drop_all<M>(&mut self, items: &mut PipeItems<M>) -> usize {
         let count = self.drop_after(items, None);
         *self = TcpHalfConnection {
             route: self.route,
@@ -432,7 +432,7 @@ pub(super) struct KeepaliveTimer {
 }
 
 impl KeepaliveTimer {
-    pub const OFF: KeepaliveTimer = KeepaliveTimer {
+    pub(crate) const OFF: KeepaliveTimer = KeepaliveTimer {
         options: None,
         unanswered_probes: 0,
         heard_at: Time::ZERO,

@@ -50,7 +50,7 @@ impl NagleState {
     }
 
     /// Returns the segment for a message that is written at `at`.
-    pub fn place_message<M>(
+    pub(crate) fn place_message<M>(
         &self,
         pipe: &TcpHalfConnection,
         items: &PipeItems<M>,
@@ -67,7 +67,7 @@ impl NagleState {
     }
 
     /// Returns the segment for a FIN or reset, which is never held back and flushes earlier writes.
-    pub fn place_close<M>(
+    pub(crate) fn place_close<M>(
         &mut self,
         pipe: &mut TcpHalfConnection,
         items: &mut PipeItems<M>,

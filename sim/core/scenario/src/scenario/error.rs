@@ -81,7 +81,7 @@ impl FieldError {
     }
 
     /// Returns an error in the field's name.
-    pub fn in_key(path: impl Into<String>, message: impl Into<String>) -> FieldError {
+    pub(crate) fn in_key(path: impl Into<String>, message: impl Into<String>) -> FieldError {
         FieldError {
             concerns_key: true,
             ..FieldError::new(path, message)

@@ -849,7 +849,7 @@ impl ActionSpec {
     }
 
     /// Returns the `node` field, if it may name a zone.
-    pub fn node_or_zone_mut(&mut self) -> Option<&mut String> {
+    pub(crate) fn node_or_zone_mut(&mut self) -> Option<&mut String> {
         match self {
             ActionSpec::Refuse { node, .. }
             | ActionSpec::Pause { node, .. }

@@ -125,7 +125,7 @@ fn list_entries<'d>(
 
 impl NormalizationResult {
     /// Returns `path` with the keys that the author wrote.
-    pub fn written_path(&self, path: &str) -> String {
+    pub(crate) fn written_path(&self, path: &str) -> String {
         let unexpanded = self.node_origins.written_path(path);
         let path = unexpanded.as_deref().unwrap_or(path);
         let mut renamed = self.renamed_paths.iter();

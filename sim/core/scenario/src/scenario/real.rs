@@ -174,14 +174,6 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
-    /// Returns the name of the action in scenarios.
-    pub const fn action_name(self) -> &'static str {
-        match self {
-            DiskFault::Full => "fill_disk",
-            DiskFault::Slow(_) => "slow_disk",
-        }
-    }
-
     /// Returns the duration of an `fsync`, if the fault changes it.
     pub const fn fsync_latency(self) -> Option<Duration> {
         match self {

@@ -17,7 +17,7 @@ pub(super) struct NodeSourceIndices(Vec<Option<usize>>);
 
 impl NodeSourceIndices {
     /// Converts a path in the expanded document to one in the author's.
-    pub fn written_path(&self, path: &str) -> Option<String> {
+    pub(crate) fn written_path(&self, path: &str) -> Option<String> {
         let (index, rest) = split_index(path.strip_prefix("nodes")?)?;
         Some(match self.0.get(index)? {
             Some(written) => format!("nodes[{written}]{rest}"),

@@ -52,19 +52,13 @@ impl ZoneLayout {
     }
 
     /// Returns the zone of a Sentinel, if it has one.
-    pub fn of_sentinel(&self, sentinel: SentinelId) -> Option<ZoneId> {
+    pub(crate) fn of_sentinel(&self, sentinel: SentinelId) -> Option<ZoneId> {
         *self.sentinels.get(usize::from(sentinel.0))?
     }
 
     /// Returns the zone of the client group at this index, if it has one.
     pub fn of_group(&self, group: usize) -> Option<ZoneId> {
         *self.groups.get(group)?
-    }
-
-    /// Returns the nodes of a zone in order.
-    pub fn nodes_in(&self, zone: ZoneId) -> impl Iterator<Item = NodeId> {
-        let nodes = (0..).map(NodeId).zip(&self.nodes);
-        nodes.filter_map(move |(node, own)| (*own == Some(zone)).then_some(node))
     }
 
     /// Returns the processes on the machine of `process`, nodes first. The list is empty if the

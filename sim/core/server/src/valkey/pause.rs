@@ -64,7 +64,7 @@ pub(crate) struct PauseTable {
 
 /// The effect of a pause update on postponed clients.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum PauseUpdateOutcome {
+pub(crate) enum PauseUpdateOutcome {
     /// They stay postponed.
     Keep,
     /// All of them run again.

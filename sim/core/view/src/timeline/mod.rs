@@ -70,7 +70,7 @@ pub struct TimelineBuilder {
 
 impl TimelineBuilder {
     /// The maximum number of events in a timeline. Browsers become slow well before it.
-    pub const MOST_EVENTS: usize = 500_000;
+    pub(crate) const MOST_EVENTS: usize = 500_000;
 
     /// Creates a builder for a run of `plan` under `version` that keeps the events in `window`.
     pub fn new(

@@ -78,7 +78,7 @@ impl TargetHarm {
     }
 
     /// Returns the harms of clients that are worse than this one.
-    pub fn worse_harms(self) -> Vec<Harm> {
+    pub(crate) fn worse_harms(self) -> Vec<Harm> {
         let all = Harm::OF_CLIENTS.into_iter();
         all.take_while(|kind| !self.is(*kind)).collect()
     }
@@ -88,7 +88,7 @@ impl TargetHarm {
     }
 
     /// Returns whether the findings of `check` report this harm itself.
-    pub fn is_reported_by(self, check: CheckId) -> bool {
+    pub(crate) fn is_reported_by(self, check: CheckId) -> bool {
         self.measure == HarmMeasure::Findings(check) || self.is(check.description().harm)
     }
 
@@ -128,7 +128,7 @@ impl TargetHarm {
 
     /// Returns whether the phases of an outage can explain it. A bounce and a loss have causes of
     /// their own.
-    pub fn follows_outages(self) -> bool {
+    pub(crate) fn follows_outages(self) -> bool {
         !self.is(Harm::Bounces) && !self.is(Harm::LostData)
     }
 }

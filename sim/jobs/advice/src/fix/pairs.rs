@@ -24,7 +24,7 @@ pub struct RunPair {
 impl RunPair {
     /// Returns the reason why less harm in the changed run proves nothing: a run does less harm if it
     /// is cut short, has no failover, or serves few commands.
-    pub fn why_incomparable(&self, harm: TargetHarm) -> Option<String> {
+    pub(crate) fn why_incomparable(&self, harm: TargetHarm) -> Option<String> {
         let before = &self.before.report;
         let after = &self.after.report;
 
@@ -62,7 +62,7 @@ impl RunPair {
 
     /// Returns whether the change adds an outage that never ends, or fails a further twentieth of the
     /// commands. It compares shares, because a limit on events can stop the runs at different times.
-    pub fn denies_service(&self) -> bool {
+    pub(crate) fn denies_service(&self) -> bool {
         let failed_percent = |run: &Rerun| {
             let commands = &run.report.commands;
             100 * commands.failed / commands.issued.max(1)
@@ -102,7 +102,7 @@ impl PairedRuns {
     }
 
     /// Returns the highest values of a figure, without and with the change.
-    pub fn maxima(&self, figure: impl Fn(&Rerun) -> u64) -> [u64; 2] {
+    pub(crate) fn maxima(&self, figure: impl Fn(&Rerun) -> u64) -> [u64; 2] {
         let before = self.0.iter().map(|pair| figure(&pair.before));
         let after = self.0.iter().map(|pair| figure(&pair.after));
         [before.max().unwrap_or(0), after.max().unwrap_or(0)]
@@ -126,7 +126,7 @@ impl PairedRuns {
 
     /// Returns whether a shift of the timing alone would rarely improve so many more seeds than it
     /// worsens.
-    pub fn shows_gain(&self, harm: TargetHarm) -> bool {
+    pub(crate) fn shows_gain(&self, harm: TargetHarm) -> bool {
         self.verdicts(harm).is_fall()
     }
 

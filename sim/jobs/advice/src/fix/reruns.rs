@@ -44,13 +44,13 @@ impl Rerun {
     }
 
     /// Returns whether every client group ends in an outage.
-    pub fn serves_nobody(&self) -> bool {
+    pub(crate) fn serves_nobody(&self) -> bool {
         let mut groups = self.harm.groups.iter();
         groups.all(|group| !group.has_recovered())
     }
 
     /// Returns the commands that were served, apart from writes that are lost or at risk.
-    pub fn kept_commands(&self) -> u64 {
+    pub(crate) fn kept_commands(&self) -> u64 {
         let lost = self.harm.amount(Harm::LostData);
         self.report.commands.served.saturating_sub(lost)
     }
@@ -154,7 +154,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
 
     /// Returns the events that will be left after `runs` further runs, unless those exceed the budget.
     /// A change can make a run longer, so each counts twice.
-    pub fn remaining_after(&self, runs: u64) -> Option<u64> {
+    pub(crate) fn remaining_after(&self, runs: u64) -> Option<u64> {
         self.remaining().checked_sub(2 * runs * self.estimate)
     }
 
@@ -237,7 +237,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     }
 
     /// Returns the runs without and with `changes` of the scenario without its steps and faults.
-    pub fn healthy_pair(&mut self, changes: &[Change]) -> Result<Option<RunPair>, X::Error> {
+    pub(crate) fn healthy_pair(&mut self, changes: &[Change]) -> Result<Option<RunPair>, X::Error> {
         let before = self.healthy_run(&[])?;
         let after = self.healthy_run(changes)?;
         Ok((before.zip(after)).map(|(before, after)| RunPair { before, after }))

@@ -40,7 +40,7 @@ impl<'a> DeploymentCheck<'a> {
     }
 
     /// Adds the wait for each replica's link. Before its first sync, a replica is empty.
-    pub fn add_links(self, runbook: &mut Runbook) {
+    pub(crate) fn add_links(self, runbook: &mut Runbook) {
         if self.replicas > 0 {
             runbook.add_step(EachReplica, [await_replication()]);
             runbook.at_stop("Start it, or follow \"Reconnect a replica\" in docs/procedures.md.");
@@ -48,7 +48,7 @@ impl<'a> DeploymentCheck<'a> {
     }
 
     /// Adds the wait until every node is in its role, and each replica has the data.
-    pub fn add_replication(self, runbook: &mut Runbook) {
+    pub(crate) fn add_replication(self, runbook: &mut Runbook) {
         self.add_links(runbook);
 
         let replicas = if self.has_one_primary() {
@@ -107,7 +107,7 @@ impl<'a> DeploymentCheck<'a> {
     /// Makes the Sentinels forget the processes that were replaced. A Sentinel that has lost its file
     /// has a new ID, and the others count the old one towards the majority. A reset also forgets each
     /// node that is down, so a former primary would never be demoted.
-    pub fn add_reset(self, runbook: &mut Runbook) {
+    pub(crate) fn add_reset(self, runbook: &mut Runbook) {
         runbook.require(RESET_RULE);
         let service = self.plan.sentinel_service();
         let replicas = format!("connected_slaves:{}", self.replicas);
@@ -117,7 +117,7 @@ impl<'a> DeploymentCheck<'a> {
         runbook.at_stop("Reset no other Sentinel. Repair its route or its login.");
     }
 
-    pub fn await_quorum(self) -> RunbookAction {
+    pub(crate) fn await_quorum(self) -> RunbookAction {
         await_reply(
             &format!("SENTINEL CKQUORUM {}", self.plan.sentinel_service()),
             &[&format!("OK {} usable", self.sentinels)],

@@ -282,7 +282,7 @@ impl<'a> TimelineJson<'a> {
     }
 
     /// Sentinel chooses the successor, so each replica gets a step that only its promotion triggers.
-    pub fn pause_and_demote(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn pause_and_demote(&self) -> Vec<TimelineStepEdit> {
         // A second failover would trigger the step of another replica.
         let mut failovers = self.steps.iter().filter_map(|step| self.fails_over(step));
         let (Some(old), None) = (failovers.next(), failovers.next()) else {
@@ -320,7 +320,7 @@ impl<'a> TimelineJson<'a> {
 
     /// A pause that ends while the node is still a primary releases the postponed writes, which are
     /// then lost. Closing their connections discards them, unless a step stops the node anyway.
-    pub fn pause_and_disconnect(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn pause_and_disconnect(&self) -> Vec<TimelineStepEdit> {
         let is_stopped = |primary: &str| {
             let stops = self.steps.iter().filter(|step| stops_node(step));
             let mut nodes = stops.filter_map(|step| self.node_of(step));
@@ -340,7 +340,7 @@ impl<'a> TimelineJson<'a> {
         edits.collect()
     }
 
-    pub fn coordinate_failovers(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn coordinate_failovers(&self) -> Vec<TimelineStepEdit> {
         let mut edits = Vec::new();
         for (index, step) in self.steps.iter().enumerate() {
             if !is_classic_failover(step) {
@@ -361,13 +361,13 @@ impl<'a> TimelineJson<'a> {
         edits
     }
 
-    pub fn unforce_cluster_failovers(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn unforce_cluster_failovers(&self) -> Vec<TimelineStepEdit> {
         let unforced = |_, words: &[String]| (words.len() > 2).then(|| words[..2].join(" "));
         self.rewrite_commands(&["CLUSTER", "FAILOVER"], unforced)
             .collect()
     }
 
-    pub fn fail_over_in_shutdowns(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn fail_over_in_shutdowns(&self) -> Vec<TimelineStepEdit> {
         let stops = self.primary_stops();
         let with_failover = |index, words: &[String]| {
             let stops_primary = stops.iter().any(|(stop_index, _)| *stop_index == index);
@@ -411,17 +411,17 @@ impl<'a> TimelineJson<'a> {
         command("sentinel/0", &text, duration)
     }
 
-    pub fn coordinate_before_stops(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn coordinate_before_stops(&self) -> Vec<TimelineStepEdit> {
         self.insert_before_stops(|_, _| vec![self.sentinel_failover(" COORDINATED", PROMOTION)])
     }
 
-    pub fn pause_before_stops(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn pause_before_stops(&self) -> Vec<TimelineStepEdit> {
         self.insert_before_stops(|primary, _| {
             vec![pause(primary), self.sentinel_failover("", PROMOTION)]
         })
     }
 
-    pub fn ask_sentinel_before_stops(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn ask_sentinel_before_stops(&self) -> Vec<TimelineStepEdit> {
         self.insert_before_stops(|primary, _| {
             vec![
                 self.sentinel_failover("", CONVERSION)
@@ -430,13 +430,13 @@ impl<'a> TimelineJson<'a> {
         })
     }
 
-    pub fn ask_replica_before_stops(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn ask_replica_before_stops(&self) -> Vec<TimelineStepEdit> {
         self.insert_before_stops(|primary, replica| {
             vec![command(replica, "CLUSTER FAILOVER", PROMOTION).until_demoted(primary)]
         })
     }
 
-    pub fn ask_primary_before_stops(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn ask_primary_before_stops(&self) -> Vec<TimelineStepEdit> {
         self.insert_before_stops(|primary, _| {
             vec![
                 command(primary, &format!("FAILOVER {FAILOVER_TIMEOUT}"), PROMOTION),

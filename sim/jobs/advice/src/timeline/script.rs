@@ -141,7 +141,7 @@ impl<'a> ScriptEditor<'a> {
     }
 
     /// Replaces a command with those in `preparation`, and then with one for a Sentinel.
-    pub fn replace_by_sentinel(
+    pub(crate) fn replace_by_sentinel(
         &mut self,
         old: OperatorCommand<'_>,
         preparation: Vec<(NodeId, String)>,
@@ -168,7 +168,7 @@ impl<'a> ScriptEditor<'a> {
     }
 
     /// Returns the edits, in ascending order.
-    pub fn into_edits(mut self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn into_edits(mut self) -> Vec<TimelineStepEdit> {
         let mut new_steps = BTreeMap::new();
         for (index, mut replacements) in std::mem::take(&mut self.replacements) {
             let Some(ActionSpec::Command { node, run }) = &self.written[index].action else {

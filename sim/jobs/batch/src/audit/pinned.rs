@@ -54,7 +54,7 @@ impl PinnedSymptom {
     }
 
     /// Returns whether a run with the symptom `name` has no result.
-    pub fn is_run_error(name: &str) -> bool {
+    pub(crate) fn is_run_error(name: &str) -> bool {
         measured_symptom(name) == Some(Symptom::RunError)
     }
 
@@ -93,7 +93,7 @@ impl PinnedSymptom {
 
     /// Compares this amount with an `earlier` one, within the margins of an audit. Returns `None`
     /// if both are zero, or if the symptom is a finding and no figure.
-    pub fn compare_figure(&self, earlier: &PinnedSymptom) -> Option<Ordering> {
+    pub(crate) fn compare_figure(&self, earlier: &PinnedSymptom) -> Option<Ordering> {
         measured_symptom(&self.name)?;
         match (self.amount, earlier.amount) {
             (0, 0) => None,

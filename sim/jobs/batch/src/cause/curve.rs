@@ -131,7 +131,7 @@ impl ReproductionCurve {
     }
 
     /// Returns the jumps in order of time, each with the random choices made during it.
-    pub fn decisive_jumps<'d>(
+    pub(crate) fn decisive_jumps<'d>(
         &self,
         decided: &'d [RecordedChoice],
     ) -> Vec<ReproductionRateChange<'d>> {

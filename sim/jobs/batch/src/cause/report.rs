@@ -250,6 +250,6 @@ pub struct TimelineStepAblation {
 
 /// Returns whether two counts out of `futures` continuations differ by at least a third. With so
 /// few samples, a smaller difference is noise.
-pub fn differ_significantly(one: u64, other: u64, futures: u64) -> bool {
+pub(crate) fn differ_significantly(one: u64, other: u64, futures: u64) -> bool {
     one.abs_diff(other) * 3 >= futures
 }

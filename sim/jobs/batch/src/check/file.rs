@@ -271,7 +271,7 @@ impl RegressionEntry {
     }
 
     /// Gives a new entry its note.
-    pub fn note_first_result(&mut self, version: &str) {
+    pub(crate) fn note_first_result(&mut self, version: &str) {
         self.note = format!(
             "first kept under {version} as {}",
             self.describe_without_trace()
@@ -279,7 +279,7 @@ impl RegressionEntry {
     }
 
     /// Returns the result that `test` may have. An entry of release `4180439` has a run's findings.
-    pub fn expected_test_result(&self) -> KeptTestResult {
+    pub(crate) fn expected_test_result(&self) -> KeptTestResult {
         let checks = || -> BTreeSet<String> {
             self.findings
                 .iter()
@@ -298,7 +298,7 @@ impl RegressionEntry {
     }
 
     /// Returns the entry that expects this result of `test` on `servers`.
-    pub fn kept_by_test(
+    pub(crate) fn kept_by_test(
         &self,
         result: KeptTestResult,
         figures: Option<FailoverFigures>,
@@ -336,7 +336,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether this entry of the file in `folder` has the scenario, overrides, behaviour and seed of `case`.
-    pub fn pins(&self, folder: &Path, case: &RunSpec) -> bool {
+    pub(crate) fn pins(&self, folder: &Path, case: &RunSpec) -> bool {
         let has_version = match case.version.binaries() {
             Some(_) => self.version == REAL_SERVERS,
             None => version_named(&self.version).is_ok_and(|own| own.name == case.version.name),
@@ -349,7 +349,7 @@ impl RegressionEntry {
 
     /// Returns whether a retest of this entry of the file in `folder` could run `case`: the same
     /// scenario and seed, under any behaviour and with any further overrides.
-    pub fn is_retested_by(&self, folder: &Path, case: &RunSpec) -> bool {
+    pub(crate) fn is_retested_by(&self, folder: &Path, case: &RunSpec) -> bool {
         let overrides = &case.plan.overrides;
         self.seed.parse() == Ok(case.seed)
             && self
@@ -376,7 +376,7 @@ impl RegressionEntry {
     }
 
     /// Returns the reason that the seed gives another run here, if it is from the other architecture.
-    pub fn architecture_mismatch(&self) -> Option<String> {
+    pub(crate) fn architecture_mismatch(&self) -> Option<String> {
         if !self.has_real_software() {
             return None;
         }
@@ -384,7 +384,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether the run was kept on real servers.
-    pub fn has_real_servers(&self) -> bool {
+    pub(crate) fn has_real_servers(&self) -> bool {
         self.version == REAL_SERVERS
     }
 
@@ -395,7 +395,7 @@ impl RegressionEntry {
 
     /// Returns whether `subject` has all the real software of this entry. The model cannot stand in
     /// for it, because it lacks the bugs of a build or a program.
-    pub fn can_be_retested_on(&self, subject: &CheckSubject) -> bool {
+    pub(crate) fn can_be_retested_on(&self, subject: &CheckSubject) -> bool {
         let has_servers = !self.has_real_servers() || subject.servers.is_some();
         let has_programs = !self.has_programs() || self.programs == subject.program_groups;
         has_servers && has_programs && self.scripts.is_subset(&subject.scripts())
@@ -409,7 +409,7 @@ impl RegressionEntry {
     }
 
     /// Returns the options with which the entry applies, with placeholders for their values.
-    pub fn required_options(&self) -> Vec<String> {
+    pub(crate) fn required_options(&self) -> Vec<String> {
         let server = (self.version == REAL_SERVERS).then(|| "--server PATH".to_owned());
         let scripts = self
             .scripts
@@ -490,7 +490,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether `run` is known to have the trace that was kept.
-    pub fn has_trace_of(&self, run: &RunReport) -> bool {
+    pub(crate) fn has_trace_of(&self, run: &RunReport) -> bool {
         self.trace_hash == run.trace_hash
     }
 

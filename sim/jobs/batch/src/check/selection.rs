@@ -100,7 +100,7 @@ impl TaskSelection {
 
     /// Adds the seeds that need no real software to a check that has some. A folder with both kinds
     /// of seed could otherwise never be checked as a whole.
-    pub fn add_seeds_of_model(
+    pub(crate) fn add_seeds_of_model(
         &mut self,
         folder: &Path,
         entries: &[RegressionEntry],
@@ -113,7 +113,7 @@ impl TaskSelection {
     }
 
     /// Lists the regression file if it has entries of the selected scenarios that do not run.
-    pub fn skip_other_entries(
+    pub(crate) fn skip_other_entries(
         &mut self,
         file: &Path,
         entries: &[RegressionEntry],
@@ -149,7 +149,7 @@ impl TaskSelection {
     }
 
     /// Lists the scenarios that have no task, and no other reason for that.
-    pub fn skip_scenarios_without_tasks(&mut self, scenarios: &[ScenarioTasks]) {
+    pub(crate) fn skip_scenarios_without_tasks(&mut self, scenarios: &[ScenarioTasks]) {
         for ScenarioTasks { plan, expectations } in scenarios {
             let is_own = |path: &str| files::are_same(path.as_ref(), plan.path.as_ref());
             let is_reported = !expectations.is_empty()
@@ -166,7 +166,7 @@ impl TaskSelection {
     }
 
     /// Lists the YAML files in `folder` that were taken for those of other tools.
-    pub fn skip_unrelated_files(&mut self, folder: &Path) -> Result<(), Error> {
+    pub(crate) fn skip_unrelated_files(&mut self, folder: &Path) -> Result<(), Error> {
         for path in files::list(folder, &SCENARIO_EXTENSIONS)? {
             if is_unrelated_file(&path) {
                 self.skip(&path.to_string_lossy(), "not a scenario".to_owned());

@@ -180,7 +180,7 @@ impl CompareCheckpointState {
 
     /// Drops the scenarios without a finished seed. Scenarios run one after the other, so an
     /// interrupted comparison may not have begun the last ones.
-    pub fn drop_unstarted(&mut self) {
+    pub(crate) fn drop_unstarted(&mut self) {
         self.scenarios
             .retain(|saved| saved.figures.finished_seed_count() > 0);
     }

@@ -45,11 +45,6 @@ pub struct RunExplanation {
 }
 
 impl RunExplanation {
-    /// Returns the indices of the steps that `finding` depends on, if they were tested.
-    pub fn steps_of(&self, finding: &Finding) -> Option<&[usize]> {
-        Some(&self.required_steps_of(finding)?.steps)
-    }
-
     /// Returns the results of the tests of the steps, for the worst finding of a cause.
     pub fn required_steps_of(&self, finding: &Finding) -> Option<&RequiredSteps> {
         let mut all = self.required_steps.iter();

@@ -152,7 +152,7 @@ impl KeptTest {
 
     /// Returns the row of each further seed. That of a seed in which the program cannot be tested is
     /// empty.
-    pub fn rows_of_further_seeds(&self) -> Vec<FailoverResult> {
+    pub(crate) fn rows_of_further_seeds(&self) -> Vec<FailoverResult> {
         let row_of = |distance| {
             let further = KeptTest {
                 options: self.options.further_seed(distance),

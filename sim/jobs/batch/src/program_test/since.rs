@@ -93,7 +93,7 @@ impl<'a> EarlierRow<'a> {
     }
 
     /// Returns the failures of `row` that this one lacks, or whose assertions have grown.
-    pub fn worse_failures<'b>(
+    pub(crate) fn worse_failures<'b>(
         self,
         row: &'b FailoverResult,
         requests: &[String],

@@ -198,7 +198,7 @@ impl ShrinkCandidate {
     }
 
     /// Runs the candidate once, with the original programs, and looks for the finding.
-    pub fn run_once(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
+    pub(crate) fn run_once(&self, wanted: &ShrinkGoal, most: ShrinkSizeLimit) -> ShrinkTrialResult {
         let plan = self
             .plan()
             .and_then(|plan| plan.with_programs_of(&wanted.original).ok());

@@ -21,7 +21,7 @@ pub struct ChangeCondition {
     pub input: &'static str,
 }
 
-pub fn any_has(changes: &[Change], property: Property) -> bool {
+pub(crate) fn any_has(changes: &[Change], property: Property) -> bool {
     changes.iter().any(|change| change.remedy.has(property))
 }
 

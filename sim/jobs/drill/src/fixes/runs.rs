@@ -18,7 +18,7 @@ use rebound_advice::change::Change;
 
 /// One run of a drill under a light load on the model.
 #[derive(Clone)]
-pub struct ScreeningCase {
+pub(crate) struct ScreeningCase {
     pub drill: FailoverKind,
     pub position: usize,
     /// The distance of its seed from the default one.
@@ -28,7 +28,7 @@ pub struct ScreeningCase {
 }
 
 /// The runs of a search. Each has the `earlier` changes, and then those that the caller passes.
-pub struct AdviceRuns<'a> {
+pub(crate) struct AdviceRuns<'a> {
     pub rehearsal: &'a Rehearsal<'a>,
     /// The recommended changes, in the order of their numbers.
     pub earlier: Vec<Change>,
@@ -39,7 +39,7 @@ pub struct AdviceRuns<'a> {
 }
 
 impl<'a> AdviceRuns<'a> {
-    pub fn new(rehearsal: &'a Rehearsal<'a>, table: &[DrillOutcome]) -> Self {
+    pub(crate) fn new(rehearsal: &'a Rehearsal<'a>, table: &[DrillOutcome]) -> Self {
         let mut rows = BTreeMap::new();
         for row in table {
             if row.library_dependence.is_none() && row.whole_harm().is_some() {
@@ -56,18 +56,18 @@ impl<'a> AdviceRuns<'a> {
         }
     }
 
-    pub fn after_earlier(&self, changes: &[Change]) -> Vec<Change> {
+    pub(crate) fn after_earlier(&self, changes: &[Change]) -> Vec<Change> {
         [&self.earlier, changes].concat()
     }
 
     /// Returns whether `changes` give the importer something new to warn about.
-    pub fn cause_warning(&self, drill: FailoverKind, changes: &[Change]) -> bool {
+    pub(crate) fn cause_warning(&self, drill: FailoverKind, changes: &[Change]) -> bool {
         let variations = variations_of(&self.after_earlier(changes));
         self.rehearsal.warns_about(drill, &variations)
     }
 
     /// Returns the changed drill, if it fits.
-    pub fn trial(
+    pub(crate) fn trial(
         &self,
         drill: FailoverKind,
         variations: Vec<Variation>,
@@ -77,7 +77,7 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Returns the drill with exactly these changes, if it fits.
-    pub fn trial_with_only(
+    pub(crate) fn trial_with_only(
         &self,
         drill: FailoverKind,
         mut variations: Vec<Variation>,
@@ -88,7 +88,7 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Returns the changed drill under a light load, if the model can run it.
-    pub fn light_trial(&self, case: &ScreeningCase, changes: &[Change]) -> Option<Trial> {
+    pub(crate) fn light_trial(&self, case: &ScreeningCase, changes: &[Change]) -> Option<Trial> {
         let mut variations = vec![Variation::Position(case.position)];
         if let Some((_, extreme)) = &case.extreme {
             variations.push(extreme.clone());
@@ -98,7 +98,7 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Returns the answer of one run, unless it did not finish.
-    pub fn screen(
+    pub(crate) fn screen(
         &self,
         trial: &Trial,
         seed_offset: u64,
@@ -109,7 +109,7 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Measures a changed drill with all its clients and seeds, as the table does.
-    pub fn measure(
+    pub(crate) fn measure(
         &self,
         drill: FailoverKind,
         changes: &[Change],
@@ -133,12 +133,12 @@ impl<'a> AdviceRuns<'a> {
     }
 
     /// Identifies the scenarios of a drill with exactly these changes.
-    pub fn hashes(&self, drill: FailoverKind, all: &[Change]) -> Option<Vec<u128>> {
+    pub(crate) fn hashes(&self, drill: FailoverKind, all: &[Change]) -> Option<Vec<u128>> {
         Some(hashes(&self.positions(drill, all)?))
     }
 
     /// Returns the row of a drill with exactly these changes, if each of its runs is complete.
-    pub fn row_with_only(
+    pub(crate) fn row_with_only(
         &self,
         drill: FailoverKind,
         all: &[Change],

@@ -29,7 +29,7 @@ const REVEALING_DRILLS: [FailoverKind; 3] = [
 
 /// The reason why changes that help are withheld.
 #[derive(Clone)]
-pub enum RemedyObjection {
+pub(crate) enum RemedyObjection {
     /// The run does not finish, so it may lose data.
     Unfinished(ScreeningCase),
     /// The answers before and after.
@@ -38,7 +38,7 @@ pub enum RemedyObjection {
 
 /// The result of the checks so far.
 #[derive(Clone, Default)]
-pub struct SafetyFindings {
+pub(crate) struct SafetyFindings {
     pub objection: Option<RemedyObjection>,
     /// True if the changes cure a disaster, beside which a longer outage that ends is no real price.
     pub may_add_delay: bool,
@@ -61,7 +61,7 @@ enum CaseSafety {
 
 impl SafetyFindings {
     /// Begins the checks of changes against one `kind` of a drill's `harm`.
-    pub fn new(kind: HarmKind, harm: &FailoverFigures) -> SafetyFindings {
+    pub(crate) fn new(kind: HarmKind, harm: &FailoverFigures) -> SafetyFindings {
         SafetyFindings {
             may_add_delay: kind.is_disaster(harm),
             saves_old_data: kind == HarmKind::Loss && harm.loses_old_data,
@@ -104,7 +104,7 @@ impl SafetyFindings {
     }
 }
 
-pub struct SafetyCheck {
+pub(crate) struct SafetyCheck {
     /// Each drill in each of its positions.
     pub as_assumed: Vec<ScreeningCase>,
     /// Each drill at each extreme, the most revealing drills first.
@@ -113,7 +113,11 @@ pub struct SafetyCheck {
 }
 
 impl SafetyCheck {
-    pub fn new(runs: &AdviceRuns<'_>, drills: &[FailoverKind], threads: usize) -> SafetyCheck {
+    pub(crate) fn new(
+        runs: &AdviceRuns<'_>,
+        drills: &[FailoverKind],
+        threads: usize,
+    ) -> SafetyCheck {
         let mut as_assumed = Vec::new();
         let mut at_extremes = Vec::new();
 
@@ -161,7 +165,11 @@ impl SafetyCheck {
 
     /// Returns each extreme in the most revealing drill that `changes` alter, or in three drills if
     /// they set a threshold. All drills would take several times as long as the table.
-    pub fn extremes_for(&self, runs: &AdviceRuns<'_>, changes: &[Change]) -> Vec<ScreeningCase> {
+    pub(crate) fn extremes_for(
+        &self,
+        runs: &AdviceRuns<'_>,
+        changes: &[Change],
+    ) -> Vec<ScreeningCase> {
         let hash = |case, changes| runs.light_trial(case, changes).map(|trial| trial.plan.hash);
         let altered = self
             .as_assumed
@@ -192,7 +200,7 @@ impl SafetyCheck {
     }
 
     /// Adds the results of `cases` to `findings`, up to the first objection.
-    pub fn run(
+    pub(crate) fn run(
         &self,
         runs: &AdviceRuns<'_>,
         cases: &[ScreeningCase],

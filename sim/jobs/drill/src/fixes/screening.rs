@@ -13,7 +13,7 @@ use crate::settings::FIRST_SEED;
 use rebound_advice::change::Change;
 
 /// The worst run of a harm, under a light load.
-pub struct HarmScreening<'a> {
+pub(crate) struct HarmScreening<'a> {
     runs: &'a AdviceRuns<'a>,
     target: AdviceTarget<'a>,
     case: ScreeningCase,
@@ -61,7 +61,7 @@ impl<'a> HarmScreening<'a> {
     }
 
     /// Returns whether `change` alters the light run. One that the deployment has does not.
-    pub fn is_altered_by(&self, change: &Change) -> bool {
+    pub(crate) fn is_altered_by(&self, change: &Change) -> bool {
         let changed = self
             .runs
             .light_trial(&self.case, std::slice::from_ref(change));
@@ -69,7 +69,7 @@ impl<'a> HarmScreening<'a> {
     }
 
     /// Assesses `changes` in the light run. Returns `None` if it cannot run or does not finish.
-    pub fn screen(&self, changes: &[Change]) -> Result<Option<ChangeAssessment>, Error> {
+    pub(crate) fn screen(&self, changes: &[Change]) -> Result<Option<ChangeAssessment>, Error> {
         // A change that causes a warning is a mistake, unless a further one removes the warning.
         if self.runs.cause_warning(self.case.drill, changes) {
             return Ok(Some(ChangeAssessment::NO_GAIN));

@@ -54,7 +54,7 @@ impl SecretFilter {
         SecretFilter { passwords }
     }
 
-    pub fn may_hold_secret(&self, line: &str) -> bool {
+    pub(crate) fn may_hold_secret(&self, line: &str) -> bool {
         self.passwords
             .iter()
             .any(|password| line.contains(password))
@@ -63,7 +63,7 @@ impl SecretFilter {
 
     /// Returns the diff with one line of context, or else with none. Returns `None` if a changed line
     /// may hold a secret.
-    pub fn unified_diff(&self, file: &str, old: &str, new: &str) -> Option<String> {
+    pub(crate) fn unified_diff(&self, file: &str, old: &str, new: &str) -> Option<String> {
         let continued: Vec<&str> = (old.lines().zip(old.lines().skip(1)))
             .filter(|(previous, _)| OPEN_KEYWORD.is_match(&without_names(previous)))
             .map(|(_, line)| line.trim_end())
@@ -97,7 +97,7 @@ impl SecretFilter {
 
 /// Returns the shell command that applies `diff` to `file`. `patch` ignores a name in the header that
 /// leaves the current folder, and refuses a symbolic link, so the command names the real file.
-pub fn patch_command(file: &str, diff: &str) -> String {
+pub(crate) fn patch_command(file: &str, diff: &str) -> String {
     let path = Path::new(file);
     let target = match path.canonicalize() {
         Ok(real) if path.is_symlink() => real.display().to_string(),

@@ -25,19 +25,19 @@ pub struct LineEdit {
 
 /// A line of a file that can be edited. It has no `Debug`, because it may hold a password.
 #[derive(Clone)]
-pub struct DraftLine {
+pub(crate) struct DraftLine {
     pub file: String,
     pub index: usize,
     pub text: String,
 }
 
 impl DraftLine {
-    pub fn indentation(&self) -> &str {
+    pub(crate) fn indentation(&self) -> &str {
         &self.text[..self.text.len() - self.text.trim_start().len()]
     }
 
     /// Returns the edit that replaces the bytes in `range` by `text`.
-    pub fn replace(&self, range: Range<usize>, text: &str) -> LineEdit {
+    pub(crate) fn replace(&self, range: Range<usize>, text: &str) -> LineEdit {
         let mut line = self.text.clone();
         line.replace_range(range, text);
         LineEdit {
@@ -48,7 +48,7 @@ impl DraftLine {
     }
 
     /// Returns the edit that adds the lines of `text` above this one, with its indentation.
-    pub fn insert_above(&self, text: &str) -> LineEdit {
+    pub(crate) fn insert_above(&self, text: &str) -> LineEdit {
         LineEdit {
             file: self.file.clone(),
             old: self.index..self.index,
@@ -59,7 +59,7 @@ impl DraftLine {
         }
     }
 
-    pub fn insert_below(&self, text: &str) -> LineEdit {
+    pub(crate) fn insert_below(&self, text: &str) -> LineEdit {
         LineEdit {
             old: self.index + 1..self.index + 1,
             ..self.insert_above(text)
@@ -121,7 +121,7 @@ impl EditedInputs {
             .flat_map(|process| &process.container)
     }
 
-    pub fn spec_of(&self, facts: &ContainerFacts) -> Option<&ContainerSpec> {
+    pub(crate) fn spec_of(&self, facts: &ContainerFacts) -> Option<&ContainerSpec> {
         facts.spec_in(&self.inputs.pods)
     }
 
@@ -145,7 +145,7 @@ impl EditedInputs {
     }
 
     /// Returns the lines of a file that are neither blank nor comments, from the one with this number.
-    pub fn lines_from(&self, file: &str, number: usize) -> Vec<DraftLine> {
+    pub(crate) fn lines_from(&self, file: &str, number: usize) -> Vec<DraftLine> {
         let text = self.text_of(file).unwrap_or_default();
         let mut lines = Vec::new();
         for (index, text) in text.lines().enumerate().skip(number.saturating_sub(1)) {
@@ -175,7 +175,7 @@ impl EditedInputs {
 
     /// Makes the first of the `edits` that shows no secret, raises no new doubt, and for which
     /// `is_right` holds with the imports before and after it. Returns whether there is one.
-    pub fn apply_first(
+    pub(crate) fn apply_first(
         &mut self,
         edits: Vec<LineEdit>,
         is_right: impl Fn(&InitInputs, &InitInputs) -> bool,
@@ -215,18 +215,18 @@ impl EditedInputs {
     }
 
     /// Makes the edits so far the base of the next diff.
-    pub fn begin_change(&mut self) {
+    pub(crate) fn begin_change(&mut self) {
         self.replaced.clear();
         self.rewritten.append(&mut self.left_to_owner);
     }
 
     /// Notes that the current change has the owner edit `file` by hand.
-    pub fn leave_to_owner(&mut self, file: &str) {
+    pub(crate) fn leave_to_owner(&mut self, file: &str) {
         self.left_to_owner.insert(file.to_owned());
     }
 
     /// Returns the files that any change so far edits.
-    pub fn touched_files(&self) -> impl Iterator<Item = &String> {
+    pub(crate) fn touched_files(&self) -> impl Iterator<Item = &String> {
         let by_hand = self.rewritten.iter().chain(&self.left_to_owner);
         self.edited.keys().chain(by_hand)
     }

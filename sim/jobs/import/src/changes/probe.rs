@@ -12,7 +12,7 @@ use crate::process::{ProcessConfig, ReadinessState};
 use crate::source::is_listed;
 
 /// Returns the command with which the first server's container reaches it.
-pub fn cli_of(deployment: &ImportedDeployment, draft: &EditedInputs) -> String {
+pub(crate) fn cli_of(deployment: &ImportedDeployment, draft: &EditedInputs) -> String {
     let is_redis = |info: &InfoOutput| {
         info.version()
             .is_some_and(|version| version.starts_with("redis"))
@@ -96,7 +96,7 @@ fn waits(process: &ProcessConfig) -> bool {
 }
 
 /// Gives each server's pod the probe. Returns a sentence for those that no diff can change.
-pub fn wait_for_replication(draft: &mut EditedInputs) -> Option<String> {
+pub(crate) fn wait_for_replication(draft: &mut EditedInputs) -> Option<String> {
     let mut places = Vec::new();
     for index in 0..draft.inputs.declared.len() {
         let process = &draft.inputs.declared[index];

@@ -9,13 +9,13 @@ use crate::files::InitInputs;
 use crate::files::haproxy::SECTIONS;
 use crate::source::is_listed;
 
-pub fn close_sessions(draft: &mut EditedInputs) -> Option<String> {
+pub(crate) fn close_sessions(draft: &mut EditedInputs) -> Option<String> {
     set_option(draft, "on-marked-down", "shutdown-sessions", |check| {
         check.closes_connections = true
     })
 }
 
-pub fn lower_rise(draft: &mut EditedInputs) -> Option<String> {
+pub(crate) fn lower_rise(draft: &mut EditedInputs) -> Option<String> {
     set_option(draft, "rise", &PROMPT_RISE.to_string(), |check| {
         check.rise = PROMPT_RISE
     })

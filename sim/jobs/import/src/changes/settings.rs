@@ -17,7 +17,7 @@ use crate::source::InputLine;
 const REACH: usize = 40;
 
 /// A setting with its new value.
-pub struct WantedSetting {
+pub(crate) struct WantedSetting {
     pub name: &'static str,
     value: String,
     /// The monitored primary, for a setting of the Sentinels.
@@ -25,7 +25,7 @@ pub struct WantedSetting {
 }
 
 /// Returns the places at which `word` stands by itself in `text`.
-pub fn find_word(text: &str, word: &str) -> Vec<Range<usize>> {
+pub(crate) fn find_word(text: &str, word: &str) -> Vec<Range<usize>> {
     let is_in_word = |char: char| char.is_alphanumeric() || "._".contains(char);
     text.match_indices(word)
         .map(|(start, _)| start..start + word.len())
@@ -36,7 +36,7 @@ pub fn find_word(text: &str, word: &str) -> Vec<Range<usize>> {
 }
 
 impl WantedSetting {
-    pub fn new(name: &'static str, value: String, service: Option<&str>) -> WantedSetting {
+    pub(crate) fn new(name: &'static str, value: String, service: Option<&str>) -> WantedSetting {
         let service = service.map(str::to_owned);
         WantedSetting {
             name,
@@ -45,7 +45,7 @@ impl WantedSetting {
         }
     }
 
-    pub fn is_for_sentinels(&self) -> bool {
+    pub(crate) fn is_for_sentinels(&self) -> bool {
         self.service.is_some()
     }
 
@@ -144,7 +144,7 @@ impl WantedSetting {
     }
 
     /// Gives it to each process, and returns a sentence for each place that no diff can change.
-    pub fn apply(&self, draft: &mut EditedInputs) -> Vec<String> {
+    pub(crate) fn apply(&self, draft: &mut EditedInputs) -> Vec<String> {
         let mut sentences = Vec::new();
         // The owner's files have these line numbers, which each insertion shifts.
         let unedited = draft.inputs.declared.clone();
@@ -475,7 +475,7 @@ fn scripted_program<'f>(draft: &EditedInputs, facts: &'f ContainerFacts) -> Opti
 }
 
 /// Returns the edits that may add a `field` to a container.
-pub fn new_field(draft: &EditedInputs, spec: &ContainerSpec, field: &str) -> Vec<LineEdit> {
+pub(crate) fn new_field(draft: &EditedInputs, spec: &ContainerSpec, field: &str) -> Vec<LineEdit> {
     let mut edits = Vec::new();
     for line in draft
         .lines_from(&spec.place.file, spec.place.line)

@@ -10,18 +10,18 @@ use super::draft::EditedInputs;
 use crate::files::containers::PodSpec;
 use crate::process::ContainerFacts;
 
-pub const STATEFUL_SET: &str = "StatefulSet";
+pub(crate) const STATEFUL_SET: &str = "StatefulSet";
 
 /// The first server or Sentinel of a Kubernetes workload or a Compose service.
 #[derive(Copy, Clone)]
-pub struct OwnerWorkload<'d> {
+pub(crate) struct OwnerWorkload<'d> {
     pub facts: &'d ContainerFacts,
     pub pod: &'d PodSpec,
 }
 
 impl<'d> OwnerWorkload<'d> {
     /// Returns those that run the Sentinels, or those that run the servers.
-    pub fn all(draft: &'d EditedInputs, of_sentinels: bool) -> Vec<Self> {
+    pub(crate) fn all(draft: &'d EditedInputs, of_sentinels: bool) -> Vec<Self> {
         let containers = draft.containers(of_sentinels);
         containers
             .unique_by(|facts| &facts.workload)
@@ -33,7 +33,7 @@ impl<'d> OwnerWorkload<'d> {
     }
 
     /// Returns a phrase such as "StatefulSet db (db.yaml:12)".
-    pub fn title(self) -> String {
+    pub(crate) fn title(self) -> String {
         let kind = if self.facts.is_pod {
             &self.pod.kind
         } else {
@@ -87,7 +87,7 @@ fn titles(workloads: &[OwnerWorkload<'_>], separator: &str) -> String {
     titles.join(separator)
 }
 
-pub fn name_commands(draft: &mut EditedInputs) -> Option<String> {
+pub(crate) fn name_commands(draft: &mut EditedInputs) -> Option<String> {
     // The owner also moves `replicaof` out of any script or file that has it.
     let directives = draft.processes(false).flat_map(|own| &own.directives);
     let files = directives
@@ -103,7 +103,7 @@ pub fn name_commands(draft: &mut EditedInputs) -> Option<String> {
     })
 }
 
-pub fn add_process(draft: &mut EditedInputs, is_sentinel: bool) -> Option<String> {
+pub(crate) fn add_process(draft: &mut EditedInputs, is_sentinel: bool) -> Option<String> {
     edit_by_hand(draft, is_sentinel, |workloads| {
         let places = titles(workloads, " or ");
         vec![if workloads[0].facts.is_pod {

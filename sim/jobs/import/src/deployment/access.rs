@@ -17,7 +17,7 @@ const ACL_KEYWORDS: &str = "on off nopass resetpass reset allkeys resetkeys allc
     skip-sanitize-payload";
 
 /// Replaces the new names of commands, which serve as passwords, with `renamed-1` and so on.
-pub fn mask_command_names(processes: &mut [ProcessConfig]) {
+pub(crate) fn mask_command_names(processes: &mut [ProcessConfig]) {
     let mut names: Vec<String> = Vec::new();
     for directive in processes
         .iter_mut()

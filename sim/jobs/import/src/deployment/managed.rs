@@ -65,7 +65,7 @@ fn shown_platform(inputs: &InitInputs) -> Option<Platform> {
 }
 
 /// Returns whether a parameter group lets a demoted primary keep the connections that write.
-pub fn keeps_writers_connected(inputs: &InitInputs) -> bool {
+pub(crate) fn keeps_writers_connected(inputs: &InitInputs) -> bool {
     let mut directives = inputs
         .processes
         .iter()
@@ -76,7 +76,7 @@ pub fn keeps_writers_connected(inputs: &InitInputs) -> bool {
 }
 
 /// Notes the requests that got no reply, and asks for `--platform` if they suggest a service.
-pub fn report_refusals(
+pub(crate) fn report_refusals(
     inputs: &InitInputs,
     platform: Option<Platform>,
     options: &ImportOptions,

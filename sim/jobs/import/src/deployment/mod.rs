@@ -204,13 +204,13 @@ impl ImportedDeployment {
     }
 
     /// Returns whether a reply shows a replica that is connected.
-    pub fn shows_replication(&self) -> bool {
+    pub(crate) fn shows_replication(&self) -> bool {
         let mut replicas = self.server_infos.iter().flat_map(|info| info.list("slave"));
         replicas.next().is_some() || !self.service.replica_settings.is_empty()
     }
 
     /// Returns the number of the primary's replicas, if a reply shows it.
-    pub fn observed_replicas(&self) -> Option<usize> {
+    pub(crate) fn observed_replicas(&self) -> Option<usize> {
         let primaries = self
             .server_infos
             .iter()

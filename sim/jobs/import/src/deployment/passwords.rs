@@ -49,7 +49,7 @@ pub fn collect(processes: &[ProcessConfig]) -> Vec<String> {
 }
 
 /// Makes a password match if only a placeholder, on either side, keeps it from matching.
-pub fn match_unknown(processes: &mut [ProcessConfig], notes: &mut ImportNotes) {
+pub(crate) fn match_unknown(processes: &mut [ProcessConfig], notes: &mut ImportNotes) {
     adopt_known_requirepass(processes);
     treat_open_hashes_as_plain(processes);
     match_sent_passwords(processes, notes);

@@ -45,7 +45,7 @@ pub struct ImportedSentinel {
 }
 
 /// Returns the names of the primaries for which `process` has the subcommand `wanted`.
-pub fn services_with(
+pub(crate) fn services_with(
     process: &ProcessConfig,
     wanted: fn(&str) -> bool,
 ) -> impl Iterator<Item = &str> {

@@ -39,7 +39,7 @@ pub struct ImportedSettings {
 }
 
 /// Warns that `directive` has no effect on the drill, because its file is missing.
-pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
+pub(crate) fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
     notes.unknown(directive.error(
         "the file is not among the inputs, so the drill lacks its settings. Pass \
             it as well.",
@@ -47,7 +47,7 @@ pub fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes
 }
 
 /// Tells the user if an address of a plain file is a placeholder.
-pub fn note_placeholder_address(directive: &ConfigDirective, notes: &mut ImportNotes) {
+pub(crate) fn note_placeholder_address(directive: &ConfigDirective, notes: &mut ImportNotes) {
     if find_placeholder(&directive.value()).is_some() {
         notes.assume(
             directive.error("the address is a template's placeholder, and is taken to be correct."),
@@ -117,7 +117,7 @@ impl ImportedSettings {
     }
 
     /// Returns whether the settings are a guess, which an unknown reports.
-    pub fn is_uncertain(&self) -> bool {
+    pub(crate) fn is_uncertain(&self) -> bool {
         self.container
             .as_ref()
             .is_some_and(|facts| facts.is_uncertain)
@@ -136,12 +136,12 @@ impl ImportedSettings {
     }
 
     /// Returns the host and port that this node replicates.
-    pub fn primary_address(&self) -> Option<(&str, &str)> {
+    pub(crate) fn primary_address(&self) -> Option<(&str, &str)> {
         self.topology_setting("replicaof")?.split_once(' ')
     }
 
     /// Returns the name of the node that this one replicates.
-    pub fn primary_name(&self) -> Option<String> {
+    pub(crate) fn primary_name(&self) -> Option<String> {
         self.primary_address()
             .and_then(|(host, port)| node_name(host, port))
     }

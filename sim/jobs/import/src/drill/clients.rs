@@ -17,7 +17,7 @@ use crate::options::{DeploymentMode, ImportOptions, MAX_CLIENTS};
 use crate::variation::{AssumedSubject, Variation};
 
 const DEFAULT_LIBRARY: &str = "valkey-go";
-pub const PROMPT_SENTINEL_PRESET: &str = "sentinel-aware";
+pub(crate) const PROMPT_SENTINEL_PRESET: &str = "sentinel-aware";
 const DEFAULT_CLIENTS: u32 = 50;
 
 /// The most commands in a run. Each takes four or five events, so a run takes well under a second,
@@ -254,7 +254,7 @@ fn connections(
 }
 
 /// Gives the groups the observed rate, as far as a run of `seconds` stays short.
-pub fn add_pace(
+pub(crate) fn add_pace(
     groups: &mut [ClientGroupDraft],
     deployment: &ImportedDeployment,
     options: &ImportOptions,

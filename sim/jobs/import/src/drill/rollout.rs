@@ -76,7 +76,7 @@ fn members<'a>(
 }
 
 /// Returns the workloads that `drill` replaces, and the seconds for which the slowest waits for pods.
-pub fn of_deployment<'a>(
+pub(crate) fn of_deployment<'a>(
     plan: &Plan,
     drill: FailoverKind,
     parameters: &'a DrillParameters,
@@ -194,7 +194,7 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
 }
 
 /// States what the files leave open about the pace of a rolling restart.
-pub fn note_pace(parameters: &DrillParameters, notes: &mut ImportNotes) {
+pub(crate) fn note_pace(parameters: &DrillParameters, notes: &mut ImportNotes) {
     let (other, text) = match parameters
         .containers
         .iter()

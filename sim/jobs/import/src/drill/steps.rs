@@ -69,7 +69,7 @@ pub fn seconds(span: Duration) -> u64 {
 }
 
 /// Refuses a drill that a managed service does not have, before it asks for further inputs.
-pub fn check_platform(
+pub(crate) fn check_platform(
     platform: Option<Platform>,
     mode: DeploymentMode,
     drill: FailoverKind,
@@ -83,7 +83,7 @@ pub fn check_platform(
 
 /// Puts the servers and clients of a scenario on a managed service. Returns the number of ages that
 /// the clients' cached DNS record can have, of which `position` selects one.
-pub fn move_to_platform(
+pub(crate) fn move_to_platform(
     scenario: &mut ScenarioDraft,
     platform: Platform,
     position: usize,
@@ -238,12 +238,12 @@ pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.
-pub fn startup_seconds(node: &NodePlan) -> u64 {
+pub(crate) fn startup_seconds(node: &NodePlan) -> u64 {
     seconds(node.config.boot + node.config.dataset_load)
 }
 
 /// Returns the seconds for a full resync, including two runs of `replicationCron`.
-pub fn resync_seconds(node: &NodePlan) -> u64 {
+pub(crate) fn resync_seconds(node: &NodePlan) -> u64 {
     let config = &node.config;
     seconds(config.repl_diskless_sync_delay + config.snapshot_save + config.snapshot_load) + 2
 }

@@ -47,7 +47,7 @@ fn of_input(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
 }
 
 /// Returns the version of a container's image, if its tag has one.
-pub fn of_image(
+pub(crate) fn of_image(
     settings: &ImportedSettings,
     notes: &mut ImportNotes,
 ) -> Result<Option<String>, String> {
@@ -106,7 +106,7 @@ pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, S
 
 /// Returns the version that an upgrade installs in place of `running`.
 /// Only the user can ask for another product or for a downgrade.
-pub fn upgrade_target(
+pub(crate) fn upgrade_target(
     running: &str,
     deployment: &ImportedDeployment,
     options: &ImportOptions,

@@ -19,7 +19,7 @@ pub struct ClientList {
 const LONGEST_CHECK: u64 = 10;
 
 impl ClientList {
-    pub fn is_entry(line: &str) -> bool {
+    pub(crate) fn is_entry(line: &str) -> bool {
         line.starts_with("id=") && line.contains(" addr=")
     }
 

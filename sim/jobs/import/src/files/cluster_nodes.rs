@@ -28,7 +28,7 @@ impl ClusterNodesEntry {
     }
 }
 
-pub fn is_node_id(word: &str) -> bool {
+pub(crate) fn is_node_id(word: &str) -> bool {
     word.len() == 40 && word.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 

@@ -18,7 +18,7 @@ enum LineKind {
 }
 
 /// Returns whether `valkey-cli` has printed this line in place of a reply.
-pub fn is_error_reply(line: &str) -> bool {
+pub(crate) fn is_error_reply(line: &str) -> bool {
     line.starts_with("Could not connect to ")
         || line.split_once(' ').is_some_and(|(code, _)| {
             is_listed(
@@ -29,7 +29,7 @@ pub fn is_error_reply(line: &str) -> bool {
 }
 
 /// Splits `lines` where their syntax changes, and where a field of `INFO` repeats.
-pub fn split_lines(lines: &[InputLine]) -> Vec<&[InputLine]> {
+pub(crate) fn split_lines(lines: &[InputLine]) -> Vec<&[InputLine]> {
     let kinds = classify_lines(lines);
 
     let mut parts = Vec::new();
@@ -100,7 +100,7 @@ fn classify_lines(lines: &[InputLine]) -> Vec<LineKind> {
 }
 
 /// Splits names and values into replies to `CONFIG GET`, and instances of a Sentinel's replies.
-pub fn split_pairs(pairs: Vec<ConfigDirective>) -> Vec<Vec<ConfigDirective>> {
+pub(crate) fn split_pairs(pairs: Vec<ConfigDirective>) -> Vec<Vec<ConfigDirective>> {
     let mut parts: Vec<Vec<ConfigDirective>> = Vec::new();
     let mut names = BTreeSet::new();
     for pair in pairs {

@@ -104,7 +104,7 @@ pub fn is_deployment_file(text: &str) -> bool {
 }
 
 /// Returns whether the first line that is not a template's starts a YAML or JSON document.
-pub fn resembles_yaml(lines: &[InputLine]) -> bool {
+pub(crate) fn resembles_yaml(lines: &[InputLine]) -> bool {
     let is_literal = |line: &&InputLine| {
         let text = line.text.trim_start();
         let is_template = ["{{", "{%", "{#"]
@@ -126,7 +126,7 @@ pub fn resembles_yaml(lines: &[InputLine]) -> bool {
 }
 
 /// Returns whether at least half of the lines are settings. Other programs also have a `port`.
-pub fn resembles_config_file(lines: &[InputLine]) -> bool {
+pub(crate) fn resembles_config_file(lines: &[InputLine]) -> bool {
     let mut settings = 0;
     let mut others = 0;
     for line in lines.iter().filter(|line| line.has_content()) {

@@ -11,7 +11,7 @@ const SOURCES: [&str; 3] = ["user", "system", "engine-default"];
 const BUFFER_LIMIT: &str = "client-output-buffer-limit";
 
 /// Returns the parameters of `--output json` or `yaml`, if the manifest has any.
-pub fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
+pub(crate) fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
     // `yaml-stream` prints a list of pages, and `--query Parameters` only the parameters.
     let pages = manifest
         .documents
@@ -38,7 +38,10 @@ pub fn from_manifest(manifest: &Manifest) -> Option<Vec<ConfigDirective>> {
 
 /// Returns the parameters of `--output text` or `table`, if the lines have any. Adds an error for
 /// each damaged row.
-pub fn from_columns(lines: &[InputLine], errors: &mut Vec<String>) -> Option<Vec<ConfigDirective>> {
+pub(crate) fn from_columns(
+    lines: &[InputLine],
+    errors: &mut Vec<String>,
+) -> Option<Vec<ConfigDirective>> {
     let mut parameters: Vec<ConfigDirective> = Vec::new();
     // The position of the names from the right, because a description may contain `|`.
     let mut name_column = None;

@@ -31,7 +31,7 @@ pub struct InfoOutput(Vec<ConfigDirective>);
 
 impl InfoOutput {
     /// The field that `--cli` adds if its port is not the server's, so that a saved state has it too.
-    pub const DIALLED_PORT: &str = "rebound_dialled_port";
+    pub(crate) const DIALLED_PORT: &str = "rebound_dialled_port";
 
     /// Parses the reply. Returns `None` if the text is something else.
     pub fn parse(lines: &[InputLine]) -> Option<InfoOutput> {
@@ -82,7 +82,7 @@ impl InfoOutput {
     }
 
     /// Returns whether the server was started with arguments alone.
-    pub fn lacks_config_file(&self) -> bool {
+    pub(crate) fn lacks_config_file(&self) -> bool {
         self.get("config_file") == Some("")
     }
 

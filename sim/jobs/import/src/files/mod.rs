@@ -24,13 +24,13 @@ use crate::report::InitInputFormat;
 use crate::source::{self, GivenTexts, InputLine, InputPlace, InputText, find_by_path};
 pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
-pub use concatenation::is_error_reply;
+pub(crate) use concatenation::is_error_reply;
 use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
 pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
 pub use haproxy::{ImportedProxy, ProxyFile};
 pub use info::InfoOutput;
-pub use reply::parse_pairs;
+pub(crate) use reply::parse_pairs;
 pub use sentinel_reply::SentinelReplyEntry;
 pub use terminal::is_notice;
 

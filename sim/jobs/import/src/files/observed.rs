@@ -157,7 +157,7 @@ impl InitInputs {
     }
 
     /// Returns whether a file or a manifest has a server's settings, so that the others are defaults.
-    pub fn has_server_file(&self) -> bool {
+    pub(crate) fn has_server_file(&self) -> bool {
         let servers = || self.processes.iter().filter(|process| !process.is_sentinel);
         // Files that lack a setting which a reply shows are only a part of the configuration.
         let is_missing =
@@ -195,7 +195,7 @@ impl InitInputs {
     }
 
     /// Returns the addresses by which the replies know the current primary.
-    pub fn observed_primary(&self, service: &str) -> Vec<String> {
+    pub(crate) fn observed_primary(&self, service: &str) -> Vec<String> {
         let entries = self
             .sentinel_replies
             .iter()

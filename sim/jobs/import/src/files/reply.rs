@@ -60,7 +60,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Option<Vec<ConfigD
 }
 
 /// Returns the pairs in the whole output of one command, unless it is malformed.
-pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
+pub(crate) fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
     let mut notes = ImportNotes::default();
     let mut lines = InputPlace::default().with_lines(output);
     // A terminal merges standard error, with any banner or warning, into a numbered reply.
@@ -78,7 +78,7 @@ pub fn parse_pairs(output: &str) -> Option<Vec<ConfigDirective>> {
 }
 
 /// Returns whether the pairs describe instances (`addReplySentinelValkeyInstance`, sentinel.c).
-pub fn is_from_sentinel(pairs: &[ConfigDirective]) -> bool {
+pub(crate) fn is_from_sentinel(pairs: &[ConfigDirective]) -> bool {
     pairs.first().is_some_and(|pair| pair.name == "name")
         && pairs.iter().any(|pair| pair.name == "ip")
 }

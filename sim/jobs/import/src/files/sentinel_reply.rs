@@ -52,7 +52,7 @@ impl SentinelReplyEntry {
     }
 
     /// Returns the `sentinel.conf` that gives a primary these fields.
-    pub fn to_config(&self) -> ProcessConfig {
+    pub(crate) fn to_config(&self) -> ProcessConfig {
         let [name, ip, port, quorum] = ["name", "ip", "port", "quorum"].map(|key| self.get(key));
         let monitor = ConfigDirective::new(
             self.place(),

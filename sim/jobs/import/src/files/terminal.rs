@@ -35,7 +35,7 @@ const PROGRAMS: [&str; 9] = [
 ];
 
 /// Returns the output of each command in a pasted session. An ordinary file is one such output.
-pub fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
+pub(crate) fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
     let margin = margin_of(lines);
 
     let mut outputs = Vec::new();
@@ -93,7 +93,7 @@ fn server_of(prompt: &str) -> Option<Arc<str>> {
 }
 
 /// Returns the managed service whose host name is in a prompt of `valkey-cli`.
-pub fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
+pub(crate) fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
     lines
         .iter()
         .filter_map(|line| server_of(&line.text))
@@ -101,7 +101,7 @@ pub fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
 }
 
 /// Reports a prompt with the host name of a service that no drill imitates.
-pub fn check_prompted_service(lines: &[InputLine], notes: &mut ImportNotes) {
+pub(crate) fn check_prompted_service(lines: &[InputLine], notes: &mut ImportNotes) {
     for server in lines.iter().filter_map(|line| server_of(&line.text)) {
         notes.check_service(&server);
     }

@@ -135,7 +135,7 @@ pub struct CheckpointFile {
 
 impl CheckpointFile {
     /// A checkpoint from which a `job` continues.
-    pub fn to_resume(path: &Path, job: &str) -> CheckpointFile {
+    pub(crate) fn to_resume(path: &Path, job: &str) -> CheckpointFile {
         CheckpointFile {
             path: path.to_owned(),
             purpose: "resume from",
@@ -144,7 +144,7 @@ impl CheckpointFile {
     }
 
     /// A checkpoint to merge with the one at `first`.
-    pub fn to_merge(path: &Path, first: &Path) -> CheckpointFile {
+    pub(crate) fn to_merge(path: &Path, first: &Path) -> CheckpointFile {
         CheckpointFile {
             path: path.to_owned(),
             purpose: "merge",

@@ -16,7 +16,7 @@ const MAX_FIELD_BYTES: usize = 64;
 
 /// A reader that fails as soon as its input exceeds a limit.
 #[derive(Debug)]
-pub struct BoundedReader<R> {
+pub(crate) struct BoundedReader<R> {
     inner: R,
     bytes: usize,
     /// `None` if the input is not JSON.
@@ -34,7 +34,7 @@ impl<R: Read> BoundedReader<R> {
     }
 
     /// Limits the size of `inner`, and the number of its JSON values and objects.
-    pub fn json(inner: R) -> BoundedReader<R> {
+    pub(crate) fn json(inner: R) -> BoundedReader<R> {
         BoundedReader::json_log(inner, None)
     }
 

@@ -14,7 +14,7 @@ use rebound_stored::decode;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-pub use limits::BoundedReader;
+pub(crate) use limits::BoundedReader;
 pub use update_lock::lock_for_update;
 
 /// A file that cannot be read or written. The message names the file.
@@ -350,7 +350,7 @@ pub fn deserialize<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
 ///
 /// # Errors
 /// If it is not `what`.
-pub fn parse_json<T: DeserializeOwned>(
+pub(crate) fn parse_json<T: DeserializeOwned>(
     text: &str,
     path: &Path,
     what: &str,

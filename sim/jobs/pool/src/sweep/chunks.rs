@@ -9,7 +9,7 @@ const MAX_CHUNK: u64 = 16;
 
 /// An iterator over ranges of seeds. They get shorter toward the end, so that all threads finish
 /// together.
-pub struct SeedChunks {
+pub(crate) struct SeedChunks {
     ranges: VecDeque<Range<u64>>,
     /// The number of seeds in `ranges`.
     seeds_left: u64,
@@ -17,7 +17,7 @@ pub struct SeedChunks {
 }
 
 impl SeedChunks {
-    pub fn new(ranges: Vec<Range<u64>>, threads: usize) -> SeedChunks {
+    pub(crate) fn new(ranges: Vec<Range<u64>>, threads: usize) -> SeedChunks {
         SeedChunks {
             seeds_left: ranges.iter().map(|range| range.end - range.start).sum(),
             ranges: ranges.into(),

@@ -12,7 +12,7 @@ use rebound_sim::world::ScenarioRunner;
 use crate::sinks::metrics::{Metric, MetricsSink};
 
 #[derive(Debug)]
-pub struct SweepDetailSink {
+pub(crate) struct SweepDetailSink {
     plan: Arc<Plan>,
     measures: MetricsSink,
     chains: LogScaleHistogram,
@@ -21,7 +21,7 @@ pub struct SweepDetailSink {
 }
 
 impl SweepDetailSink {
-    pub fn new(plan: &Arc<Plan>) -> SweepDetailSink {
+    pub(crate) fn new(plan: &Arc<Plan>) -> SweepDetailSink {
         SweepDetailSink {
             plan: Arc::clone(plan),
             measures: MetricsSink::new(plan),
@@ -32,7 +32,7 @@ impl SweepDetailSink {
     }
 
     /// Adds the run to `detail`. `report` must be that of the latest run of `runner`.
-    pub fn finish(
+    pub(crate) fn finish(
         self,
         seed: u64,
         report: &RunReport,

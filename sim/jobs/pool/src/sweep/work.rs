@@ -19,29 +19,29 @@ use crate::verify::{check_trace, mismatch, rdrand_note};
 const VERIFY_EVERY: u64 = 64;
 
 /// The jobs of a sweep.
-pub struct SweepJobs<'a>(pub &'a SweepOptions);
+pub(crate) struct SweepJobs<'a>(pub &'a SweepOptions);
 
 /// The progress counters that workers update.
 #[derive(Default)]
-pub struct SweepProgressCounters {
+pub(crate) struct SweepProgressCounters {
     pub seeds: AtomicU64,
     pub events: AtomicU64,
     pub flagged_runs: AtomicU64,
 }
 
 /// The result of one job: the seeds that it ran, and their sum.
-pub struct SeedChunkResult {
+pub(crate) struct SeedChunkResult {
     pub seeds: Range<u64>,
     pub tally: SweepTally,
 }
 
 impl SweepJobs<'_> {
-    pub fn runner(&self) -> ScenarioRunner {
+    pub(crate) fn runner(&self) -> ScenarioRunner {
         ScenarioRunner::new(Arc::clone(&self.0.plan), self.0.version).without_bounced_clients()
     }
 
     /// Runs the seeds of `chunk`, until one fails or `stop` is set.
-    pub fn run_chunk(
+    pub(crate) fn run_chunk(
         &self,
         runner: &mut ScenarioRunner,
         chunk: Range<u64>,
@@ -107,7 +107,7 @@ impl SweepJobs<'_> {
     ///
     /// # Errors
     /// If they differ.
-    pub fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
+    pub(crate) fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
         let again = try_run(&self.0.plan, self.0.version, &mut self.runner(), seed)?;
         check_trace(
             &self.0.plan,

@@ -54,7 +54,7 @@ impl RecipeHeader {
         Ok(header)
     }
 
-    pub fn price_of(&self, purpose: RecipeTag) -> Option<&str> {
+    pub(crate) fn price_of(&self, purpose: RecipeTag) -> Option<&str> {
         let mut prices = self.prices.iter();
         let price = prices.find(|price| price.scope.tags.contains(&purpose))?;
         Some(&price.text)

@@ -35,7 +35,7 @@ pub fn margin(values: &[i64], required: f64) -> Option<i64> {
 /// whose timer of 1 s runs 100 ms behind thus loses 100 ms in nine seeds of ten, and gains 900 ms in
 /// the tenth. Until such a seed occurs, the changes look constant. The range of the figure estimates
 /// the period, and the seeds must be enough to expect four of them, which misses all in 2% of samples.
-pub fn may_be_timer_shift(pairs: &[[i64; 2]]) -> bool {
+pub(crate) fn may_be_timer_shift(pairs: &[[i64; 2]]) -> bool {
     let [old_range, new_range] = [0, 1].map(|build| {
         let values = pairs.iter().map(|pair| pair[build]);
         values.clone().max().unwrap_or(0) - values.min().unwrap_or(0)

@@ -15,7 +15,7 @@ pub fn evidence(wins: usize, losses: usize) -> f64 {
 
 /// Returns the medians that `sorted` does not refute with the `required` evidence, or `None` if it
 /// has too few values to refute any.
-pub fn median_interval(sorted: &[i64], required: f64) -> Option<[i64; 2]> {
+pub(crate) fn median_interval(sorted: &[i64], required: f64) -> Option<[i64; 2]> {
     let count = sorted.len();
     let refutes = |outside: &usize| evidence(*outside, count - outside) >= required;
     let outside = (0..count / 2).take_while(refutes).last()?;

@@ -107,13 +107,13 @@ impl FailoverKind {
     }
 
     /// Returns the row of the failover that has this [name](Self::name).
-    pub fn properties_of(name: &str) -> Option<&'static FailoverProperties> {
+    pub(crate) fn properties_of(name: &str) -> Option<&'static FailoverProperties> {
         let kind = Self::VARIANTS.iter().find(|kind| kind.name() == name)?;
         Some(kind.properties())
     }
 
     /// Returns the selections of `command` that run it.
-    pub fn offer_in(self, command: TrialCommand) -> FailoverOffer {
+    pub(crate) fn offer_in(self, command: TrialCommand) -> FailoverOffer {
         match command {
             TrialCommand::Test => self.properties().in_test,
             TrialCommand::Drill => self.properties().in_drill,

@@ -132,7 +132,7 @@ impl FailoverProperties {
 
 impl StoppedProcesses {
     /// Returns whether only the primary's process stops, and may return.
-    pub fn is_crash_of_primary(self) -> bool {
+    pub(crate) fn is_crash_of_primary(self) -> bool {
         matches!(self, Self::Primary | Self::PrimaryBriefly)
     }
 

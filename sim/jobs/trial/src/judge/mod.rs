@@ -85,7 +85,7 @@ impl TrialJudgement {
 
     /// Returns the names of the checks, rules and limits that a row gives after its result. A row
     /// with mere harm gives the [harm](Self::harms) itself.
-    pub fn deciding_names(&self) -> Vec<&'static str> {
+    pub(crate) fn deciding_names(&self) -> Vec<&'static str> {
         RowJudgement::from(self).deciding_names()
     }
 

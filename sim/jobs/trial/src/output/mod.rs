@@ -157,7 +157,7 @@ impl NewOutput {
     }
 
     /// Returns the number of their occurrences, which is the figure that `--max-errors` limits.
-    pub fn harmful_count(&self) -> u64 {
+    pub(crate) fn harmful_count(&self) -> u64 {
         self.harmful().map(|message| message.count).sum()
     }
 

@@ -102,7 +102,7 @@ impl ProgramCommand {
     }
 
     /// Returns a command that inherits nothing, and whose program a container's shell looks up.
-    pub fn in_container(
+    pub(crate) fn in_container(
         words: impl Iterator<Item = String>,
         variables: BTreeMap<OsString, OsString>,
     ) -> ProgramCommand {

@@ -187,7 +187,7 @@ impl TlsSession {
     }
 
     /// Returns true until the server has the client's last message of the handshake.
-    pub fn is_handshaking(&self) -> bool {
+    pub(crate) fn is_handshaking(&self) -> bool {
         self.connection.is_handshaking()
     }
 

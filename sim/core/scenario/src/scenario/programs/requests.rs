@@ -97,14 +97,6 @@ impl ProgramRequest {
             .is_some_and(|error| error.contains(code))
     }
 
-    /// Returns whether it takes an element from one list, and keeps it in another.
-    pub fn moves_element(&self) -> bool {
-        matches!(
-            &*self.command,
-            "LMOVE" | "BLMOVE" | "RPOPLPUSH" | "BRPOPLPUSH"
-        )
-    }
-
     /// Returns a text such as `RPUSH orders in MULTI`, with `key` in place of its own.
     pub fn label(&self, key: &str) -> String {
         let words = [&*self.command, key, &self.qualifier].into_iter();

@@ -231,7 +231,7 @@ fn check_live(plan: &Plan) -> Result<()> {
 }
 
 /// Appends the timeline of `scenario` to a plan of the same deployment.
-pub fn append_timeline(plan: &mut Plan, scenario: &ScenarioFile) -> Result<()> {
+pub(crate) fn append_timeline(plan: &mut Plan, scenario: &ScenarioFile) -> Result<()> {
     let names = ScenarioNameTable::new(scenario)?;
     let mut context = ActionResolveContext::new(plan, &names, sentinel::service_name(scenario)?);
     let steps = timeline::timeline(&scenario.timeline, &mut context)?;

@@ -124,7 +124,7 @@ impl<'s> ScenarioNameTable<'s> {
     }
 
     /// Resolves one node or a list of nodes.
-    pub fn node_list(&self, path: &str, written: &NameList) -> Result<Vec<NodeId>> {
+    pub(crate) fn node_list(&self, path: &str, written: &NameList) -> Result<Vec<NodeId>> {
         resolve_each(path, written, |path, name| self.node(path, name))
     }
 
@@ -291,7 +291,7 @@ impl<'s> ScenarioNameTable<'s> {
     }
 
     /// Resolves the paths between the groups of a partition.
-    pub fn ends_of_partition(
+    pub(crate) fn ends_of_partition(
         &self,
         path: &str,
         groups: &[PathEndHosts],

@@ -23,7 +23,9 @@ fn replicas_are_in_other_zones_than_their_primary() {
             assert_ne!(beside, Some(plan.zones.of_node(id)), "{}", node.name);
         }
         for zone in plan.zones.iter() {
-            assert_eq!(plan.zones.nodes_in(zone).count(), plan.nodes.len() / zones);
+            let nodes = (0..plan.nodes.len() as u16).map(rebound_server::valkey::NodeId);
+            let members = nodes.filter(|node| plan.zones.of_node(*node) == Some(zone));
+            assert_eq!(members.count(), plan.nodes.len() / zones);
         }
     }
 }

@@ -31,7 +31,7 @@ impl FurtherEvidence {
 
     /// Returns each check whose findings have become clearly more frequent, with the runs that had
     /// and that have one.
-    pub fn more_frequent_checks(&self) -> Vec<(CheckId, [usize; 2])> {
+    pub(crate) fn more_frequent_checks(&self) -> Vec<(CheckId, [usize; 2])> {
         let moves = |check: &CheckId| self.moves(|run| run.has_check(*check));
         let mut checks = CheckId::ALL.to_vec();
         checks.retain(|check| moves(check) != PairedVerdicts::default());
@@ -47,7 +47,7 @@ impl FurtherEvidence {
     }
 
     /// Returns whether chance cannot explain a finding that the kept seed did not have.
-    pub fn confirms_finding(&self, finding: &FindingIdentity) -> bool {
+    pub(crate) fn confirms_finding(&self, finding: &FindingIdentity) -> bool {
         let was_known = self.0.iter().any(|pair| pair.before.shows(finding));
         let had_check = |pair: &FurtherRunPair| pair.before.has_check(finding.signature.check);
         let has_it = |pair: &FurtherRunPair| pair.after.shows(finding);
@@ -58,13 +58,13 @@ impl FurtherEvidence {
 
     /// Returns whether further runs already had a check that the kept seed has gained, and do not
     /// have it more often.
-    pub fn excuses_new_check(&self, check: CheckId) -> bool {
+    pub(crate) fn excuses_new_check(&self, check: CheckId) -> bool {
         let was_known = self.0.iter().any(|pair| pair.before.has_check(check));
         was_known && !self.moves(|run| run.has_check(check)).has_spread()
     }
 
     /// Returns a seed that still has a check which the kept seed has lost, unless that has become rarer.
-    pub fn seed_that_still_has(&self, check: CheckId) -> Option<u64> {
+    pub(crate) fn seed_that_still_has(&self, check: CheckId) -> Option<u64> {
         if self.moves(|run| run.has_check(check)).is_fall() {
             return None;
         }

@@ -171,12 +171,12 @@ impl<'a> KeptBaseline<'a> {
     }
 
     /// Compares a run of the entry's seed with the kept one.
-    pub fn compare_seed(&self, run: &RunReport) -> BaselineComparison {
+    pub(crate) fn compare_seed(&self, run: &RunReport) -> BaselineComparison {
         self.compare(&self.kept, run)
     }
 
     /// Compares a run of the entry's schedule with the run that the schedule had then.
-    pub fn compare_schedule(&self, run: &RunReport) -> BaselineComparison {
+    pub(crate) fn compare_schedule(&self, run: &RunReport) -> BaselineComparison {
         match self.further.record_of_schedule() {
             Some(before) => self.compare(&before, run),
             None => BaselineComparison::default(),
@@ -318,7 +318,7 @@ impl<'a> KeptBaseline<'a> {
 
     /// Explains each check that the seed's run has gained or lost by chance. Returns `None` if chance
     /// does not explain all that differs from the entry.
-    pub fn excuse_checks(&self, run: &RunReport) -> Option<Vec<String>> {
+    pub(crate) fn excuse_checks(&self, run: &RunReport) -> Option<Vec<String>> {
         let entry = self.entry;
         let after = record_of_run(run)?;
 

@@ -26,7 +26,7 @@ impl KeptRunRecord {
         }
     }
 
-    pub fn has_check(&self, check: CheckId) -> bool {
+    pub(crate) fn has_check(&self, check: CheckId) -> bool {
         self.findings
             .iter()
             .any(|finding| finding.signature.check == check)

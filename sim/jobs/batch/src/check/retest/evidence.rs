@@ -61,7 +61,7 @@ pub(super) struct RetestEvidence {
 
 impl RetestEvidence {
     /// Returns the names of the findings with this `fate`.
-    pub fn with_fate(&self, fate: FindingFate) -> Vec<String> {
+    pub(crate) fn with_fate(&self, fate: FindingFate) -> Vec<String> {
         let matching = self.fates.iter().filter(|(_, own)| **own == fate);
         matching.map(|(name, _)| name.clone()).collect()
     }
@@ -81,7 +81,10 @@ impl SeedRetest<'_> {
     ///
     /// # Errors
     /// If the model panics.
-    pub fn collect_evidence(&self, fail_on: Option<&[Owner]>) -> Result<RetestEvidence, Error> {
+    pub(crate) fn collect_evidence(
+        &self,
+        fail_on: Option<&[Owner]>,
+    ) -> Result<RetestEvidence, Error> {
         if let Some(reason) = &self.obstacle {
             return Ok(RetestEvidence::not_judged(
                 self.kept_names(),
@@ -118,7 +121,7 @@ impl SeedRetest<'_> {
 
     /// A seed from the other architecture gives another run, so it cannot show that a finding is
     /// gone. A kept test can, because it places its fault at a request.
-    pub fn doubt_foreign_seed(&self, evidence: &mut RetestEvidence) {
+    pub(crate) fn doubt_foreign_seed(&self, evidence: &mut RetestEvidence) {
         if self.entry.test.is_some() {
             return;
         }

@@ -189,7 +189,7 @@ fn assigned_slots(nodes: &[ImportedNode]) -> usize {
 }
 
 /// Returns whether the nodes list their slots, and some slot is not among them.
-pub fn leaves_slots_uncovered(nodes: &[ImportedNode]) -> bool {
+pub(crate) fn leaves_slots_uncovered(nodes: &[ImportedNode]) -> bool {
     (1..usize::from(HASH_SLOTS)).contains(&assigned_slots(nodes))
 }
 

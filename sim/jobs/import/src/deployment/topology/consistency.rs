@@ -126,7 +126,7 @@ pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
 
 /// Notes an unknown if the drill could promote a replica that Sentinel would not. A reply is matched
 /// to its node by address, which fails with a tunnel, a manifest or no prompt.
-pub fn check_priorities(
+pub(crate) fn check_priorities(
     nodes: &[ImportedNode],
     inputs: &ImportedDeployment,
     notes: &mut ImportNotes,

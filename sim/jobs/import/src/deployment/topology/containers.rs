@@ -15,7 +15,7 @@ use crate::source::node_name;
 use crate::template::{UNKNOWN_OUTPUT, find_placeholder, host_of, is_unknown};
 
 /// Returns the name of the server at `index`: that of its container, if that is valid and unique.
-pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
+pub(crate) fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
     let host =
         |server: &ImportedSettings| server.container.as_ref().map(|facts| facts.host.clone());
     let is_unique = |name: &String| {
@@ -31,7 +31,7 @@ pub fn container_name(servers: &[&ImportedSettings], index: usize) -> String {
 }
 
 /// Returns the index of the server that `host` names, and whether a Service lies in between.
-pub fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize, bool)> {
+pub(crate) fn find_by_name(servers: &[&ImportedSettings], host: &str) -> Option<(usize, bool)> {
     let label = host.split('.').next().unwrap_or(host);
     let is_meant =
         |name: &String| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(label);

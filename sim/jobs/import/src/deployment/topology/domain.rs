@@ -7,13 +7,13 @@ use crate::notes::ImportNotes;
 use crate::process::ContainerFacts;
 
 /// The domain of a cluster whose operator has chosen no other.
-pub const DEFAULT_DOMAIN: &str = "cluster.local";
+pub(crate) const DEFAULT_DOMAIN: &str = "cluster.local";
 
 /// Notes the cluster domain in `host`, if that is a name of `pod`.
 ///
 /// No manifest shows the kubelet's `clusterDomain`, so a custom domain is an assumption. It is an
 /// unknown only if there is evidence of a mistake: it looks like a typo, or another name disagrees.
-pub fn check_cluster_domain(pod: &ContainerFacts, host: &str, notes: &mut ImportNotes) {
+pub(crate) fn check_cluster_domain(pod: &ContainerFacts, host: &str, notes: &mut ImportNotes) {
     if !pod.is_pod || !is_host_name(host) {
         return;
     }

@@ -14,9 +14,9 @@ use crate::files::InfoOutput;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 use crate::report::SettingSource;
-pub use cluster::leaves_slots_uncovered;
-pub use containers::find_by_name;
-pub use domain::check_cluster_domain;
+pub(crate) use cluster::leaves_slots_uncovered;
+pub(crate) use containers::find_by_name;
+pub(crate) use domain::check_cluster_domain;
 
 /// A node of the scenario.
 pub struct ImportedNode {

@@ -218,7 +218,7 @@ fn replica_names(
 
 /// Invents a replica's name. A primary such as `db-0.headless` is a pod of a StatefulSet, whose
 /// other pods differ only in the ordinal.
-pub fn invent_replica_name(primary: &str, ordinal: usize) -> String {
+pub(crate) fn invent_replica_name(primary: &str, ordinal: usize) -> String {
     /// A larger number is more likely a year or a version.
     const MAX_ORDINAL: usize = 15;
     let (label, domain) = primary.split_at(primary.find(['.', ':']).unwrap_or(primary.len()));

@@ -57,11 +57,11 @@ impl PodReference {
 
 /// The new address of each node that moves, by the node's name.
 #[derive(Default)]
-pub struct NewPodAddresses(BTreeMap<String, String>);
+pub(crate) struct NewPodAddresses(BTreeMap<String, String>);
 
 impl NewPodAddresses {
     /// Adds the addresses to the restarts among `steps`.
-    pub fn assign(&self, steps: &mut [StepSpec]) {
+    pub(crate) fn assign(&self, steps: &mut [StepSpec]) {
         for step in steps {
             if let Some(ActionSpec::Restart { node, address, .. }) = &mut step.action
                 && let Some(new) = self.0.get(node.as_str())
@@ -74,7 +74,7 @@ impl NewPodAddresses {
 
 impl DrillServers {
     /// Returns the addresses that change in `drill`, and fits `scenario` to them.
-    pub fn move_pods(
+    pub(crate) fn move_pods(
         &self,
         scenario: &mut ScenarioDraft,
         drill: FailoverKind,

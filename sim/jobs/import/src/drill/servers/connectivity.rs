@@ -59,7 +59,7 @@ fn check_announced_port(settings: &ImportedSettings, prefix: &str, notes: &mut I
 
 impl DrillServers {
     /// Notes the problems of servers that run `version`.
-    pub fn check_connectivity(
+    pub(crate) fn check_connectivity(
         &self,
         deployment: &ImportedDeployment,
         version: &str,

@@ -18,7 +18,7 @@ const SLOW_LOOKUP_SECONDS: u64 = 4;
 
 impl DrillServers {
     /// States the assumption about failed lookups, or applies its variation to `sections`.
-    pub fn add_lookups(
+    pub(crate) fn add_lookups(
         &self,
         sections: &mut ServerSections,
         drill: FailoverKind,

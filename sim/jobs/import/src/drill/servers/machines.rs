@@ -64,7 +64,7 @@ impl DrillServers {
     }
 
     /// Returns the machine of each node and then of each Sentinel, if another process shares it.
-    pub fn shared_machines(&self) -> Vec<Option<String>> {
+    pub(crate) fn shared_machines(&self) -> Vec<Option<String>> {
         let machines = self.machines();
         let shared = machines.iter().flatten().duplicates().collect_vec();
 
@@ -130,13 +130,13 @@ impl DrillServers {
         are_on_one_host(&hosts.collect_vec()).then_some(HostPlacement::OneHost)
     }
 
-    pub fn has_one_host(&self) -> bool {
+    pub(crate) fn has_one_host(&self) -> bool {
         self.placement.or(self.declared_placement()) == Some(HostPlacement::OneHost)
     }
 
     /// States the placement for a drill that loses a host. One host for all is written as a zone, because
     /// the processes of a machine also share their loopback interface.
-    pub fn assign_hosts(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
+    pub(crate) fn assign_hosts(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
         let has_containers = self.nodes[0].settings.container.is_some();
         let machines = self.shared_machines();
         let shares_address = !has_containers
@@ -178,7 +178,7 @@ impl DrillServers {
     }
 
     /// Adds the machines to a scenario, and spreads whole machines over its zones.
-    pub fn assign_machines(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
+    pub(crate) fn assign_machines(&self, sections: &mut ServerSections, notes: &mut ImportNotes) {
         let machines = self.shared_machines();
         for (machine, zone) in machines.iter().unique().zip(ZONES.iter().cycle()) {
             for index in machines

@@ -32,7 +32,7 @@ use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
 use crate::process::{ContainerFacts, SigtermReceiver, UpdateStrategy};
 use crate::variation::{AssumedSubject, Variation};
-pub use sections::ServerSections;
+pub(crate) use sections::ServerSections;
 use sections::{
     ClusterSection, DnsSection, NodeEntry, ProcessLocation, SentinelEntry, SentinelSection,
     take_shared_settings,
@@ -42,10 +42,10 @@ pub use traits::{ServerTraits, TraitDifference, TraitName};
 /// The save points of a server whose file has none (`initServerConfig`, 9.1.2, server.c:2342).
 const DEFAULT_SAVE_POINTS: &str = "3600 1 300 100 60 10000";
 /// The zones over which `zone-loss` spreads the processes. The first one fails.
-pub const ZONES: [&str; 3] = ["a", "b", "c"];
+pub(crate) const ZONES: [&str; 3] = ["a", "b", "c"];
 
 /// The processes of the scenario.
-pub struct DrillServers {
+pub(crate) struct DrillServers {
     nodes: Vec<ImportedNode>,
     sentinels: Vec<ImportedSentinel>,
     /// The known addresses of running Sentinels, in no particular order.
@@ -65,7 +65,7 @@ pub struct DrillServers {
 
 impl DrillServers {
     /// Completes the processes that `deployment` describes.
-    pub fn new(
+    pub(crate) fn new(
         deployment: &ImportedDeployment,
         mode: DeploymentMode,
         options: &ImportOptions,
@@ -150,7 +150,7 @@ impl DrillServers {
     }
 
     /// Returns the source of the settings of the process with this name in the scenario.
-    pub fn origin_of(&self, process: &str) -> Option<FactOrigin> {
+    pub(crate) fn origin_of(&self, process: &str) -> Option<FactOrigin> {
         let (name, settings) = self.named().find(|(name, _)| name == process)?;
 
         if let Some(facts) = &settings.container {
@@ -165,14 +165,14 @@ impl DrillServers {
     }
 
     /// Returns the container of each process that has one, with the process's name.
-    pub fn containers(&self) -> Vec<(String, ContainerFacts)> {
+    pub(crate) fn containers(&self) -> Vec<(String, ContainerFacts)> {
         self.named()
             .filter_map(|(name, settings)| Some((name, settings.container.clone()?)))
             .collect()
     }
 
     /// Returns the name of each node that has a Sentinel in its pod or container, and that Sentinel's.
-    pub fn sidecar_sentinels(&self) -> Vec<(String, String)> {
+    pub(crate) fn sidecar_sentinels(&self) -> Vec<(String, String)> {
         let machines = self.shared_machines();
         let mut placed = self
             .named()
@@ -196,7 +196,7 @@ impl DrillServers {
     }
 
     /// Returns the Sentinels of workloads without servers. An update of the manifests replaces them too.
-    pub fn rolled_sentinels(&self) -> Vec<String> {
+    pub(crate) fn rolled_sentinels(&self) -> Vec<String> {
         let rolls = |facts: &ContainerFacts| {
             let mut servers = self.nodes.iter().flat_map(|node| &node.settings.container);
             facts.update != UpdateStrategy::Manual
@@ -210,7 +210,7 @@ impl DrillServers {
     }
 
     /// Returns the seconds that each process has for its shutdown, by its name.
-    pub fn grace_periods(&self) -> BTreeMap<String, u64> {
+    pub(crate) fn grace_periods(&self) -> BTreeMap<String, u64> {
         let grace = |facts: &ContainerFacts| {
             if facts.sigterm == SigtermReceiver::Nobody && facts.pre_stop_hook.is_none() {
                 0
@@ -227,7 +227,7 @@ impl DrillServers {
     }
 
     /// Returns the sections of a scenario that describe the processes in `drill`.
-    pub fn sections(
+    pub(crate) fn sections(
         &self,
         deployment: &ImportedDeployment,
         drill: FailoverKind,

@@ -24,7 +24,7 @@ fn promote(shard: &mut [ImportedNode], index: usize) {
 impl DrillServers {
     /// Puts the nodes in the position that the options select, and returns the number of positions.
     /// The first node is then the primary that a fault strikes.
-    pub fn arrange(
+    pub(crate) fn arrange(
         &mut self,
         deployment: &ImportedDeployment,
         drill: FailoverKind,

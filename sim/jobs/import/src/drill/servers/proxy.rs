@@ -263,7 +263,7 @@ fn check_health_check(
 
 impl DrillServers {
     /// Returns the entry of a scenario's `names`.
-    pub fn proxy_entry(
+    pub(crate) fn proxy_entry(
         &self,
         proxy: &ImportedProxy,
         deployment: &ImportedDeployment,

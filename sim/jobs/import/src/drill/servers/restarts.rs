@@ -53,7 +53,7 @@ impl DrillServers {
     }
 
     /// Reports the container probes that a healthy server of `plan` may fail.
-    pub fn check_container_probes(
+    pub(crate) fn check_container_probes(
         &self,
         plan: &Plan,
         drill: FailoverKind,
@@ -105,7 +105,7 @@ impl DrillServers {
     }
 
     /// Notes what the containers' hooks and start scripts would do in `drill`.
-    pub fn check_restarts(
+    pub(crate) fn check_restarts(
         &self,
         drill: FailoverKind,
         options: &ImportOptions,

@@ -13,7 +13,7 @@ pub type Settings = Map<String, Value>;
 
 /// The top level of the scenario, without its clients and its timeline.
 #[derive(Serialize)]
-pub struct ServerSections {
+pub(crate) struct ServerSections {
     #[serde(rename = "behaviour")]
     pub version: String,
     #[serde(skip_serializing_if = "Settings::is_empty")]
@@ -33,7 +33,7 @@ pub struct ServerSections {
 
 impl ServerSections {
     /// Returns the location of a process. The nodes are counted first, and then the Sentinels.
-    pub fn location_mut(&mut self, index: usize) -> &mut ProcessLocation {
+    pub(crate) fn location_mut(&mut self, index: usize) -> &mut ProcessLocation {
         let Some(sentinel_index) = index.checked_sub(self.nodes.len()) else {
             return &mut self.nodes[index].location;
         };
@@ -43,7 +43,7 @@ impl ServerSections {
     }
 
     /// Starts a scenario with these sections, in which placeholders replace the passwords.
-    pub fn into_draft(self) -> ScenarioDraft {
+    pub(crate) fn into_draft(self) -> ScenarioDraft {
         let mut document = serde_json::to_value(self).expect("all keys are strings");
         mask_passwords(&mut document);
         document.into()
@@ -61,7 +61,7 @@ pub struct ProcessLocation {
 
 /// An entry of `nodes`.
 #[derive(Serialize)]
-pub struct NodeEntry {
+pub(crate) struct NodeEntry {
     pub name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica_of: Option<String>,
@@ -129,7 +129,7 @@ pub struct SentinelEntry {
 impl SentinelEntry {
     /// Removes and returns the fields that are equal in all `entries`. A location is never shared,
     /// because only a single process can have one.
-    pub fn take_shared(entries: &mut [SentinelEntry]) -> SentinelEntry {
+    pub(crate) fn take_shared(entries: &mut [SentinelEntry]) -> SentinelEntry {
         let mut shared = SentinelEntry {
             config: take_shared_settings(entries, |entry| &mut entry.config),
             server_config: take_shared_settings(entries, |entry| &mut entry.server_config),
@@ -164,14 +164,14 @@ pub struct DnsSection {
 
 /// An entry of `names` that stands for a proxy.
 #[derive(Serialize)]
-pub struct ProxyEntry {
+pub(crate) struct ProxyEntry {
     pub name: &'static str,
     pub leads_to: Vec<String>,
     pub health_check: Option<ProxyHealthCheck>,
 }
 
 /// Removes and returns the settings that are equal in all `entries`.
-pub fn take_shared_settings<Entry>(
+pub(crate) fn take_shared_settings<Entry>(
     entries: &mut [Entry],
     settings_of: impl Fn(&mut Entry) -> &mut Settings,
 ) -> Settings {

@@ -70,7 +70,7 @@ impl DrillServers {
 
     /// Returns a defect for each setting that makes some server unfit to take over. The nodes must
     /// not have been rearranged yet.
-    pub fn check_successors(&self, options: &ImportOptions) -> Vec<ImportWarning> {
+    pub(crate) fn check_successors(&self, options: &ImportOptions) -> Vec<ImportWarning> {
         let mut warnings = Vec::new();
         for setting in SuccessorSetting::of(self.promotion_mode()) {
             if LOGIN_SETTINGS.contains(&setting.name) || options.overrides_key(setting.name) {

@@ -3,15 +3,15 @@
 use crate::files::containers::compile_glob;
 
 /// A command, or a subcommand such as `config|rewrite`, with its ACL categories.
-pub type CategorisedCommand = (&'static str, &'static str);
+pub(crate) type CategorisedCommand = (&'static str, &'static str);
 
 const ADMIN: &str = "admin slow dangerous";
 
 /// The commands that a replica sends to its primary.
-pub const REPLICA_COMMANDS: &[CategorisedCommand] = &[("psync", ADMIN), ("replconf", ADMIN)];
+pub(crate) const REPLICA_COMMANDS: &[CategorisedCommand] = &[("psync", ADMIN), ("replconf", ADMIN)];
 
 /// The commands that a Sentinel sends to servers. Some versions send `REPLICAOF` for `SLAVEOF`.
-pub const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
+pub(crate) const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
     ("ping", "fast connection"),
     ("info", "slow dangerous"),
     ("subscribe", "pubsub slow"),
@@ -24,7 +24,7 @@ pub const SENTINEL_COMMANDS: &[CategorisedCommand] = &[
 ];
 
 /// The rules of a user, whose passwords are masked and so never hashed.
-pub struct AclUser(pub Vec<String>);
+pub(crate) struct AclUser(pub Vec<String>);
 
 impl AclUser {
     /// Returns the root permissions, and then each selector. A command needs the consent of only one.
@@ -75,33 +75,33 @@ impl AclUser {
             .unwrap_or(false)
     }
 
-    pub fn is_enabled(&self) -> bool {
+    pub(crate) fn is_enabled(&self) -> bool {
         self.decide(|rule| matches!(rule, "on" | "off").then_some(rule == "on"))
     }
 
     /// Returns whether a Sentinel with this user would find its peers and see a healthy primary.
-    pub fn may_monitor(&self) -> bool {
+    pub(crate) fn may_monitor(&self) -> bool {
         let mut commands = SENTINEL_COMMANDS
             .iter()
             .take_while(|(name, _)| *name != "multi");
         self.is_enabled() && commands.all(|command| self.may_run(*command))
     }
 
-    pub fn needs_password(&self) -> bool {
+    pub(crate) fn needs_password(&self) -> bool {
         !self.decide(|rule| {
             (rule.starts_with('>') || matches!(rule, "nopass" | "resetpass"))
                 .then_some(rule == "nopass")
         })
     }
 
-    pub fn has_password(&self, password: &str) -> bool {
+    pub(crate) fn has_password(&self, password: &str) -> bool {
         self.decide(|rule| {
             (rule == "resetpass" || rule.strip_prefix(['>', '<']) == Some(password))
                 .then(|| rule.starts_with('>'))
         })
     }
 
-    pub fn may_run(&self, command: CategorisedCommand) -> bool {
+    pub(crate) fn may_run(&self, command: CategorisedCommand) -> bool {
         self.selectors()
             .iter()
             .any(|selector| selector.grants(command))
@@ -124,7 +124,7 @@ impl AclUser {
     }
 
     /// Returns whether a rule grants the channel through which Sentinels find each other.
-    pub fn may_use_hello_channel(&self) -> bool {
+    pub(crate) fn may_use_hello_channel(&self) -> bool {
         let matches = |glob: &str| {
             compile_glob(glob).is_some_and(|pattern| pattern.is_match("__sentinel__:hello"))
         };

@@ -14,7 +14,7 @@ use crate::concern::ImportWarning;
 use crate::defect::DefectKind;
 
 /// Returns each mistake with its fix. `sentinels_down` of the Sentinels do not run.
-pub fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<ImportWarning> {
+pub(crate) fn of_plan(plan: &Plan, sentinels_down: usize) -> Vec<ImportWarning> {
     let mut warnings = access::warnings(plan);
     warnings.extend(of_quorum(plan, sentinels_down));
     warnings.extend(of_sentinel_settings(plan));

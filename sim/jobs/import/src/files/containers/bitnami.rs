@@ -295,7 +295,7 @@ impl BitnamiSetup<'_> {
 
 /// Returns whether the image looks up all nodes at each start, and corrects `nodes.conf`
 /// (`redis_cluster_update_ips`, librediscluster.sh).
-pub fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
+pub(crate) fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
     let product = spec.image.product().to_ascii_uppercase();
     let setting = spec
         .variables
@@ -308,7 +308,7 @@ pub fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
 
 /// Returns the addresses of the nodes that the container joins into a cluster, if it is the creator
 /// (`redis_cluster_create`, librediscluster.sh).
-pub fn created_members(spec: &ContainerSpec) -> Vec<String> {
+pub(crate) fn created_members(spec: &ContainerSpec) -> Vec<String> {
     let product = spec.image.product().to_ascii_uppercase();
     let variable = |name: &str| {
         let value = spec.variables.get(&format!("{product}_{name}"));

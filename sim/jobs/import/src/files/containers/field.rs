@@ -10,46 +10,46 @@ use crate::source::InputPlace;
 
 /// A value in a manifest, which may be missing.
 #[derive(Copy, Clone)]
-pub struct ManifestField<'m> {
+pub(crate) struct ManifestField<'m> {
     manifest: &'m Manifest,
     node: &'m ManifestNode,
 }
 
 impl<'m> ManifestField<'m> {
-    pub fn new(manifest: &'m Manifest, node: &'m ManifestNode) -> Self {
+    pub(crate) fn new(manifest: &'m Manifest, node: &'m ManifestNode) -> Self {
         ManifestField { manifest, node }
     }
 
     /// Returns the field at a path such as `spec.replicas`.
-    pub fn at(self, path: &str) -> Self {
+    pub(crate) fn at(self, path: &str) -> Self {
         path.split('.').fold(self, Self::child)
     }
 
     /// Returns the field `key`, which may contain dots.
-    pub fn child(self, key: &str) -> Self {
+    pub(crate) fn child(self, key: &str) -> Self {
         Self::new(self.manifest, &self.node[key])
     }
 
-    pub fn tag(self) -> Option<&'m str> {
+    pub(crate) fn tag(self) -> Option<&'m str> {
         self.node.tag()
     }
 
-    pub fn has(self, key: &str) -> bool {
+    pub(crate) fn has(self, key: &str) -> bool {
         self.node.has(key)
     }
 
-    pub fn place(self) -> &'m InputPlace {
+    pub(crate) fn place(self) -> &'m InputPlace {
         self.manifest.place(self.node)
     }
 
-    pub fn items(self) -> impl DoubleEndedIterator<Item = Self> + Clone {
+    pub(crate) fn items(self) -> impl DoubleEndedIterator<Item = Self> + Clone {
         self.node
             .items()
             .iter()
             .map(move |item| Self::new(self.manifest, item))
     }
 
-    pub fn fields(self) -> impl Iterator<Item = (&'m str, Self)> + Clone {
+    pub(crate) fn fields(self) -> impl Iterator<Item = (&'m str, Self)> + Clone {
         self.node
             .fields()
             .iter()
@@ -57,29 +57,29 @@ impl<'m> ManifestField<'m> {
     }
 
     /// Returns a scalar, and marks it as read.
-    pub fn text(self) -> Option<&'m str> {
+    pub(crate) fn text(self) -> Option<&'m str> {
         self.node.text().inspect(|_| self.mark_read())
     }
 
     /// Returns the scalar at `path`, or an empty text.
-    pub fn text_at(self, path: &str) -> &'m str {
+    pub(crate) fn text_at(self, path: &str) -> &'m str {
         self.at(path).text().unwrap_or_default()
     }
 
     /// Returns a scalar as a file, whose lines know their places.
-    pub fn file_text(self) -> FileText {
+    pub(crate) fn file_text(self) -> FileText {
         let ends_line = self.text().is_some_and(|text| text.ends_with('\n'));
         FileText::from_lines(self.manifest.lines_of(self.node), ends_line)
     }
 
     /// Marks the value and everything in it as read.
-    pub fn mark_read(self) {
+    pub(crate) fn mark_read(self) {
         self.manifest.read_nodes.borrow_mut().insert(self.node);
     }
 
     /// Marks fields that cannot matter. Spaces separate the paths, and `PATH=VALUE` applies only to
     /// that value.
-    pub fn ignore(self, paths: &str) {
+    pub(crate) fn ignore(self, paths: &str) {
         for entry in paths.split_whitespace() {
             let (path, value) = entry.split_once('=').unzip();
             let field = self.at(path.unwrap_or(entry));
@@ -90,7 +90,7 @@ impl<'m> ManifestField<'m> {
     }
 
     /// Reports each field below this one that has a value and was neither read nor ignored.
-    pub fn report_unread(self, notes: &mut ImportNotes) {
+    pub(crate) fn report_unread(self, notes: &mut ImportNotes) {
         for (key, field) in self.fields().filter(|(key, _)| !key.starts_with("x-")) {
             field.report_as(key, notes);
         }
@@ -122,7 +122,7 @@ impl<'m> ManifestField<'m> {
 }
 
 /// Parses the value of the manifest's field `key`.
-pub fn parse_count(place: &InputPlace, key: &str, text: &str) -> Result<u64, String> {
+pub(crate) fn parse_count(place: &InputPlace, key: &str, text: &str) -> Result<u64, String> {
     let field = ConfigDirective {
         place: place.clone(),
         name: key.to_owned(),

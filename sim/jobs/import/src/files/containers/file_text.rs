@@ -18,7 +18,7 @@ impl FileText {
     }
 
     /// Joins lines that have no ends.
-    pub fn from_lines(mut lines: Vec<InputLine>, ends_line: bool) -> FileText {
+    pub(crate) fn from_lines(mut lines: Vec<InputLine>, ends_line: bool) -> FileText {
         for line in lines.iter_mut().rev().skip(usize::from(!ends_line)) {
             line.text.push('\n');
         }
@@ -51,7 +51,7 @@ impl FileText {
     }
 
     /// Replaces or drops each line, like a filter that ends every line that it prints.
-    pub fn map_lines(&self, mut change: impl FnMut(&str) -> Option<String>) -> FileText {
+    pub(crate) fn map_lines(&self, mut change: impl FnMut(&str) -> Option<String>) -> FileText {
         let mut result = FileText::default();
         for line in self.lines() {
             if let Some(text) = change(&line.text) {

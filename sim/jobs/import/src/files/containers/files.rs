@@ -13,9 +13,9 @@ use crate::source::{is_listed, matches_glob};
 use crate::template::unknown_value;
 
 /// The working directory of the official images.
-pub const DEFAULT_DIRECTORY: &str = "/data";
+pub(crate) const DEFAULT_DIRECTORY: &str = "/data";
 /// Starts the source of a file on the Docker host.
-pub const HOST_PREFIX: &str = "host:";
+pub(crate) const HOST_PREFIX: &str = "host:";
 /// Starts a path that stands for a file which is not among the inputs.
 const MISSING_PREFIX: &str = "missing:";
 const COMMON_DIRECTORIES: &str = "/ /bin /data /etc /home /mnt /opt /root /run /srv /tmp /usr \
@@ -122,7 +122,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns a path that has the origin of `path` in every container, and that cannot be read.
-    pub fn missing_path(&self, path: &str) -> String {
+    pub(crate) fn missing_path(&self, path: &str) -> String {
         format!("{MISSING_PREFIX}{}", self.origin(path))
     }
 
@@ -142,7 +142,7 @@ impl<'t> ContainerFiles<'t> {
             })
     }
 
-    pub fn is_mount_point(&self, path: &str) -> bool {
+    pub(crate) fn is_mount_point(&self, path: &str) -> bool {
         self.resolve(path)
             .0
             .is_some_and(|mount| mount.target == self.absolute(path))
@@ -191,7 +191,7 @@ impl<'t> ContainerFiles<'t> {
             .collect()
     }
 
-    pub fn has_directory(&self, path: &str) -> bool {
+    pub(crate) fn has_directory(&self, path: &str) -> bool {
         let source = self.resolve(path).1;
         if let Some(entry) = self.contents.get(&source) {
             return matches!(entry, ContainerEntry::Directory);
@@ -252,7 +252,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Like `read`, but settles for any input with the file's name.
-    pub fn read_or_find(&self, path: &str) -> Option<FileText> {
+    pub(crate) fn read_or_find(&self, path: &str) -> Option<FileText> {
         self.read(path).or_else(|| self.external.find(path))
     }
 
@@ -265,7 +265,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns the script that a command's first word names.
-    pub fn find_program(&self, word: &str) -> Option<FileText> {
+    pub(crate) fn find_program(&self, word: &str) -> Option<FileText> {
         let directories: &[&str] = if word.contains('/') {
             &[""]
         } else {
@@ -309,7 +309,7 @@ pub fn normalize(path: &str) -> String {
 }
 
 /// Returns the rest of `path` after `directory`, which is empty or starts with a slash.
-pub fn path_below<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
+pub(crate) fn path_below<'p>(path: &'p str, directory: &str) -> Option<&'p str> {
     path.strip_prefix(directory.trim_end_matches('/'))
         .filter(|rest| rest.is_empty() || rest.starts_with('/'))
 }

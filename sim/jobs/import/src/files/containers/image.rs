@@ -52,7 +52,7 @@ impl ContainerImage {
     }
 
     /// Returns whether it has the name of an official image, whoever publishes it.
-    pub fn resembles_official(&self) -> bool {
+    pub(crate) fn resembles_official(&self) -> bool {
         is_listed(&self.name, SERVER_IMAGES) && !self.is_bitnami
     }
 
@@ -64,7 +64,7 @@ impl ContainerImage {
 
     /// Returns whether its entry point loads modules, as that of Redis does since 8.0
     /// (docker-library-redis, `docker-entrypoint.sh`).
-    pub fn has_modules(&self) -> bool {
+    pub(crate) fn has_modules(&self) -> bool {
         let major = self.tag.split(['.', '-']).next().unwrap_or_default();
         let is_old = major.parse::<u32>().is_ok_and(|major| major < 8);
         let is_redis_8 = self.name == "redis" && !is_old;
@@ -73,7 +73,7 @@ impl ContainerImage {
 
     /// Returns whether `CONFIG REWRITE` overwrites the file in place, which also works on a mount
     /// point. From Redis 6.0.9 on, `rewriteConfigOverwriteFile` (config.c) renames a new file instead.
-    pub fn rewrites_config_in_place(&self) -> bool {
+    pub(crate) fn rewrites_config_in_place(&self) -> bool {
         let mut numbers = self
             .tag
             .split(['.', '-'])
@@ -85,7 +85,7 @@ impl ContainerImage {
         has_version && self.product() == "redis" && release < [6, 0, 9]
     }
 
-    pub fn has_known_entry_point(&self) -> bool {
+    pub(crate) fn has_known_entry_point(&self) -> bool {
         self.is_plain() || self.is_from_bitnami
     }
 
@@ -93,11 +93,11 @@ impl ContainerImage {
         is_listed(&self.name, HARMLESS_IMAGES)
     }
 
-    pub fn has_busybox(&self) -> bool {
+    pub(crate) fn has_busybox(&self) -> bool {
         is_listed(&self.reference, "*alpine* *busybox*")
     }
 
-    pub fn has_dash(&self) -> bool {
+    pub(crate) fn has_dash(&self) -> bool {
         self.is_plain() && !self.has_busybox()
     }
 

@@ -20,7 +20,7 @@ use crate::template::{UNKNOWN_OUTPUT, is_unknown};
 const REWRITE_MARK: &str = "\n# State of the first start\n";
 
 /// A container whose command has been followed.
-pub struct ContainerLaunch<'a> {
+pub(crate) struct ContainerLaunch<'a> {
     pub pod: &'a PodSpec,
     pub spec: &'a ContainerSpec,
     pub outcome: &'a ScriptOutcome<'a>,
@@ -47,7 +47,7 @@ fn shared_origins(paths: &[String], is_in_place: bool, files: &ContainerFiles<'_
 
 impl ContainerLaunch<'_> {
     /// Returns the container's servers and Sentinels, and adds the files that they write.
-    pub fn read_processes(
+    pub(crate) fn read_processes(
         &self,
         files: &mut ContainerFiles<'_>,
         notes: &mut ImportNotes,

@@ -100,7 +100,7 @@ impl Manifest {
     }
 
     /// Returns the lines of a scalar. Those of a literal block have their own places.
-    pub fn lines_of(&self, node: &ManifestNode) -> Vec<InputLine> {
+    pub(crate) fn lines_of(&self, node: &ManifestNode) -> Vec<InputLine> {
         let text = node.text().unwrap_or_default().trim_start_matches('\n');
         let locate = |(index, text): (usize, &str)| {
             let source_line = self
@@ -115,7 +115,7 @@ impl Manifest {
     }
 
     /// Returns the number after `--cluster-replicas`, or after the variable of Bitnami's images.
-    pub fn cluster_replicas(&self) -> Option<usize> {
+    pub(crate) fn cluster_replicas(&self) -> Option<usize> {
         let lines = self.lines.iter().filter(|line| line.has_content());
         let words = lines.flat_map(|line| {
             line.text
@@ -127,7 +127,7 @@ impl Manifest {
     }
 
     /// Returns the error for a manifest that describes no server.
-    pub fn explain_no_server(&self) -> String {
+    pub(crate) fn explain_no_server(&self) -> String {
         let file = &self.lines[0].place.file;
         let fix = if self.format() == Some(InitInputFormat::Compose) {
             "pass valkey.conf and sentinel.conf, or the output of CONFIG GET *"

@@ -28,11 +28,13 @@ use crate::files::ImportedProxy;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::process::{ContainerFacts, ProcessConfig};
 use crate::source::InputText;
-pub use files::{ContainerEntry, ContainerMount, path_below};
-pub use kubernetes::{DEFAULT_GRACE, embedded_files};
+pub(crate) use files::path_below;
+pub use files::{ContainerEntry, ContainerMount};
+pub use kubernetes::DEFAULT_GRACE;
+pub(crate) use kubernetes::embedded_files;
 pub use manifest::Manifest;
 pub use requests::ClusterCreation;
-pub use shell::patterns::compile_glob;
+pub(crate) use shell::patterns::compile_glob;
 pub use spec::{ContainerSpec, PodAlias, PodSpec};
 
 /// The pods that run a server or a Sentinel.

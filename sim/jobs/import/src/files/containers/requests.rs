@@ -26,7 +26,7 @@ pub struct ClusterCreation {
 }
 
 /// The effect of a call.
-pub enum CliRequest {
+pub(crate) enum CliRequest {
     /// A `PING` to the container's own server.
     LocalPing,
     Query,
@@ -37,7 +37,7 @@ pub enum CliRequest {
 
 impl CliRequest {
     /// Classifies a whole `command` on the machine `host_name`.
-    pub fn classify(command: &[InputLine], host_name: &str) -> CliRequest {
+    pub(crate) fn classify(command: &[InputLine], host_name: &str) -> CliRequest {
         let mut words = command[1..]
             .iter()
             .map(|word| word.text.to_ascii_lowercase());
@@ -83,7 +83,7 @@ impl CliRequest {
 }
 
 /// Returns whether a call in `pod` may connect to `process`. An unknown value may be the right one.
-pub fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
+pub(crate) fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
     let network = NetworkSettings::of(process);
     let is_uncertain = process
         .container

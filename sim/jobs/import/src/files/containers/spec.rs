@@ -31,11 +31,11 @@ pub struct PodSpec {
 }
 
 impl ContainerFacts {
-    pub fn pod_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p PodSpec> {
+    pub(crate) fn pod_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p PodSpec> {
         pods.iter().find(|pod| pod.facts.host == self.host)
     }
 
-    pub fn spec_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p ContainerSpec> {
+    pub(crate) fn spec_in<'p>(&self, pods: &'p [PodSpec]) -> Option<&'p ContainerSpec> {
         let mut containers = self.pod_in(pods)?.containers.iter();
         containers.find(|spec| spec.name == self.container)
     }
@@ -98,7 +98,7 @@ pub struct ContainerProbe {
 
 impl ContainerSpec {
     /// Sets the image. The variables must be set already, because they identify a mirror.
-    pub fn set_image(&mut self, reference: &str) {
+    pub(crate) fn set_image(&mut self, reference: &str) {
         let has_mode = self
             .variables
             .exported()
@@ -107,7 +107,7 @@ impl ContainerSpec {
     }
 
     /// Returns whether the image chooses the program.
-    pub fn has_default_program(&self) -> bool {
+    pub(crate) fn has_default_program(&self) -> bool {
         self.entrypoint.is_empty()
             && self
                 .arguments
@@ -117,7 +117,7 @@ impl ContainerSpec {
 
     /// Returns whether its image's entry point gives the server `--loadmodule`. A script may or may
     /// not call that entry point.
-    pub fn adds_modules(&self) -> bool {
+    pub(crate) fn adds_modules(&self) -> bool {
         let starts_server = |word: &InputLine| word.text.ends_with("-server");
         let mut words = self.entrypoint.iter().chain(&self.arguments);
 

@@ -135,7 +135,7 @@ fn read(lines: Vec<&InputLine>, backend: &str, notes: &mut ImportNotes) -> Proxy
 
 impl ImportedProxy {
     /// Reports a `maxconn` that is too low. A client may dial before its old connection is closed.
-    pub fn check_capacity(&self, clients: u64, notes: &mut ImportNotes) {
+    pub(crate) fn check_capacity(&self, clients: u64, notes: &mut ImportNotes) {
         if self
             .max_connections
             .is_some_and(|limit| limit < 2 * clients)

@@ -19,7 +19,7 @@ const HARMLESS_SERVER_OPTIONS: &str = "ca-file crt id resolve-prefer resolvers s
 
 /// The options of `server` or `default-server`.
 #[derive(Copy, Clone, Default)]
-pub struct ProxyServerOptions {
+pub(crate) struct ProxyServerOptions {
     pub check: ProxyHealthCheck,
     pub is_checked: bool,
     pub is_backup: bool,
@@ -27,7 +27,7 @@ pub struct ProxyServerOptions {
 
 /// The state of a section after some of its lines.
 #[derive(Default)]
-pub struct ProxySettings {
+pub(crate) struct ProxySettings {
     pub servers: Vec<((String, String), ProxyServerOptions)>,
     /// The host and port of each `server-template`. The port is empty for an SRV record.
     pub templates: Vec<(String, String)>,
@@ -73,7 +73,7 @@ fn replies_to(request: &str) -> Option<[&'static str; 2]> {
 
 impl ProxySettings {
     /// Applies a line, or returns the keyword that is not understood.
-    pub fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
+    pub(crate) fn apply<'w>(&mut self, words: &[&'w str]) -> Result<(), &'w str> {
         let keyword = words[0];
 
         match *words {

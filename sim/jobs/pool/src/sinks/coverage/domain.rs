@@ -68,7 +68,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns the reachable coverage points.
-    pub fn reachable_points(&self) -> impl Iterator<Item = CoveragePoint> {
+    pub(crate) fn reachable_points(&self) -> impl Iterator<Item = CoveragePoint> {
         let moments = self.phases().flat_map(|phase| {
             let in_flight = self.in_flight();
             in_flight.map(move |in_flight| (phase, in_flight))
@@ -82,7 +82,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns the possible events.
-    pub fn event_kinds(&self) -> impl Iterator<Item = CoverageEventKind> {
+    pub(crate) fn event_kinds(&self) -> impl Iterator<Item = CoverageEventKind> {
         CoverageEventKind::all().filter(|event_kind| match *event_kind {
             CoverageEventKind::Decided(_, None, _) => true,
             CoverageEventKind::Decided(role, Some((gate, outcome)), purpose) => {

@@ -123,7 +123,7 @@ const ARRIVED: usize = ReceiverRole::COUNT * CoverageMessage::COUNT;
 /// The number of kinds of event.
 const EVENT_KINDS: usize = DECIDED + ARRIVED + FaultKind::VARIANTS.len() + 1;
 /// The number of coverage points.
-pub const POINTS: usize = CoveragePhase::COUNT * InFlightMessageKind::COUNT * EVENT_KINDS;
+pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlightMessageKind::COUNT * EVENT_KINDS;
 
 impl CoverageEventKind {
     /// Returns all kinds of event, in the order of their numbers.

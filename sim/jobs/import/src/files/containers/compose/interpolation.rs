@@ -21,7 +21,7 @@ pub struct ComposeEnvironment {
 
 impl ComposeEnvironment {
     /// Returns the variables whose defaults were used since the last call.
-    pub fn take_unset(&self) -> BTreeSet<String> {
+    pub(crate) fn take_unset(&self) -> BTreeSet<String> {
         self.unset.take()
     }
 

@@ -34,7 +34,7 @@ const HARMLESS_NETWORK_FIELDS: &str =
 const HARMLESS_VOLUME_FIELDS: &str =
     "driver=local driver_opts.device driver_opts.o external labels name";
 
-pub struct ComposeService<'m> {
+pub(crate) struct ComposeService<'m> {
     pub name: &'m str,
     /// Its definitions, of which the last one wins. There is at least one.
     pub layers: Vec<ManifestField<'m>>,
@@ -42,7 +42,7 @@ pub struct ComposeService<'m> {
 }
 
 impl<'m> ComposeService<'m> {
-    pub fn place(&self) -> &'m InputPlace {
+    pub(crate) fn place(&self) -> &'m InputPlace {
         self.layers[0].place()
     }
 
@@ -85,7 +85,7 @@ impl<'m> ComposeService<'m> {
             .unwrap_or(self.layers[0].child(""))
     }
 
-    pub fn text(&self, field: ManifestField<'_>) -> Option<String> {
+    pub(crate) fn text(&self, field: ManifestField<'_>) -> Option<String> {
         Some(self.project.environment.interpolate(field.text()?))
     }
 
@@ -94,14 +94,14 @@ impl<'m> ComposeService<'m> {
     }
 
     /// Returns the items of a list in all definitions. A scalar counts as one item.
-    pub fn items(&self, path: &str) -> Vec<ManifestField<'m>> {
+    pub(crate) fn items(&self, path: &str) -> Vec<ManifestField<'m>> {
         let lists = self.definitions(path).into_iter();
         lists
             .flat_map(|list| list.items().chain(list.text().map(|_| list)))
             .collect()
     }
 
-    pub fn texts(&self, path: &str) -> Vec<String> {
+    pub(crate) fn texts(&self, path: &str) -> Vec<String> {
         self.items(path)
             .into_iter()
             .filter_map(|item| self.text(item))
@@ -174,7 +174,7 @@ impl<'m> ComposeService<'m> {
     }
 
     /// Adds its instances to `found`, and returns whether they run a server or a Sentinel.
-    pub fn add_instances(&self, found: &mut ServerPods, notes: &mut ImportNotes) -> bool {
+    pub(crate) fn add_instances(&self, found: &mut ServerPods, notes: &mut ImportNotes) -> bool {
         if self
             .layers
             .last()
@@ -461,7 +461,7 @@ impl<'m> ComposeService<'m> {
     }
 
     /// Returns the networks that it joins, unless it has a `network_mode`.
-    pub fn networks(&self) -> Option<Vec<String>> {
+    pub(crate) fn networks(&self) -> Option<Vec<String>> {
         let names = self
             .fields("networks")
             .into_iter()
@@ -475,7 +475,7 @@ impl<'m> ComposeService<'m> {
     }
 
     /// Reports what [`Self::add_instances`] has not read of the service and of its resources.
-    pub fn report_unread(&self, notes: &mut ImportNotes) {
+    pub(crate) fn report_unread(&self, notes: &mut ImportNotes) {
         // `definitions` marks the fields that `!reset` or `!override` discards as read, so that
         // they are not reported.
         for (key, _) in self.layers.iter().flat_map(|layer| layer.fields()) {

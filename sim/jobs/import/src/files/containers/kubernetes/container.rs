@@ -25,14 +25,14 @@ const HARMLESS_PROBE_FIELDS: &str = "failureThreshold successThreshold timeoutSe
 const MAX_EXPANSION: usize = 64 << 10;
 
 /// Adds containers to one pod of a workload.
-pub struct ContainerReader<'a, 'm> {
+pub(crate) struct ContainerReader<'a, 'm> {
     pub workload: &'a KubernetesWorkload<'m>,
     pub pod: &'a mut PodSpec,
 }
 
 impl<'m> ContainerReader<'_, 'm> {
     /// Reads `container` and adds it to the pod, unless its image is known to be harmless.
-    pub fn add(&mut self, container: ManifestField<'m>, is_init: bool) {
+    pub(crate) fn add(&mut self, container: ManifestField<'m>, is_init: bool) {
         container.ignore(HARMLESS_FIELDS);
         let variables = self.variables(container);
         let [entrypoint, arguments] = ["command", "args"].map(|key| {

@@ -100,7 +100,7 @@ fn entries_of(object: ManifestField<'_>) -> Vec<(&str, FileText)> {
 }
 
 /// Returns the entries of all ConfigMaps and Secrets, with the paths `KIND/NAME/KEY`.
-pub fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
+pub(crate) fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
     let mut files = Vec::new();
     for object in objects(manifests) {
         let kind = object.text_at("kind");

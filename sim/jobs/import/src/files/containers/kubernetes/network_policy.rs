@@ -4,7 +4,7 @@ use super::workload::KubernetesWorkload;
 use crate::files::containers::field::ManifestField;
 
 /// Returns the policies that are not seen to allow the traffic between `servers`.
-pub fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestField<'m>> {
+pub(crate) fn find_restrictive<'m>(servers: &[KubernetesWorkload<'m>]) -> Vec<ManifestField<'m>> {
     let mut found = Vec::new();
     for workload in servers {
         for (direction, rules, peers) in

@@ -30,7 +30,7 @@ const HARMLESS_POD_FIELDS: &str = "affinity.podAntiAffinity \
 const HARMLESS_SERVICE_FIELDS: &str = "clusterIP* external*Policy externalIPs \
     ipFamil* *oadBalancer* ports selector sessionAffinity* type";
 
-pub struct KubernetesWorkload<'m> {
+pub(crate) struct KubernetesWorkload<'m> {
     pub object: ManifestField<'m>,
     /// The `metadata` and `spec` of its pods.
     pub template: ManifestField<'m>,
@@ -43,17 +43,20 @@ impl<'m> KubernetesWorkload<'m> {
         self.object.at("metadata.name").text().unwrap_or("valkey")
     }
 
-    pub fn namespace(&self) -> Option<&'m str> {
+    pub(crate) fn namespace(&self) -> Option<&'m str> {
         self.object.at("metadata.namespace").text()
     }
 
     /// Returns the objects of one kind that may be in its namespace.
-    pub fn neighbours(&self, kind: &str) -> impl Iterator<Item = ManifestField<'m>> {
+    pub(crate) fn neighbours(&self, kind: &str) -> impl Iterator<Item = ManifestField<'m>> {
         self.find([kind, "", ""])
     }
 
     /// Returns those with a key of the [`ObjectIndex`].
-    pub fn find(&self, key: [&str; 3]) -> impl Iterator<Item = ManifestField<'m>> + use<'_, 'm> {
+    pub(crate) fn find(
+        &self,
+        key: [&str; 3],
+    ) -> impl Iterator<Item = ManifestField<'m>> + use<'_, 'm> {
         self.objects
             .get(&key.map(str::to_owned))
             .into_iter()
@@ -68,7 +71,7 @@ impl<'m> KubernetesWorkload<'m> {
             })
     }
 
-    pub fn label<'a>(&'a self, key: &str, pod: &'a str) -> Option<&'a str> {
+    pub(crate) fn label<'a>(&'a self, key: &str, pod: &'a str) -> Option<&'a str> {
         // Only the controller of a StatefulSet adds these labels.
         let is_stateful = self.object.text_at("kind") == "StatefulSet";
         match key {
@@ -78,7 +81,7 @@ impl<'m> KubernetesWorkload<'m> {
         }
     }
 
-    pub fn has_labels(&self, selector: ManifestField<'_>, pod: &str) -> bool {
+    pub(crate) fn has_labels(&self, selector: ManifestField<'_>, pod: &str) -> bool {
         selector
             .fields()
             .all(|(key, value)| self.label(key, pod) == value.text())
@@ -103,7 +106,7 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     /// Returns the declared ports, except those of exporters.
-    pub fn ports(&self) -> impl Iterator<Item = ManifestField<'m>> {
+    pub(crate) fn ports(&self) -> impl Iterator<Item = ManifestField<'m>> {
         let containers = self.template.at("spec.containers").items();
         containers
             .filter(|container| {
@@ -113,7 +116,7 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     /// Adds its pods to `found`, and returns whether they run a server or a Sentinel.
-    pub fn add_pods(
+    pub(crate) fn add_pods(
         &self,
         external: &ExternalFiles<'_>,
         found: &mut ServerPods,
@@ -159,7 +162,7 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     /// Returns the names of the Services that select any of its pods.
-    pub fn service_names(&self) -> impl Iterator<Item = &'m str> {
+    pub(crate) fn service_names(&self) -> impl Iterator<Item = &'m str> {
         let services = self.services("");
         services.map(|service| service.text_at("metadata.name"))
     }
@@ -304,7 +307,7 @@ impl<'m> KubernetesWorkload<'m> {
     }
 
     /// Reports what [`Self::add_pods`] has not read, and the objects that act on the pods.
-    pub fn report_unread(&self, notes: &mut ImportNotes) {
+    pub(crate) fn report_unread(&self, notes: &mut ImportNotes) {
         let spec = self.template.at("spec");
         self.object.at("spec").ignore(HARMLESS_WORKLOAD_FIELDS);
         spec.ignore(HARMLESS_POD_FIELDS);

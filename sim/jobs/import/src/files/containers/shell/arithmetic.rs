@@ -66,14 +66,14 @@ impl ScriptTracer<'_, '_> {
 }
 
 /// Parses a number without leading zeros, which would make it octal.
-pub fn parse_decimal(text: &str) -> Option<i64> {
+pub(crate) fn parse_decimal(text: &str) -> Option<i64> {
     text.parse()
         .ok()
         .filter(|number: &i64| number.to_string() == text)
 }
 
 /// Applies an operator of `$((…))` or `test`.
-pub fn apply_operator(left: i64, operator: &str, right: i64) -> Option<i64> {
+pub(crate) fn apply_operator(left: i64, operator: &str, right: i64) -> Option<i64> {
     match operator {
         "+" => left.checked_add(right),
         "-" => left.checked_sub(right),

@@ -15,7 +15,7 @@ const MAX_ROUNDS: usize = 100;
 
 /// A transfer of control, ordered by its reach.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum ShellJump {
+pub(crate) enum ShellJump {
     Continue,
     Break,
     Return,

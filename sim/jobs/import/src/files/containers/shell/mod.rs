@@ -36,7 +36,7 @@ use variables::ShellVariable;
 pub use variables::ShellVariables;
 
 /// The file that holds the server's standard input.
-pub const STANDARD_INPUT: &str = "/dev/stdin";
+pub(crate) const STANDARD_INPUT: &str = "/dev/stdin";
 /// The deepest nesting of commands, functions and substitutions.
 const MAX_DEPTH: usize = 48;
 /// The bytes that one container's scripts may handle.

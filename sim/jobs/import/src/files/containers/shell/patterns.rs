@@ -15,7 +15,7 @@ fn compile(pattern: &str) -> Option<Regex> {
         .ok()
 }
 
-pub fn compile_glob(glob: &str) -> Option<Regex> {
+pub(crate) fn compile_glob(glob: &str) -> Option<Regex> {
     let mut pattern = String::new();
     let mut chars = glob.chars();
     while let Some(char) = chars.next() {
@@ -35,7 +35,7 @@ pub fn compile_glob(glob: &str) -> Option<Regex> {
 
 /// Compiles a basic or an extended regular expression. A basic one escapes the `OPERATORS` to
 /// make them special, and an extended one to make them literal.
-pub fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
+pub(crate) fn compile_posix(expression: &str, is_extended: bool) -> Option<Regex> {
     const OPERATORS: &str = "(){}+?|";
     let mut pattern = String::new();
     let mut chars = expression.chars();

@@ -400,7 +400,7 @@ pub fn split_word<'t>(text: &'t str, operators: &str) -> (&'t str, &'t str) {
 }
 
 /// Returns the length of the character, escape, quotation, substitution or array that starts `text`.
-pub fn unit_length(text: &str) -> usize {
+pub(crate) fn unit_length(text: &str) -> usize {
     let mut closers = Vec::new();
     let mut chars = text.char_indices().peekable();
     while let Some((_, char)) = chars.next() {
