@@ -118,7 +118,7 @@ pub struct FailoverFigures {
     /// Resends that changed the data again or misled their caller. Null if the traffic does not
     /// show it.
     pub duplicates: Option<u64>,
-    /// Redirects back to a node that had already redirected the command.
+    /// The redirects after the first of each command that has more than the `bounce` check allows.
     pub bounces: u64,
     /// The worst client's outage of writes. The results of release `4180439` lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]

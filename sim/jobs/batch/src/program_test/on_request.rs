@@ -7,6 +7,7 @@ use itertools::Itertools;
 use rebound_engine::{Duration, Time};
 use rebound_net::TcpEvent;
 use rebound_recipes::RecipeExcerpt;
+use rebound_sim::check::count_bounces;
 use rebound_sim::client::ClientEvent;
 use rebound_sim::observed::ObservedRun;
 use rebound_sim::results::{MODEL, Verdict};
@@ -110,7 +111,6 @@ impl OnRequestReport {
 struct FullTally<'a> {
     plan: &'a Plan,
     bounces: Vec<(Time, u64)>,
-    repeated_redirects: Vec<(Time, u64)>,
     dials: Vec<(Time, NodeId)>,
 }
 
@@ -120,13 +120,10 @@ impl Sink for FullTally<'_> {
     }
 
     fn record(&mut self, record: &Record) {
-        if let Event::Client(_, ClientEvent::Ended { hops, bounces, .. }) = record.event {
+        if let Event::Client(client, ClientEvent::Ended { command, hops, .. }) = record.event {
+            let bounces = count_bounces(self.plan, client, command, hops);
             if bounces > 0 {
-                self.bounces.push((record.at, bounces.into()));
-            }
-            if hops > 1 {
-                self.repeated_redirects
-                    .push((record.at, u64::from(hops) - 1));
+                self.bounces.push((record.at, bounces));
             }
         } else if let Event::Net(TcpEvent::Dialled { from, to, .. }) = record.event
             && self.plan.client_at(from).is_some()
@@ -258,7 +255,6 @@ fn judge_run(
     let mut tally = FullTally {
         plan,
         bounces: Vec::new(),
-        repeated_redirects: Vec::new(),
         dials: Vec::new(),
     };
     let controlled = ControlledRun {
@@ -276,7 +272,6 @@ fn judge_run(
             .map(|call| call.request.period.end)
             .collect(),
         bounces: tally.bounces,
-        repeated_redirects: tally.repeated_redirects,
         dials: tally.dials,
         requires_data: settings.requires_data,
     };

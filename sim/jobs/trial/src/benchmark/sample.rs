@@ -44,7 +44,7 @@ pub struct BenchmarkSample {
     pub recovered: bool,
     /// Acknowledged writes that were lost. Null if the run could not be judged for that.
     pub lost_writes: Option<u64>,
-    /// Redirects back to a node that had already redirected the command.
+    /// The redirects after the first of each command that has more than the `bounce` check allows.
     pub bounces: u64,
     /// The phases of that outage by their names. They add up to `outage_ns`.
     #[serde(serialize_with = "serialize_phases")]

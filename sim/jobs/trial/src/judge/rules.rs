@@ -138,7 +138,7 @@ fn dropped_job(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     found.map(TrialReason::DroppedJob).into_iter().collect()
 }
 
-/// A program's bounce is harm, even if the fault made it unavoidable or it stayed within `max_hops`.
+/// A program's bounce is harm, even if the fault made it unavoidable.
 fn bounces(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
     let count = facts.figures.bounces;
     if facts.churn.is_none() || count == 0 {

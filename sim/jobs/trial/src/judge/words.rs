@@ -191,8 +191,8 @@ fn summarize_finding(fact: &FindingFact) -> Option<String> {
 
 fn describe_bounces(count: u64, example: Option<&FindingFact>) -> String {
     let total = format!(
-        "The client sent a command back to a node that had already redirected it, {}.",
-        words::times(count)
+        "The client's commands bounced, with {}.",
+        words::count(count, "repeated redirect")
     );
     match example {
         Some(fact) => format!("{total} {}", fact.finding.why),

@@ -146,7 +146,7 @@ impl FailoverPeriod<'_> {
         };
 
         if causes().any(|cause| cause.check() == CheckId::Bounce) {
-            harm.repeated_redirects = self.share_of(&self.session.repeated_redirects).max(1);
+            harm.repeated_redirects = self.share_of(&self.session.bounces).max(1);
         }
         // Only the end of a session can leave a write at risk, and a repair has not.
         if !matches!(self.test.repair, Some(Ok(_))) {
