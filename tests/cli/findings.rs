@@ -121,7 +121,7 @@ fn a_chain_without_a_loop_has_one_count_of_bounces_in_all_outputs() {
 
 #[test]
 fn redirects_that_the_check_allows_are_no_bounces() {
-    let (_, run) = run("chain", &["--set", "checks.bounce.max_hops=2"]);
+    let (_, run) = run("allowed-chain", &[]);
     assert_eq!(run["hops"]["max_chain"], 2);
     assert_eq!(run["bounces"]["total"], 0);
     assert_eq!(run["harm"]["repeated_redirects"], 0);

@@ -1,0 +1,11 @@
+# The chain of `chain.yaml`, which this scenario allows.
+name: allowed-chain
+version: "9.1"
+nodes:
+  - {name: a}
+  - {name: b, replica_of: a}
+  - {name: c, replica_of: b}
+clients:
+  - {name: app, count: 2, library: valkey-go, start: c, workload: {mix: {set: 1}}}
+phases: {load_until: 1s}
+checks: {bounce: {max_hops: 2}}
