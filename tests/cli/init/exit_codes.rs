@@ -74,6 +74,7 @@ fn a_rare_bounce_is_new_since_a_version_without_it() {
     drill(&lab, &format!("{hand_over} --from 8.0.1 {KNOWN}"), 0);
     let text = drill(&lab, &format!("{hand_over} --from 8.0.0-rc1 {KNOWN}"), 1);
     assert!(text.contains("has a new failure: bounce"), "{text}");
+    assert!(!text.contains("may be chance"), "{text}");
 }
 
 #[test]

@@ -220,6 +220,7 @@ impl DrillOutcome {
                 .into_iter()
                 .map(|change| stored.weigh(change, &by_seed));
             self.harm_changes = weighed.collect();
+            self.confirm_proven_harm(last);
         }
 
         let has_answer = |last: &&DrillOutcome| last.whole_harm().is_some() || !last.is_open();
@@ -274,19 +275,32 @@ impl DrillOutcome {
             .any(includes)
     }
 
+    /// One run proves a loss of old data or a bounce of the servers, so a new one is never chance.
+    fn confirm_proven_harm(&mut self, last: &DrillOutcome) {
+        let provable = [ReasonKind::OldDataLost, ReasonKind::Check(CheckId::Bounce)];
+        let proven = self
+            .reasons(TrialResult::Failed)
+            .filter(|failure| provable.contains(failure) && !last.knows(*failure))
+            .collect_vec();
+
+        for growth in &mut self.harm_changes {
+            let harm = growth.change.harm;
+            if growth.status == HarmChangeStatus::Chance
+                && proven.iter().any(|failure| failure.is_measured_by(harm))
+            {
+                growth.status = HarmChangeStatus::Regressed;
+            }
+        }
+    }
+
     /// Returns whether too few seeds show the harm behind a failure, so that the baseline may have
-    /// missed it by luck. One run proves a loss of old data or a defect of the servers, so neither
-    /// is ever dismissed.
+    /// missed it by luck.
     fn is_by_chance(&self, failure: ReasonKind) -> bool {
         let behind = self.harm_changes.iter().filter(|growth| {
             growth.change.is_regression() && failure.is_measured_by(growth.change.harm)
         });
         let statuses = behind.map(|growth| growth.status).dedup().collect_vec();
-        let is_proven = matches!(
-            failure,
-            ReasonKind::OldDataLost | ReasonKind::Check(CheckId::Bounce)
-        );
-        statuses == [HarmChangeStatus::Chance] && !is_proven
+        statuses == [HarmChangeStatus::Chance]
     }
 
     fn changes_since(&self, earlier: &[&DrillOutcome]) -> Vec<FailureChange> {
