@@ -32,13 +32,12 @@ impl FurtherEvidence {
     /// Returns each check whose findings have become clearly more frequent, with the runs that had
     /// and that have one.
     pub(crate) fn more_frequent_checks(&self) -> Vec<(CheckId, [usize; 2])> {
-        let moves = |check: &CheckId| self.moves(|run| run.has_check(*check));
-        let mut checks = CheckId::ALL.to_vec();
-        checks.retain(|check| moves(check) != PairedVerdicts::default());
-        let tries = checks.len();
-        checks.retain(|check| moves(check).is_rise_among(tries));
+        let has_risen = |check: &CheckId| {
+            let moves = self.moves(|run| run.has_check(*check));
+            moves.is_rise_among(CheckId::ALL.len())
+        };
 
-        let with_runs = checks.into_iter().map(|check| {
+        let with_runs = CheckId::ALL.into_iter().filter(has_risen).map(|check| {
             let before = self.0.iter().filter(|pair| pair.before.has_check(check));
             let after = self.0.iter().filter(|pair| pair.after.has_check(check));
             (check, [before.count(), after.count()])

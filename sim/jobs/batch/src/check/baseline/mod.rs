@@ -33,6 +33,9 @@ const EVENT_BUDGET: u64 = 1_000_000;
 /// The fewest further seeds. Real servers and programs get no more, because their events are slow.
 const MIN_SEEDS: u64 = 8;
 
+/// An entry gets this many times its seeds if only some of them have its finding.
+const RATE_FACTOR: u64 = 4;
+
 /// Returns the record of a run, unless its harm is unknown.
 fn record_of_run(run: &RunReport) -> Option<KeptRunRecord> {
     Some(KeptRunRecord::new(run.harm.as_ref()?, identities_of(run)))
@@ -96,11 +99,21 @@ impl RegressionTask {
         } else if entry.has_real_software() {
             MIN_SEEDS
         } else {
-            (EVENT_BUDGET / events.max(1)).clamp(MIN_SEEDS, MAX_SEEDS)
+            (EVENT_BUDGET / events.max(1)).clamp(MIN_SEEDS, MAX_SEEDS / RATE_FACTOR)
         };
+        let measure = |seed| self.record_of(seed, None);
+        let mut runs: Vec<_> = further_seeds(seed, count).map(measure).collect();
 
-        let seeds = further_seeds(seed, count);
-        let mut runs: Vec<_> = seeds.map(|seed| self.record_of(seed, None)).collect();
+        // It takes many more seeds to see that a finding of only some runs has become more frequent.
+        let is_occasional = |check: &CheckId| {
+            let mut judged = runs.iter().flatten();
+            judged.any(|run| !run.has_check(*check))
+        };
+        if count > MIN_SEEDS && entry.findings.iter().any(is_occasional) {
+            let more = further_seeds(seed, count * RATE_FACTOR).skip(runs.len());
+            runs.extend(more.map(measure));
+        }
+
         if let Some(schedule) = &entry.schedule {
             runs.push(self.record_of(seed, Some(schedule)));
         }

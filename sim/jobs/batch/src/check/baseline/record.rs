@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The most further seeds that an entry can have.
-pub(super) const MAX_SEEDS: u64 = 32;
+pub(super) const MAX_SEEDS: u64 = 128;
 
 /// The part of a run's result that a later run is compared with.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
