@@ -58,6 +58,25 @@ fn row(scenario: &Value, failover: &str) -> Value {
 }
 
 #[test]
+fn a_row_has_the_harm_of_its_saved_run() {
+    let lab = lab();
+    let program = "-- python3 -S app.py";
+    let tested = report(
+        &lab,
+        &format!("{TEST} --mode sentinel --failover lagging-replica {program}"),
+    );
+    let row = &tested["programs"][0]["failovers"][0];
+    lab.write("saved.json", &row["scenario"].to_string());
+    let run = report(
+        &lab,
+        &format!("run saved.json --seed 1 --version 9.1 --no-advice {program}"),
+    );
+
+    assert_eq!(row["harm"]["worst"], "lost-data");
+    assert_eq!(row["harm"], run["harm"]);
+}
+
+#[test]
 fn a_client_that_waits_for_the_end_of_a_freeze_fails() {
     let command =
         format!("{TEST} --mode cluster --failover frozen-primary -- python3 -S app.py hangs");
