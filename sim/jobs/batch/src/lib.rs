@@ -39,7 +39,6 @@ pub mod fix;
 pub mod mutate;
 pub mod own_versions;
 pub mod program_test;
-pub mod rediscover;
 pub mod row_changes;
 mod saved_seed;
 pub mod schedule;

@@ -33,7 +33,7 @@ pub enum FaultSearchStrategy {
 }
 
 /// An executed trial.
-pub(crate) struct ExecutedFaultTrial {
+pub struct ExecutedFaultTrial {
     pub trial: FaultSearchTrial,
     /// The scenario with the injections.
     pub plan: Arc<Plan>,
@@ -53,7 +53,7 @@ pub(super) fn finding_identities(report: &RunReport) -> BTreeSet<FindingIdentity
 }
 
 /// The state of a fault search.
-pub(crate) struct Fuzzer {
+pub struct Fuzzer {
     plan: Arc<Plan>,
     pub(super) version: &'static Behaviour,
     strategy: FaultSearchStrategy,
@@ -71,7 +71,7 @@ pub(crate) struct Fuzzer {
 }
 
 impl Fuzzer {
-    pub(crate) fn new(
+    pub fn new(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         strategy: FaultSearchStrategy,
@@ -100,7 +100,7 @@ impl Fuzzer {
 
     /// Returns the next seeds with their trials, which can run in parallel, or `None` at the end.
     /// Early rounds are short, because each run still teaches a lot.
-    pub(crate) fn next_round(&mut self) -> Option<Vec<(u64, FaultSearchTrial)>> {
+    pub fn next_round(&mut self) -> Option<Vec<(u64, FaultSearchTrial)>> {
         let size = (1 + self.done / 4).min(128);
         let seeds: Vec<u64> = self.seeds.by_ref().take(size).collect();
         self.done += seeds.len();
@@ -173,7 +173,7 @@ impl Fuzzer {
     ///
     /// # Errors
     /// If the model panics.
-    pub(crate) fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
+    pub fn run(&self, trial: &FaultSearchTrial) -> Result<ExecutedFaultTrial, Error> {
         let executed = self.run_once(trial)?;
         if !executed.has_late_pause || finding_identities(&executed.report).is_empty() {
             return Ok(executed);
@@ -250,7 +250,7 @@ impl Fuzzer {
 
     /// Adds a run, in the order of seeds. Returns whether it had a new coverage point, a new kind
     /// of finding, or a new source line.
-    pub(crate) fn add_run(&mut self, executed: &ExecutedFaultTrial) -> bool {
+    pub fn add_run(&mut self, executed: &ExecutedFaultTrial) -> bool {
         let known = self.found.len() + self.lines.len();
         self.lines.extend(&executed.coverage.servers.lines);
         self.found.extend(finding_identities(&executed.report));

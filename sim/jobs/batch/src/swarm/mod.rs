@@ -6,7 +6,7 @@
 
 mod corpus;
 mod findings;
-pub(crate) mod fuzzer;
+pub mod fuzzer;
 mod late_pause;
 mod trial;
 

@@ -4,7 +4,7 @@ use rebound_generate::swarm::FaultInjection;
 
 /// The input of one run of a search.
 #[derive(Clone, Debug)]
-pub(crate) struct FaultSearchTrial {
+pub struct FaultSearchTrial {
     /// The injections.
     pub injections: Vec<FaultInjection>,
     /// The seed. A trial that returns to a corpus entry reuses that entry's seed.

@@ -6,15 +6,15 @@ mod hazard;
 
 use std::sync::Arc;
 
+use rebound_batch::Error;
+use rebound_batch::pool::{Pool, ResultOrder};
+use rebound_batch::swarm::fuzzer::Fuzzer;
+use rebound_batch::swarm::{FaultSearchOptions, FaultSearchStrategy};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
 pub use hazard::KnownFailureSignature;
 
-use crate::error::Error;
-use crate::pool::{Pool, ResultOrder};
-use crate::swarm::fuzzer::Fuzzer;
-use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 use distinguish::distinguishes_models;
 use hazard::FaultSubsetRerunCache;
 

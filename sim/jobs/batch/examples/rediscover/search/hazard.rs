@@ -4,14 +4,13 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use rebound_batch::Error;
+use rebound_batch::swarm::fuzzer::ExecutedFaultTrial;
+use rebound_batch::verify::RunSpec;
 use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{Action, ActionKind, Plan};
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::{Behaviour, ClusterFailover, Command, CommandKind};
-
-use crate::error::Error;
-use crate::run_spec::RunSpec;
-use crate::swarm::fuzzer::ExecutedFaultTrial;
 
 /// A finding's check and cause, with the kinds of action by which a scenario triggers it.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -1,9 +1,19 @@
 //! Tests of the criteria for a found target, and that guidance beats uniform search.
 
+use rebound_sim::scenario::parse;
 use rebound_sim::valkey::InjectedDefect;
 
 use super::*;
-use crate::swarm::tests::options;
+
+const SCENARIO: &str = r#"{
+    "name": "small",
+    "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
+    "clients": [{"name": "app", "count": 2, "library": "warm",
+        "workload": {"pace": {"closed": {"workers": 1, "think": "100ms"}}}}],
+    "timeline": [{"at": "300ms", "do": {"command": {"node": "a", "run": ["FAILOVER"]}}}],
+    "phases": {"faults_until": "3s", "load_until": "4s", "settle_within": "2s"},
+    "budget": {"max_events": 3000}
+}"#;
 
 fn benchmark(
     known: impl Fn(&'static Behaviour) -> BenchmarkTargetBug,
@@ -11,7 +21,7 @@ fn benchmark(
 ) -> FaultSearchBenchmark {
     let version = Behaviour::named("8.0.1").expect("a version");
     FaultSearchBenchmark {
-        plan: options("0..1", FaultSearchStrategy::Coverage).plan,
+        plan: Arc::new(parse(SCENARIO, "small.json").expect("a scenario")),
         version,
         known: vec![known(version)],
         most,

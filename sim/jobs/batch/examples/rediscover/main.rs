@@ -6,19 +6,20 @@
 //!
 //! Run it by `reports/regenerate rediscovery`.
 
+mod search;
+
 use std::path::Path;
 use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_batch::rediscover::{
-    BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, median, rediscover,
-};
 use rebound_batch::swarm::FaultSearchStrategy;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, version_named};
 use rebound_sim::valkey::InjectedDefect;
 use serde::{Deserialize, Serialize};
+
+use search::{BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, median, rediscover};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 

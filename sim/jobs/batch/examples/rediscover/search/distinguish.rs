@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rebound_batch::panics::catch_panic;
+use rebound_batch::swarm::fuzzer::ExecutedFaultTrial;
 use rebound_engine::Time;
 use rebound_sim::results::{CheckId, RunReport};
 use rebound_sim::trace::{NoTrace, Record};
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
-
-use crate::panics::catch_panic;
-use crate::swarm::fuzzer::ExecutedFaultTrial;
 
 /// The number of random continuations in which a difference must recur. A finding that is equally
 /// likely under both models differs the same way in each with probability at most 1/4.
