@@ -86,7 +86,7 @@ impl<T> ListArena<T> {
 
     /// Prefetches a node.
     #[inline]
-    pub fn prefetch(&self, id: ListIndex) {
+    pub(crate) fn prefetch(&self, id: ListIndex) {
         prefetch::element(&self.links, id.0 as usize);
     }
 

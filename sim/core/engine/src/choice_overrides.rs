@@ -69,7 +69,7 @@ impl ChoiceOverrideState {
     }
 
     /// Returns the choices to reset that the run has never made.
-    pub fn unmet(&self) -> impl Iterator<Item = &RandomChoiceName> {
+    pub(crate) fn unmet(&self) -> impl Iterator<Item = &RandomChoiceName> {
         self.pending.values().flatten()
     }
 }

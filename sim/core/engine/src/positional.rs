@@ -18,7 +18,7 @@ pub enum LegacyScheduleStream {
 
 impl LegacyScheduleStream {
     /// Returns the values in order.
-    pub fn as_slice(&self) -> &[u64] {
+    pub(crate) fn as_slice(&self) -> &[u64] {
         match self {
             LegacyScheduleStream::Draws(values) | LegacyScheduleStream::Offsets(values) => values,
         }

@@ -345,7 +345,7 @@ impl<E: Copy> EventQueue<E> {
     }
 
     /// Removes all events and keeps the allocations.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.entries.clear();
         self.ahead.clear();
         self.horizon = Time::ZERO;

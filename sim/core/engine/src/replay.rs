@@ -77,7 +77,7 @@ struct RandomDrawsPerSubject {
 
 impl RandomDrawCounts {
     /// Counts a draw and returns its key.
-    pub fn next_key(
+    pub(crate) fn next_key(
         &mut self,
         subject: ChoiceSubjectId,
         topic: RandomChoicePurpose,
@@ -292,7 +292,7 @@ impl ScheduleReplayState {
     }
 
     /// Returns the choices that the run has not used, sorted.
-    pub fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<RandomChoiceName> {
+    pub(crate) fn unmet(&self, subjects: &ChoiceSubjectTable) -> Vec<RandomChoiceName> {
         let unmet = self.given_choices.iter().flat_map(|(key, given)| {
             let given = given.iter().filter(|given| !given.used);
             given.map(|given| subjects.choice_name(*key, &given.what))

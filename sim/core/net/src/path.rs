@@ -84,7 +84,7 @@ impl PathFaults {
         }
     }
 
-    pub fn is_cut(&self, direction: Direction) -> bool {
+    pub(crate) fn is_cut(&self, direction: Direction) -> bool {
         self.cuts[direction.index()] > 0
     }
 
@@ -201,7 +201,7 @@ impl PathTable {
         }
     }
 
-    pub fn set_peers(&mut self, hosts: Vec<HostId>) {
+    pub(crate) fn set_peers(&mut self, hosts: Vec<HostId>) {
         let length = self.paths.len() + hosts.len().pow(2);
         self.paths.resize(length, HostPairPath::UNUSED);
         self.peers = hosts;
@@ -216,7 +216,7 @@ impl PathTable {
         &mut self.paths[path as usize]
     }
 
-    pub fn assign(&mut self, path: u32, forward: usize, backward: usize) {
+    pub(crate) fn assign(&mut self, path: u32, forward: usize, backward: usize) {
         assert!(
             forward.max(backward) < self.profiles.len(),
             "no such profile"
@@ -247,14 +247,14 @@ impl PathTable {
     }
 
     /// Removes all faults.
-    pub fn heal(&mut self) {
+    pub(crate) fn heal(&mut self) {
         for faults in self.faults.drain(1..) {
             self.paths[faults.path as usize].faults = 0;
         }
     }
 
     /// Returns the route of one direction, and registers its streams if necessary.
-    pub fn route(
+    pub(crate) fn route(
         &mut self,
         path: u32,
         direction: Direction,

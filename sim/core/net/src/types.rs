@@ -90,7 +90,7 @@ impl Direction {
 
     /// Returns the end that sends in this direction.
     #[inline]
-    pub const fn sender(self) -> ConnectionSide {
+    pub(crate) const fn sender(self) -> ConnectionSide {
         match self {
             Direction::Forward => ConnectionSide::Initiator,
             Direction::Backward => ConnectionSide::Acceptor,

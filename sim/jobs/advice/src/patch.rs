@@ -61,7 +61,7 @@ impl ScenarioPatch {
     }
 
     /// Returns the settings, as `KEY=VALUE` for `--set`.
-    pub fn overrides(&self) -> Vec<String> {
+    pub(crate) fn overrides(&self) -> Vec<String> {
         override_texts(&self.settings)
     }
 
@@ -91,7 +91,7 @@ impl ScenarioPatch {
     }
 
     /// Returns the edited scenario, unless it is invalid.
-    pub fn apply(&self, plan: &Plan) -> Option<Plan> {
+    pub(crate) fn apply(&self, plan: &Plan) -> Option<Plan> {
         let overrides = self.overrides().into_iter().map(|text| text.parse().ok());
         let overrides: Vec<ScenarioOverride> = overrides.collect::<Option<_>>()?;
         self.apply_to_file(plan)?.with_overrides(&overrides).ok()

@@ -208,7 +208,7 @@ impl ChangeAssessment {
     }
 
     /// Returns whether the change has this effect or a better one, and is no trade-off.
-    pub fn reaches(self, effect: ChangeEffect) -> bool {
+    pub(crate) fn reaches(self, effect: ChangeEffect) -> bool {
         self.effect >= effect && !self.adds_worse_harm
     }
 

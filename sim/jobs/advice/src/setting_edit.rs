@@ -28,7 +28,7 @@ impl SettingEdit {
         }
     }
 
-    pub fn conflicts_with(&self, other: &SettingEdit) -> bool {
+    pub(crate) fn conflicts_with(&self, other: &SettingEdit) -> bool {
         self.target == other.target && self.key == other.key
     }
 }

@@ -92,7 +92,7 @@ pub struct HarmSymptoms {
 
 impl HarmSymptoms {
     /// Begins the symptoms of a harm that all clients of `plan` may have suffered.
-    pub fn of_all_clients(plan: &Plan) -> HarmSymptoms {
+    pub(crate) fn of_all_clients(plan: &Plan) -> HarmSymptoms {
         HarmSymptoms {
             harmed_groups: (0..plan.groups.len()).collect(),
             ..HarmSymptoms::default()
@@ -127,7 +127,7 @@ impl HarmSymptoms {
 
     /// Adds a finding. A stall or a refusal that has decided it comes before its cause, which then
     /// only describes the effect.
-    pub fn add_finding(&mut self, finding: &Finding) {
+    pub(crate) fn add_finding(&mut self, finding: &Finding) {
         use Cause::{
             DifferentPrimaries, NoneWritten, NotAPrimary, OneWritten, SeveralWritten, TwoHistories,
         };

@@ -69,7 +69,7 @@ pub struct BisectReport {
 
 impl BisectReport {
     /// The value of [`BisectReport::schema`].
-    pub const SCHEMA: &str = "rebound.bisect/1";
+    pub(crate) const SCHEMA: &str = "rebound.bisect/1";
 
     /// Returns the runs of a behaviour.
     ///

@@ -27,7 +27,7 @@ impl Counterfactual {
     }
 
     /// Returns `case` without the timeline steps at these indices, if that is a valid scenario.
-    pub fn without_steps(
+    pub(crate) fn without_steps(
         case: &RunSpec,
         steps: impl IntoIterator<Item = usize>,
     ) -> Option<Counterfactual> {

@@ -29,7 +29,7 @@ impl<'a> FindingName<'a> {
     }
 
     /// Names the findings of `check` whose state lasts until the end of the run.
-    pub fn lasting(check: CheckId) -> Self {
+    pub(crate) fn lasting(check: CheckId) -> Self {
         FindingName {
             lasts_to_the_end: true,
             ..FindingName::new(check, None)

@@ -35,7 +35,7 @@ impl FailureChange {
     }
 
     /// Returns whether the figure of `harm` says how bad this failure is.
-    pub fn is_measured_by(&self, harm: Harm) -> bool {
+    pub(crate) fn is_measured_by(&self, harm: Harm) -> bool {
         ReasonKind::named(&self.check).is_some_and(|kind| kind.is_measured_by(harm))
     }
 }

@@ -140,7 +140,7 @@ impl DrillEvidence {
 
     /// Chooses among the trials of all seeds and positions. A row has the worst value of each figure,
     /// so the trial with the worst result may need others beside it.
-    pub fn decisive(trials: &[(&[DrillEvidence], &FailoverFigures)]) -> Vec<DrillEvidence> {
+    pub(crate) fn decisive(trials: &[(&[DrillEvidence], &FailoverFigures)]) -> Vec<DrillEvidence> {
         let result = |evidence: &[DrillEvidence]| Some(evidence.first()?.reasons.first()?.result);
         let loss = |harm: &FailoverFigures| (harm.loses_old_data, harm.loss());
         let outage = |harm: &FailoverFigures| harm.outage().severity();

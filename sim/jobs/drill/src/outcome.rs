@@ -139,7 +139,7 @@ pub struct DrillFigures {
 }
 
 impl DrillFigures {
-    pub fn exceeds(&self, kind: LimitKind) -> bool {
+    pub(crate) fn exceeds(&self, kind: LimitKind) -> bool {
         self.exceeds.iter().any(|limit| limit.kind == kind)
     }
 
@@ -231,7 +231,7 @@ fn follows_from_unknown(doubt: &TrialReason, report: &RunReport) -> bool {
 
 impl DrillOutcome {
     /// Returns the row of a drill without a run. It has no result if it does not fit.
-    pub fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+    pub(crate) fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
         DrillOutcome {
             drill: drill.name().to_owned(),
             failover: drill,
@@ -436,7 +436,7 @@ impl DrillOutcome {
     }
 
     /// Takes away the firm answer of a row that fails with another library.
-    pub fn depend_on_library(&mut self, dependence: LibraryDependence) {
+    pub(crate) fn depend_on_library(&mut self, dependence: LibraryDependence) {
         let LibraryDependence { library, summary } = &dependence;
         self.notes.push(format!(
             "If your library is {library}, the row is \"{summary}\"."

@@ -109,7 +109,7 @@ impl DrillSample {
         })
     }
 
-    pub fn worst(&self) -> Option<FailoverFigures> {
+    pub(crate) fn worst(&self) -> Option<FailoverFigures> {
         FailoverFigures::worst_of(self.runs.iter().map(|run| &run.harm))
     }
 
@@ -126,7 +126,7 @@ impl DrillSample {
     }
 
     /// Says how often the worst figures occur, unless all runs agree, and whether seeds are missing.
-    pub fn describe(&self) -> Vec<String> {
+    pub(crate) fn describe(&self) -> Vec<String> {
         let total = self.runs.len();
         // Reversed, so that `max_by_key` picks the first among equals.
         let runs = || self.runs.iter().rev();

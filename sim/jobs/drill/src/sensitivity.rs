@@ -17,7 +17,7 @@ use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
 
 /// The time of a cluster's run grows with the square of its size.
-pub const MAX_NODES: usize = 12;
+pub(crate) const MAX_NODES: usize = 12;
 /// The seeds on each of which a variation must differ. Elections alone can move an outage by a second.
 const SEEDS: u64 = 2;
 

@@ -38,7 +38,7 @@ pub struct ExploreReport {
 
 impl ExploreReport {
     /// The value of [`ExploreReport::schema`].
-    pub const SCHEMA: &str = "rebound.explore/1";
+    pub(crate) const SCHEMA: &str = "rebound.explore/1";
 }
 
 /// The circumstances of a search that was stopped early.

@@ -14,7 +14,7 @@ use crate::report::SettingTreatment;
 use crate::source::matches_glob;
 
 /// The settings that describe the nodes and their addresses.
-pub const TOPOLOGY: [&str; 5] = [
+pub(crate) const TOPOLOGY: [&str; 5] = [
     "port",
     "replicaof",
     "cluster-enabled",
@@ -123,13 +123,13 @@ const IRRELEVANT: &str = "
 const IRRELEVANT_TO_SENTINEL: &str = "*-epoch announce-* deny-scripts-reconfig myid";
 
 /// Returns whether the model has the setting with this current name.
-pub fn is_modelled(name: &str) -> bool {
+pub(crate) fn is_modelled(name: &str) -> bool {
     static FIELDS: LazyLock<Value> = LazyLock::new(|| json!(Config::default()));
     FIELDS.get(name).is_some()
 }
 
 /// Returns whether a server has a setting that is written like this.
-pub fn is_known(written: &str) -> bool {
+pub(crate) fn is_known(written: &str) -> bool {
     let name = setting_name(written);
     crate::directive::is_name(written)
         && (is_modelled(&name)
@@ -140,7 +140,7 @@ pub fn is_known(written: &str) -> bool {
 }
 
 /// Returns the treatment of a setting that the model lacks, and the reason if it is unsupported.
-pub fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static str>) {
+pub(crate) fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'static str>) {
     // This parameter of ElastiCache is no setting of the model, but selects a drill's steps.
     if name == CLOSE_ON_REPLICA_WRITE {
         return (SettingTreatment::Simulated, None);

@@ -7,7 +7,7 @@ use crate::source::{InputLine, InputPlace};
 use crate::template::{find_placeholder, join_placeholders};
 
 /// The beginning of a password's replacement.
-pub const MASK: &str = "password-";
+pub(crate) const MASK: &str = "password-";
 const RENDER: &str = "pass the rendered file, or write the value in its place";
 
 /// A line of a configuration file. It has no `Debug`, because an argument may be a password.
@@ -67,7 +67,7 @@ impl ConfigDirective {
 }
 
 /// Returns whether `word` has the form of a setting's name.
-pub fn is_name(word: &str) -> bool {
+pub(crate) fn is_name(word: &str) -> bool {
     let fits = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     word.starts_with(|c: char| c.is_ascii_alphabetic())
         && word.len() <= 100

@@ -29,7 +29,7 @@ impl NetworkSettings {
         NetworkSettings(entries.collect())
     }
 
-    pub fn overlay(&mut self, later: &NetworkSettings) {
+    pub(crate) fn overlay(&mut self, later: &NetworkSettings) {
         self.0.extend(later.0.clone());
     }
 
@@ -99,7 +99,7 @@ impl NetworkSettings {
 }
 
 /// Returns whether `host` is a loopback address. `bind` marks an optional address with `-`.
-pub fn is_loopback(host: &str) -> bool {
+pub(crate) fn is_loopback(host: &str) -> bool {
     let host = host.trim_start_matches('-');
     host.eq_ignore_ascii_case("localhost")
         || host
@@ -108,12 +108,12 @@ pub fn is_loopback(host: &str) -> bool {
 }
 
 /// Returns whether `host` is neither an IP address nor a placeholder.
-pub fn is_host_name(host: &str) -> bool {
+pub(crate) fn is_host_name(host: &str) -> bool {
     host.parse::<IpAddr>().is_err() && find_placeholder(host).is_none()
 }
 
 /// Returns whether `text` is a placeholder or a port to which a client can connect.
-pub fn may_be_port(text: &str) -> bool {
+pub(crate) fn may_be_port(text: &str) -> bool {
     text.parse::<u16>().is_ok_and(|port| port > 0) || find_placeholder(text).is_some()
 }
 

@@ -185,7 +185,7 @@ impl ImportNotes {
     }
 
     /// Returns whether the user has declared `name` harmless, and states that as an assumption.
-    pub fn is_ignored(&mut self, name: &str) -> bool {
+    pub(crate) fn is_ignored(&mut self, name: &str) -> bool {
         let pattern = self
             .ignored
             .iter()
@@ -199,7 +199,7 @@ impl ImportNotes {
 
     /// Notes an unknown that `--ignore` can answer. Only the first place of each name is kept.
     #[track_caller]
-    pub fn unread(&mut self, kind: UnreadKind, place: &InputPlace, name: &str) {
+    pub(crate) fn unread(&mut self, kind: UnreadKind, place: &InputPlace, name: &str) {
         let name = truncate(name, 200);
         let condition = if kind == UnreadKind::Service {
             "is only a client, or does not use the servers"
@@ -297,7 +297,7 @@ impl ImportNotes {
     }
 
     /// Notes that a directive of `process` is invalid. That is an error only if its value is known.
-    pub fn reject(&mut self, process: &ProcessConfig, directive: &ConfigDirective, error: String) {
+    pub(crate) fn reject(&mut self, process: &ProcessConfig, directive: &ConfigDirective, error: String) {
         match &process.container {
             Some(facts) if facts.is_uncertain => {}
             Some(facts) if is_unknown(&directive.value()) => {
@@ -330,7 +330,7 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    pub fn problem(&mut self, text: impl Into<String>) {
+    pub(crate) fn problem(&mut self, text: impl Into<String>) {
         let text = text.into();
         self.concerns.push(Concern::of_caller());
         self.problems.push(KnownProblem {
@@ -429,7 +429,7 @@ impl ImportNotes {
     }
 
     #[track_caller]
-    pub fn warn(&mut self, text: impl Into<String>) {
+    pub(crate) fn warn(&mut self, text: impl Into<String>) {
         self.add_warning(ImportWarning::new(text));
     }
 
@@ -481,7 +481,7 @@ impl ImportNotes {
         }
     }
 
-    pub fn assume(&mut self, text: impl Into<String>) {
+    pub(crate) fn assume(&mut self, text: impl Into<String>) {
         self.assumptions.push(Assumption {
             text: text.into(),
             subject: None,

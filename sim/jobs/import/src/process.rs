@@ -111,7 +111,7 @@ pub enum UpdateStrategy {
 
 impl ContainerFacts {
     /// Returns whether `address`, which may have a domain and a port, names this container alone.
-    pub fn has_address(&self, address: &str) -> bool {
+    pub(crate) fn has_address(&self, address: &str) -> bool {
         // The aliases of a pod are Services, which can lead to other pods too.
         let aliases = if self.is_pod { &[] } else { &self.aliases[..] };
         let mut rests = aliases

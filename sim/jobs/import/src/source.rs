@@ -14,7 +14,7 @@ use serde_json::json;
 use wildmatch::WildMatchPattern;
 
 /// The size of the largest input. The stock `valkey.conf` has about 130 KB.
-pub const MAX_BYTES: usize = 4 << 20;
+pub(crate) const MAX_BYTES: usize = 4 << 20;
 
 /// A line's file and number from 1. It displays as `FILE:LINE`.
 #[derive(Clone, Default)]
@@ -35,7 +35,7 @@ impl InputPlace {
     }
 
     /// Returns the lines of a generated text, all at this place.
-    pub fn with_lines(&self, text: &str) -> Vec<InputLine> {
+    pub(crate) fn with_lines(&self, text: &str) -> Vec<InputLine> {
         text.lines().map(|line| self.with_text(line)).collect()
     }
 }
@@ -55,7 +55,7 @@ pub struct InputLine {
 
 impl InputLine {
     /// Returns whether the line is neither blank nor a comment.
-    pub fn has_content(&self) -> bool {
+    pub(crate) fn has_content(&self) -> bool {
         let text = self.text.trim_start();
         !text.is_empty() && !text.starts_with('#')
     }
@@ -180,13 +180,13 @@ pub(crate) fn matches_glob(text: &str, pattern: &str) -> bool {
 }
 
 /// Returns whether `text` matches one of the patterns in `list`, which spaces separate.
-pub fn is_listed(text: &str, list: &str) -> bool {
+pub(crate) fn is_listed(text: &str, list: &str) -> bool {
     list.split_whitespace()
         .any(|pattern| matches_glob(text, pattern))
 }
 
 /// Returns the name in a scenario of the node at this address, if that is a valid name.
-pub fn node_name(host: &str, port: &str) -> Option<String> {
+pub(crate) fn node_name(host: &str, port: &str) -> Option<String> {
     let is_ip = host.parse::<std::net::IpAddr>().is_ok();
     let name = match port.parse::<u16>().ok()? {
         0 => host.to_owned(),

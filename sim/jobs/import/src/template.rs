@@ -36,12 +36,12 @@ pub(crate) fn unknown_value(name: &str) -> String {
     )
 }
 
-pub fn is_unknown(value: &str) -> bool {
+pub(crate) fn is_unknown(value: &str) -> bool {
     value.contains('‹')
 }
 
 /// Returns the placeholder for the IP address of `host`.
-pub fn address_of(host: &str) -> String {
+pub(crate) fn address_of(host: &str) -> String {
     if is_unknown(host) {
         host.to_owned()
     } else {
@@ -50,7 +50,7 @@ pub fn address_of(host: &str) -> String {
 }
 
 /// Reverses [`address_of`], and returns any other address as it is.
-pub fn host_of(address: &str) -> &str {
+pub(crate) fn host_of(address: &str) -> &str {
     address
         .strip_prefix("‹ip.")
         .and_then(|rest| rest.strip_suffix('›'))
@@ -82,7 +82,7 @@ pub(crate) fn find_placeholder(text: &str) -> Option<Range<usize>> {
 }
 
 /// Returns whether all of `text` is one placeholder.
-pub fn is_placeholder(text: &str) -> bool {
+pub(crate) fn is_placeholder(text: &str) -> bool {
     find_placeholder(text) == Some(0..text.len())
 }
 

@@ -39,7 +39,7 @@ impl SeedRangeSet {
     }
 
     /// Returns the parts of `whole` that are not in the set.
-    pub fn gaps(&self, whole: &Range<u64>) -> Vec<Range<u64>> {
+    pub(crate) fn gaps(&self, whole: &Range<u64>) -> Vec<Range<u64>> {
         let mut gaps = Vec::new();
         let mut from = whole.start;
         for Seeds(known) in &self.0 {

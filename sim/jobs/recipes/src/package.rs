@@ -24,7 +24,7 @@ struct NpmManifest {
 }
 
 impl LibraryPackage {
-    pub fn is_among(self, opened: &BTreeSet<PathBuf>) -> bool {
+    pub(crate) fn is_among(self, opened: &BTreeSet<PathBuf>) -> bool {
         opened.iter().any(|file| {
             let path = file.to_string_lossy();
             match self {
@@ -40,7 +40,7 @@ impl LibraryPackage {
 
     /// Returns the oldest version among the opened files. A framework can have a copy of its own,
     /// and an option must suit each copy.
-    pub fn oldest_version(self, opened: &BTreeSet<PathBuf>) -> Option<LibraryVersion> {
+    pub(crate) fn oldest_version(self, opened: &BTreeSet<PathBuf>) -> Option<LibraryVersion> {
         let paths = opened.iter().map(|file| file.to_string_lossy());
         match self {
             Self::Jar(name) => paths.filter_map(|path| version_after(name, &path)).min(),

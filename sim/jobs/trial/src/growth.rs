@@ -119,7 +119,7 @@ impl StoredHarm<'_> {
 ///
 /// That is so if nearly all current seeds agree. If only some do, as when a rollout loses a race,
 /// there must be too many stored seeds for the same luck to have spared them all.
-pub fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
+pub(crate) fn is_confirmed(stored: u64, current: u64, worse: u64) -> bool {
     let votes = PairedVerdicts {
         gone: current - worse,
         new: worse,

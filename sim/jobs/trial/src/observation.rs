@@ -149,13 +149,13 @@ impl TrialRun {
 
     /// Returns the number of messages that subscribers missed, in order of their publication time.
     /// A message counts once for each subscriber. Popped elements are not included.
-    pub fn lost_messages(&self) -> &[(Time, u64)] {
+    pub(crate) fn lost_messages(&self) -> &[(Time, u64)] {
         &self.report.lost_messages
     }
 
     /// Returns, for each request of a program that never got a reply, the time at which its client
     /// was served again on another connection.
-    pub fn unanswered_requests(&self) -> Vec<Time> {
+    pub(crate) fn unanswered_requests(&self) -> Vec<Time> {
         self.plan
             .visit
             .iter()

@@ -23,7 +23,7 @@ pub struct FaultEnd {
 }
 
 /// Returns the ends of the run's faults that lasted for `least` or outlasted a promotion, in order.
-pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
+pub(crate) fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
     use ActionKind::{Crash, HostDown, Restart, Terminate};
 
     let steps = steps::read(&run.plan);
@@ -72,7 +72,7 @@ pub fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
 }
 
 /// Returns the scenario whose load goes on for another [`PROLONGATION`] after the same faults.
-pub fn with_longer_load(plan: &Plan) -> Option<Plan> {
+pub(crate) fn with_longer_load(plan: &Plan) -> Option<Plan> {
     let mut scenario = ScenarioDraft::of(plan);
     scenario.set_phase(RunPhase::LoadUntil, prolong(plan.limits.load_until));
     scenario.validate(&plan.path).ok()

@@ -59,7 +59,7 @@ pub(crate) fn if_now(node: &str, is: AwaitedState, action: ActionSpec) -> StepSp
     }
 }
 
-pub fn optional(mut step: StepSpec) -> StepSpec {
+pub(crate) fn optional(mut step: StepSpec) -> StepSpec {
     step.may_fail = true;
     step
 }
@@ -88,12 +88,12 @@ pub fn point(name: &str, node: &str) -> ActionSpec {
     }
 }
 
-pub fn terminate(node: &str, grace: Option<Duration>) -> ActionSpec {
+pub(crate) fn terminate(node: &str, grace: Option<Duration>) -> ActionSpec {
     let node = node.to_owned();
     ActionSpec::Terminate { node, grace }
 }
 
-pub fn restart(node: &str, version: Option<&str>) -> ActionSpec {
+pub(crate) fn restart(node: &str, version: Option<&str>) -> ActionSpec {
     ActionSpec::Restart {
         node: node.to_owned(),
         version: version.map(|name| VersionName(name.to_owned())),
@@ -140,7 +140,7 @@ pub fn close(from: &str, to: &str) -> ActionSpec {
 }
 
 /// Drops all packets between two sets of hosts.
-pub fn cut(one: &str, others: &[&str], lasts: Duration) -> ActionSpec {
+pub(crate) fn cut(one: &str, others: &[&str], lasts: Duration) -> ActionSpec {
     ActionSpec::Cut(PathOutageSpec {
         both_ways: true,
         ..path(one, others, lasts)

@@ -242,7 +242,7 @@ impl TrialRun {
     }
 
     /// Returns the time that a client may take to follow the servers, if that is checked.
-    pub fn patience(&self) -> Option<Duration> {
+    pub(crate) fn patience(&self) -> Option<Duration> {
         let check = &self.plan.checks.stuck_client;
         check.enabled.then_some(check.within)
     }

@@ -59,7 +59,7 @@ impl<'a> ClusterNodesLine<'a> {
     }
 
     /// Returns whether the node has this flag.
-    pub fn has_flag(&self, flag: &str) -> bool {
+    pub(crate) fn has_flag(&self, flag: &str) -> bool {
         self.flags().any(|listed| listed == flag)
     }
 

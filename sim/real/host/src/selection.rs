@@ -110,7 +110,7 @@ impl NodeScript {
 
     /// Returns a label such as `start-script@5f3a09c1`, whose hash covers the arguments and the files
     /// that they name.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         let mut identity = self.command.hash().into_bytes();
         for argument in &self.command.arguments()[1..] {
             identity.push(0);
@@ -124,7 +124,7 @@ impl NodeScript {
     }
 
     /// Returns the shell words that select this script.
-    pub fn option(&self) -> String {
+    pub(crate) fn option(&self) -> String {
         format!("--{} {}", self.kind.option_name(), shell_word(&self.text))
     }
 }

@@ -40,7 +40,7 @@ pub struct Backoff {
 
 impl Backoff {
     /// No wait.
-    pub const NONE: Backoff = Backoff {
+    pub(crate) const NONE: Backoff = Backoff {
         low: Duration::ZERO,
         high: Duration::ZERO,
         base: Duration::ZERO,

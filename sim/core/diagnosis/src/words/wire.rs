@@ -17,7 +17,7 @@ fn moment(time: Time) -> String {
 impl Wording<'_> {
     /// Names a client by its group, unless it is one of several processes or connection names of a
     /// program. Each of those does other work, so what holds for one says nothing about the rest.
-    pub fn subject(self, client: ClientId) -> String {
+    pub(crate) fn subject(self, client: ClientId) -> String {
         if self.0.has_named_peers(client) {
             self.0.client_name(client)
         } else {

@@ -800,7 +800,7 @@ impl Checks {
     }
 
     /// Returns the number of findings and of affected clients for each cause.
-    pub fn causes(&self) -> Causes<CauseCount> {
+    pub(crate) fn causes(&self) -> Causes<CauseCount> {
         self.findings.counts_by_cause()
     }
 

@@ -70,7 +70,7 @@ impl SegmentTiming {
     /// Returns whether no transmission gets through within `limit` of the first, under the current
     /// faults.
     #[inline]
-    pub fn is_late(&self, limit: Duration) -> bool {
+    pub(crate) fn is_late(&self, limit: Duration) -> bool {
         self.is_stuck() || self.transmitted_at.since(self.first_transmitted_at) > limit
     }
 
@@ -138,7 +138,7 @@ impl Default for TcpHalfConnection {
 
 impl TcpHalfConnection {
     #[inline]
-    pub fn route(&self) -> CachedPathParameters {
+    pub(crate) fn route(&self) -> CachedPathParameters {
         self.route
             .expect("a connection has routes from its first SYN on")
     }
@@ -158,13 +158,13 @@ impl TcpHalfConnection {
 
     /// Returns the oldest item.
     #[inline]
-    pub fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
+    pub(crate) fn front<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
         items.get(self.oldest_item).map(|link| &link.value)
     }
 
     /// Returns the newest item.
     #[inline]
-    pub fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
+    pub(crate) fn back<'a, M>(&self, items: &'a PipeItems<M>) -> Option<&'a InFlightTcpItem<M>> {
         items.get(self.newest_item).map(|link| &link.value)
     }
 

@@ -170,7 +170,7 @@ impl RegressionSeed {
 }
 
 /// Describes the result of `run` in the format of [`RegressionSeed::expected`].
-pub fn describe_outcome(run: &RunReport) -> String {
+pub(crate) fn describe_outcome(run: &RunReport) -> String {
     format_outcome(run.verdict, &checks_found(run), &run.trace_hash)
 }
 

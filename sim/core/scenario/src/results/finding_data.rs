@@ -86,7 +86,7 @@ impl FailoverEvent {
     }
 
     /// Describes the event in one sentence.
-    pub fn describe(&self, names: DisplayNames<'_>) -> String {
+    pub(crate) fn describe(&self, names: DisplayNames<'_>) -> String {
         use FailoverEventKind as Kind;
         let node = names.quoted_node(self.node);
         let at = self.at;

@@ -59,7 +59,7 @@ impl LatencyHistogram {
     }
 
     /// Removes all values and keeps the allocation.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.longest = 0;
         if let Some(counts) = &mut self.counts
             && !counts.is_empty()

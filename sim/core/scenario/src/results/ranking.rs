@@ -193,7 +193,7 @@ impl RunHarm {
 impl Finding {
     /// Returns the worst harm of its run that it is behind. For a stored finding, it returns the
     /// usual harm of the check.
-    pub fn harm(&self) -> Harm {
+    pub(crate) fn harm(&self) -> Harm {
         let known = self.data.as_ref().and_then(|data| data.harm);
         known.unwrap_or(self.check.description().harm)
     }

@@ -33,7 +33,7 @@ pub enum ManagedService {
 
 impl ManagedService {
     /// Returns the `dns.domain` of a drill on this service.
-    pub fn domain(self) -> String {
+    pub(crate) fn domain(self) -> String {
         format!("{}.rebound", <&str>::from(self))
     }
 }

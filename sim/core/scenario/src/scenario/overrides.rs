@@ -320,7 +320,7 @@ impl ScenarioOverride {
     ///
     /// # Errors
     /// If the scenario has nothing that the override could apply to.
-    pub fn apply(&self, document: &mut Value) -> Result<(), String> {
+    pub(crate) fn apply(&self, document: &mut Value) -> Result<(), String> {
         if !document.is_object() {
             return Err("expected a scenario, which is an object".to_owned());
         }

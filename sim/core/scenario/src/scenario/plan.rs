@@ -281,7 +281,7 @@ pub struct TimelineStep {
 
 impl TimelineStep {
     /// Returns the event that the step waits for, if any.
-    pub fn trigger(&self) -> Option<Trigger> {
+    pub(crate) fn trigger(&self) -> Option<Trigger> {
         match self.occasion {
             StepTiming::When { trigger, .. } => Some(trigger),
             StepTiming::At(_) | StepTiming::Then(_) => None,

@@ -22,7 +22,7 @@ pub(super) enum ValidationError {
 }
 
 impl ValidationError {
-    pub fn field_error(&self) -> &FieldError {
+    pub(crate) fn field_error(&self) -> &FieldError {
         match self {
             ValidationError::Structure(error) | ValidationError::Meaning(error) => error,
         }

@@ -47,7 +47,7 @@ impl ZoneLayout {
     }
 
     /// Returns the zone of a node, if it has one.
-    pub fn of_node(&self, node: NodeId) -> Option<ZoneId> {
+    pub(crate) fn of_node(&self, node: NodeId) -> Option<ZoneId> {
         *self.nodes.get(usize::from(node.0))?
     }
 
@@ -57,7 +57,7 @@ impl ZoneLayout {
     }
 
     /// Returns the zone of the client group at this index, if it has one.
-    pub fn of_group(&self, group: usize) -> Option<ZoneId> {
+    pub(crate) fn of_group(&self, group: usize) -> Option<ZoneId> {
         *self.groups.get(group)?
     }
 

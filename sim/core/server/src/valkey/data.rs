@@ -43,7 +43,7 @@ pub struct MgetValueTable(Vec<StoredValue>);
 
 impl MgetValueTable {
     /// Removes all values and keeps the allocation.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
 
@@ -111,7 +111,7 @@ pub struct WrongType;
 
 impl Dataset {
     /// Removes all data and keeps the allocations.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.values.clear();
         self.external_keys.clear();
         self.applied_writes.clear();

@@ -10,7 +10,7 @@ pub struct NodeSet([u64; 32]);
 
 impl NodeSet {
     /// Adds `node` to the set.
-    pub fn insert(&mut self, node: NodeId) {
+    pub(crate) fn insert(&mut self, node: NodeId) {
         if let Some(word) = self.0.get_mut(usize::from(node.0 / 64)) {
             *word |= 1 << (node.0 % 64);
         }
@@ -55,12 +55,12 @@ pub struct StableInfoFieldsInterner {
 
 impl StableInfoFieldsInterner {
     /// Removes all entries.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.entries.clear();
     }
 
     /// Interns `fields`.
-    pub fn intern(&mut self, fields: StableInfoFields) -> StableInfoFieldsId {
+    pub(crate) fn intern(&mut self, fields: StableInfoFields) -> StableInfoFieldsId {
         let known = self.entries.iter().rposition(|known| *known == fields);
         let index = known.unwrap_or_else(|| {
             self.entries.push(fields);

@@ -68,7 +68,7 @@ impl SlotSet {
         HashSlot(HASH_SLOTS - 1)
     }
 
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.0.fill(0);
     }
 

@@ -24,7 +24,7 @@ pub struct ClusterSlotsReplies {
 
 impl ClusterSlotsReplies {
     /// Removes all replies.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.replies.clear();
     }
 

@@ -117,7 +117,7 @@ pub struct Arrow {
 
 impl Arrow {
     /// The maximum length of a label, in characters.
-    pub const LABEL: usize = 24;
+    pub(crate) const LABEL: usize = 24;
 }
 
 /// The delivery outcome of a message.

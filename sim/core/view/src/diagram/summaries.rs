@@ -33,7 +33,7 @@ impl DiagramEventGroups {
 
 impl DiagramBuilder {
     /// Returns the nodes that have their own column, or `None` if any node can have one.
-    pub fn focus(&self) -> Option<&ClusterFocus> {
+    pub(crate) fn focus(&self) -> Option<&ClusterFocus> {
         (self.summaries.as_ref()).map(|summaries| &summaries.grouper.focus)
     }
 

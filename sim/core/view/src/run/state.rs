@@ -39,7 +39,7 @@ pub struct RunStateReport {
 
 impl RunStateReport {
     /// The value of [`RunStateReport::schema`].
-    pub const SCHEMA: &str = "rebound.state/1";
+    pub(crate) const SCHEMA: &str = "rebound.state/1";
 }
 
 /// The state of a node.

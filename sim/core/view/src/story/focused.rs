@@ -48,7 +48,7 @@ impl<T: Copy> FocusedNarrator<T> {
     }
 
     /// Returns the nodes that are shown individually, or `None` if all are.
-    pub fn focus(&self) -> Option<&ClusterFocus> {
+    pub(crate) fn focus(&self) -> Option<&ClusterFocus> {
         self.grouper.as_ref().map(|grouper| &grouper.focus)
     }
 

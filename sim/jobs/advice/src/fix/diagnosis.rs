@@ -38,7 +38,7 @@ pub(super) struct DiagnosedRun<'a> {
 }
 
 impl DiagnosedRun<'_> {
-    pub fn symptoms(&self) -> HarmSymptoms {
+    pub(crate) fn symptoms(&self) -> HarmSymptoms {
         let mut symptoms = HarmSymptoms::default();
         symptoms.harmed_groups = self.harmed_groups();
         symptoms.longest_bounce = longest_bounce(self.report);

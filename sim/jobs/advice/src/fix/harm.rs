@@ -106,7 +106,7 @@ impl TargetHarm {
     }
 
     /// Returns the amounts for the figures of one seed without and with a change.
-    pub fn amounts(self, before: u64, after: u64) -> HarmAmounts {
+    pub(crate) fn amounts(self, before: u64, after: u64) -> HarmAmounts {
         let noise = if self.is(Harm::LongOutage) {
             Margin::OUTAGE_NOISE.0
         } else {

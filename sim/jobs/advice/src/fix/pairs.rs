@@ -231,7 +231,7 @@ impl PairedRuns {
     }
 
     /// Applies the rule to the totals of the runs.
-    pub fn assess(&self, harm: TargetHarm, changes: &[Change]) -> ChangeAssessment {
+    pub(crate) fn assess(&self, harm: TargetHarm, changes: &[Change]) -> ChangeAssessment {
         let figures = ChangedFigures {
             before: &figures(self.0.iter().map(|pair| &pair.before)),
             after: &figures(self.0.iter().map(|pair| &pair.after)),

@@ -35,7 +35,7 @@ pub struct Rerun {
 
 impl Rerun {
     /// Returns the figure that measures `harm`, even if that is tolerated.
-    pub fn figure(&self, harm: TargetHarm) -> u64 {
+    pub(crate) fn figure(&self, harm: TargetHarm) -> u64 {
         harm.figure(&self.report, &self.harm)
     }
 
@@ -148,7 +148,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     }
 
     /// Returns the events that may still be executed.
-    pub fn remaining(&self) -> u64 {
+    pub(crate) fn remaining(&self) -> u64 {
         self.budget.unwrap_or(u64::MAX)
     }
 
@@ -223,7 +223,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
     }
 
     /// Returns the runs of `seed` without and with `changes`, as far as [`Self::run`] does.
-    pub fn pair(
+    pub(crate) fn pair(
         &mut self,
         changes: &[Change],
         seed: u64,
@@ -298,7 +298,7 @@ impl<'x, X: RunExecutor> Reruns<'x, X> {
 
     /// Returns the explained outages of a run, or none if that would leave fewer events than
     /// `reserve`.
-    pub fn outages(
+    pub(crate) fn outages(
         &mut self,
         changes: &[Change],
         seed: u64,

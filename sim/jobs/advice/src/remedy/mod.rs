@@ -215,7 +215,7 @@ impl Remedy {
     }
 
     /// Names an operator's change, in a phrase that follows "with".
-    pub fn phrase(&self, plan: &Plan) -> String {
+    pub(crate) fn phrase(&self, plan: &Plan) -> String {
         if let Edit::Timeline { label, .. } = self.edit {
             format!("the procedure \"{label}\"")
         } else if let Edit::Topology { label, .. } = self.edit {

@@ -80,7 +80,7 @@ impl<'a> DeploymentCheck<'a> {
     }
 
     /// Adds the wait until the deployment is whole and can fail over.
-    pub fn add_all(self, runbook: &mut Runbook) {
+    pub(crate) fn add_all(self, runbook: &mut Runbook) {
         self.add_replication(runbook);
         if self.plan.cluster.is_some() {
             add_cluster(runbook);

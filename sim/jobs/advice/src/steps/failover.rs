@@ -25,7 +25,7 @@ pub(super) enum RoleMove {
 }
 
 impl RoleMove {
-    pub fn add_steps(self, service: &str, runbook: &mut Runbook) {
+    pub(crate) fn add_steps(self, service: &str, runbook: &mut Runbook) {
         match self {
             Self::Coordinated => coordinate(service, runbook),
             Self::Paused => pause_and_fail_over(service, runbook),

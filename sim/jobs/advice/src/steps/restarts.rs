@@ -48,7 +48,7 @@ pub(super) struct RestartOrder<'a> {
 
 impl RestartOrder<'_> {
     /// Adds one restart for each process that needs it. Returns a sentence on how long writes stop.
-    pub fn add_all(&self, runbook: &mut Runbook) -> Option<String> {
+    pub(crate) fn add_all(&self, runbook: &mut Runbook) -> Option<String> {
         let restarts_nodes = self.pending.restarts_nodes || self.pending.may_restart_nodes;
         let primary = if restarts_nodes {
             self.primary_restart()

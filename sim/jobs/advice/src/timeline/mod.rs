@@ -275,7 +275,7 @@ impl<'a> TimelineJson<'a> {
         })
     }
 
-    pub fn pause_first(&self) -> Vec<TimelineStepEdit> {
+    pub(crate) fn pause_first(&self) -> Vec<TimelineStepEdit> {
         self.unpaused_failovers()
             .map(|(index, primary)| self.insert_before_step(index, vec![pause(primary)]))
             .collect()

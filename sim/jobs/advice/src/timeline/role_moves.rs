@@ -71,7 +71,7 @@ impl<'a> RoleMove<'a> {
         moves
     }
 
-    pub fn is_failover(&self) -> bool {
+    pub(crate) fn is_failover(&self) -> bool {
         matches!(self.first.command, Command::Failover { .. })
     }
 
@@ -81,7 +81,7 @@ impl<'a> RoleMove<'a> {
 
     /// Returns whether the old primary could hand its role over. A hand-over cannot replace the
     /// promotion that answers a failure, and half a swap after any failure may be such an answer.
-    pub fn is_planned(&self, plan: &Plan) -> bool {
+    pub(crate) fn is_planned(&self, plan: &Plan) -> bool {
         let is_half_swap = !self.is_failover() && self.second.is_none();
         let now = self.first.at;
 

@@ -153,12 +153,12 @@ impl<'a> ScriptEditor<'a> {
         of_step.insert(old.position, named);
     }
 
-    pub fn remove(&mut self, old: OperatorCommand<'_>) {
+    pub(crate) fn remove(&mut self, old: OperatorCommand<'_>) {
         self.replace(old, Vec::new());
     }
 
     /// Adds a step at the end of the timeline, where it interrupts no sequence.
-    pub fn append(&mut self, step: StepSpec) {
+    pub(crate) fn append(&mut self, step: StepSpec) {
         self.appended.push(step);
     }
 

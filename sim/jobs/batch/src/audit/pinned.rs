@@ -49,7 +49,7 @@ fn has_finding(name: FindingName<'_>, plan: &Plan, run: &RunReport) -> bool {
 
 impl PinnedSymptom {
     /// Returns whether `name` has the form of an audit's symptom.
-    pub fn is_name(name: &str) -> bool {
+    pub(crate) fn is_name(name: &str) -> bool {
         measured_symptom(name).is_some() || FindingName::parse(name).is_some()
     }
 
@@ -81,7 +81,7 @@ impl PinnedSymptom {
     }
 
     /// Returns whether an audit would call neither amount worse than the other.
-    pub fn agrees_with(&self, other: &PinnedSymptom) -> bool {
+    pub(crate) fn agrees_with(&self, other: &PinnedSymptom) -> bool {
         if let (Some(commands), Some(other)) = (&self.commands, &other.commands) {
             return commands == other;
         }

@@ -175,7 +175,7 @@ impl ReproductionCurve {
     }
 
     /// Returns the points, starting with the one for other seeds.
-    pub fn points(&self) -> Vec<ReproductionRatePoint> {
+    pub(crate) fn points(&self) -> Vec<ReproductionRatePoint> {
         let seeds = (self.futures > 0).then_some(ReproductionRatePoint {
             from_ns: None,
             alike: self.seeds,

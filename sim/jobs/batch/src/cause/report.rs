@@ -132,7 +132,7 @@ impl FindingExtent {
 
 impl PacketLossAblation {
     /// Says what remains of the finding without the decisive losses, if there are any.
-    pub fn describe_effect(&self) -> Option<String> {
+    pub(crate) fn describe_effect(&self) -> Option<String> {
         let remaining = self.without_decisive?;
         let pronoun = if self.decisive.len() == 1 {
             "it"
@@ -149,7 +149,7 @@ impl PacketLossAblation {
 
 impl RootCauseReport {
     /// The value of [`RootCauseReport::schema`].
-    pub const SCHEMA: &str = "rebound.cause/1";
+    pub(crate) const SCHEMA: &str = "rebound.cause/1";
 
     /// Returns a story line for each decisive step, loss and choice, in order of time.
     pub fn marks(&self) -> Vec<StoryLine> {

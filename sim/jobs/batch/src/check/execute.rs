@@ -43,7 +43,7 @@ pub(super) struct JudgedTask {
 }
 
 impl JudgedTask {
-    pub fn without_run(item: ScenarioTestResult) -> JudgedTask {
+    pub(crate) fn without_run(item: ScenarioTestResult) -> JudgedTask {
         JudgedTask {
             result: RegressionTaskResult {
                 item,

@@ -105,7 +105,7 @@ impl<'a> ExpectationTally<'a> {
     }
 
     /// Returns whether the runs so far meet the expectation.
-    pub fn passed(&self) -> bool {
+    pub(crate) fn passed(&self) -> bool {
         self.problems.is_empty() && self.verdict_holds() && self.has_expected_chain_length()
     }
 

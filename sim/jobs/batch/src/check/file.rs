@@ -330,7 +330,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether this entry of the file in `folder` names `scenario`.
-    pub fn has_scenario(&self, folder: &Path, scenario: &Path) -> bool {
+    pub(crate) fn has_scenario(&self, folder: &Path, scenario: &Path) -> bool {
         files::are_same(&folder.join(&self.scenario), scenario)
             || self.scenario == scenario_reference(folder, scenario)
     }
@@ -359,7 +359,7 @@ impl RegressionEntry {
     }
 
     /// Parses `set`. Only real servers accept a setting that the model lacks.
-    pub fn overrides(&self) -> Result<Vec<ScenarioOverride>, Error> {
+    pub(crate) fn overrides(&self) -> Result<Vec<ScenarioOverride>, Error> {
         let parse = |text: &String| {
             let change: ScenarioOverride = text.parse().map_err(Error::Input)?;
             match change.why_not_modelled() {
@@ -371,7 +371,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether real servers or programs take part in the run.
-    pub fn has_real_software(&self) -> bool {
+    pub(crate) fn has_real_software(&self) -> bool {
         self.has_real_servers() || self.has_programs()
     }
 
@@ -389,7 +389,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether programs take part in the run.
-    pub fn has_programs(&self) -> bool {
+    pub(crate) fn has_programs(&self) -> bool {
         !self.programs.is_empty()
     }
 
@@ -402,7 +402,7 @@ impl RegressionEntry {
     }
 
     /// Returns whether `subject` has real software in the same places as this entry.
-    pub fn applies_to(&self, subject: &CheckSubject) -> bool {
+    pub(crate) fn applies_to(&self, subject: &CheckSubject) -> bool {
         (self.version == REAL_SERVERS) == subject.servers.is_some()
             && self.programs == subject.program_groups
             && self.scripts == subject.scripts()
@@ -439,7 +439,7 @@ impl RegressionEntry {
     }
 
     /// Describes the expected result.
-    pub fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let result = self.describe_without_trace();
         match &*self.trace_hash {
             _ if self.has_real_software() => result,
@@ -509,7 +509,7 @@ impl RegressionEntry {
     }
 
     /// Returns the entry that expects the result of `run`, with the schedule unchanged.
-    pub fn kept(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
+    pub(crate) fn kept(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
         let kept = self.regression().kept(run);
         RegressionEntry {
             verdict: kept.verdict,

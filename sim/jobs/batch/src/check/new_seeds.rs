@@ -34,7 +34,7 @@ pub(super) struct NewSeedSearch<'a, O> {
 
 impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
     /// Searches a scenario on the real servers, or else under each behaviour that it names.
-    pub fn search(&mut self, scenario: &ScenarioTasks) -> Result<(), Error> {
+    pub(crate) fn search(&mut self, scenario: &ScenarioTasks) -> Result<(), Error> {
         if self.options.subject.names_runs() {
             return self.keep_named(&scenario.plan);
         }

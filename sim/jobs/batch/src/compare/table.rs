@@ -132,7 +132,7 @@ impl ComparisonAccumulator {
     ///
     /// # Errors
     /// If `saved` has other metrics, or lacks a value for some seed and behaviour.
-    pub fn resumed(
+    pub(crate) fn resumed(
         versions: &[&'static Behaviour],
         saved: ComparisonTallies,
     ) -> Result<ComparisonAccumulator, String> {
@@ -148,7 +148,7 @@ impl ComparisonAccumulator {
     }
 
     /// Returns the state to pass to [`ComparisonAccumulator::resumed`].
-    pub fn saved(&self) -> ComparisonTallies {
+    pub(crate) fn saved(&self) -> ComparisonTallies {
         self.saved.clone()
     }
 

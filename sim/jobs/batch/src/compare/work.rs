@@ -33,7 +33,7 @@ pub(crate) struct ComparisonJobs<'a> {
 
 impl ComparisonJobs<'_> {
     /// Returns a thread's reusable worlds, one slot per behaviour.
-    pub fn runners(&self) -> Vec<Option<ScenarioRunner>> {
+    pub(crate) fn runners(&self) -> Vec<Option<ScenarioRunner>> {
         let versions = self.versions.iter();
         versions
             .map(|version| self.keeps_worlds.then(|| self.runner(version)))

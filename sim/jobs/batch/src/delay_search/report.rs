@@ -101,7 +101,7 @@ impl DelayAblation {
     }
 
     /// Returns the whole answer, in sentences.
-    pub fn sentences(&self) -> Vec<String> {
+    pub(crate) fn sentences(&self) -> Vec<String> {
         let race = self.race.iter().map(|race| race.words.clone());
         race.chain(self.delay_sentences()).collect()
     }

@@ -68,7 +68,7 @@ impl<'a> WorstOutages<'a> {
     ///
     /// # Errors
     /// If the repeated run differs from `report`.
-    pub fn explain(
+    pub(crate) fn explain(
         &self,
         case: &RunSpec,
         report: &RunReport,

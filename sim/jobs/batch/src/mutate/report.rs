@@ -85,7 +85,7 @@ pub enum MutantOutcome {
 
 impl MutateReport {
     /// The value of [`MutateReport::schema`].
-    pub const SCHEMA: &str = "rebound.mutate/1";
+    pub(crate) const SCHEMA: &str = "rebound.mutate/1";
 }
 
 impl ScenarioMutationResults {

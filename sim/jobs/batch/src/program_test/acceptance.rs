@@ -74,7 +74,7 @@ pub(super) mod tests {
     }
 
     /// Each word is a check, with an optional `/cause` and an optional `@COMMAND_key`.
-    pub fn row(failures: &str, doubts: &str) -> FailoverResult {
+    pub(crate) fn row(failures: &str, doubts: &str) -> FailoverResult {
         let findings = |words: &str| {
             Value::from_iter(words.split_whitespace().map(|word| {
                 let (word, request) = word.split_once('@').unwrap_or((word, ""));

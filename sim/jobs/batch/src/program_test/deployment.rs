@@ -147,7 +147,7 @@ impl DiscoveryMode {
     }
 
     /// Returns the name by which reports tell deployments apart, such as `azure cluster`.
-    pub fn label(self, platform: Option<Platform>) -> String {
+    pub(crate) fn label(self, platform: Option<Platform>) -> String {
         match platform {
             None => self.name().to_owned(),
             Some(platform) if self == Self::Dns => platform.name().to_owned(),

@@ -48,7 +48,7 @@ impl SavedTest {
     }
 
     /// Returns the stored form.
-    pub fn symptom(self) -> String {
+    pub(crate) fn symptom(self) -> String {
         match self {
             SavedTest::Failover(failover) => format!("{TEST} {}", failover.name()),
             SavedTest::OnRequest { requires_data } => {
@@ -65,7 +65,7 @@ impl SavedTest {
         }
     }
 
-    pub fn on_request(self) -> Option<OnRequestSettings> {
+    pub(crate) fn on_request(self) -> Option<OnRequestSettings> {
         match self {
             SavedTest::Failover(_) => None,
             SavedTest::OnRequest { requires_data } => Some(OnRequestSettings {

@@ -77,7 +77,7 @@ impl<'a> EarlierRow<'a> {
         rows
     }
 
-    pub fn harm(self) -> Option<StoredHarm<'a>> {
+    pub(crate) fn harm(self) -> Option<StoredHarm<'a>> {
         let worst = self.row.worst.as_ref()?;
         Some(StoredHarm { worst, seeds: 1 })
     }

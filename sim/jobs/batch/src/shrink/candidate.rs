@@ -30,7 +30,7 @@ pub(super) struct ShrinkTrialResult {
 }
 
 impl ShrinkTrialResult {
-    pub fn rejected(cost: u64) -> ShrinkTrialResult {
+    pub(crate) fn rejected(cost: u64) -> ShrinkTrialResult {
         ShrinkTrialResult {
             reproduced: None,
             cost,
@@ -103,7 +103,7 @@ const WORLD_COST: u64 = 1_000;
 
 impl ShrinkCandidate {
     /// Returns a hash for deduplication, or `None` if hashing would take longer than running.
-    pub fn key(&self) -> Option<u128> {
+    pub(crate) fn key(&self) -> Option<u128> {
         if self.choices.choices.len() > 1_000 {
             return None;
         }
@@ -158,7 +158,7 @@ impl ShrinkCandidate {
 
     /// Tests the candidate against `wanted`, and returns it without the steps that its edit has left
     /// without effect. `before` has the outcomes of the steps without that edit.
-    pub fn evaluate(
+    pub(crate) fn evaluate(
         self,
         wanted: &ShrinkGoal,
         most: ShrinkSizeLimit,

@@ -35,7 +35,7 @@ impl ShrinkEdit {
         ShrinkEdit::Run(ShrinkCandidate { scenario, choices })
     }
 
-    pub fn apply(&self, best: &ShrinkCandidate) -> ShrinkCandidate {
+    pub(crate) fn apply(&self, best: &ShrinkCandidate) -> ShrinkCandidate {
         let same_choices = |scenario| (scenario, Arc::clone(&best.choices));
         let (scenario, choices) = match self {
             ShrinkEdit::Without(path) => same_choices(without(&best.scenario, path)),

@@ -89,7 +89,7 @@ pub struct ShrinkReport {
 
 impl ShrinkReport {
     /// The value of [`ShrinkReport::schema`].
-    pub const SCHEMA: &str = "rebound.shrink/1";
+    pub(crate) const SCHEMA: &str = "rebound.shrink/1";
 
     /// Returns the minimised scenario as the text of a file.
     pub fn text(&self) -> String {

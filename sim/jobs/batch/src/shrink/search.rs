@@ -70,7 +70,7 @@ impl<'o> Shrinker<'o> {
     }
 
     /// Applies `edits` to the best candidate until none is left. Returns whether any was kept.
-    pub fn pass(
+    pub(crate) fn pass(
         &mut self,
         edits: impl Fn(&ShrinkCandidate) -> Vec<ShrinkEdit>,
     ) -> Result<bool, ShrinkInterruption> {
@@ -91,7 +91,7 @@ impl<'o> Shrinker<'o> {
 
     /// Returns the size limit for a candidate. It allows some extra events, because removing a part
     /// can let more happen.
-    pub fn size_limit(&self) -> ShrinkSizeLimit {
+    pub(crate) fn size_limit(&self) -> ShrinkSizeLimit {
         ShrinkSizeLimit {
             events: self.report.events.saturating_mul(5) / 4 + 500,
             commands: self.report.commands.issued,

@@ -26,12 +26,12 @@ pub(crate) fn any_has(changes: &[Change], property: Property) -> bool {
 }
 
 /// Returns whether a change gives up data or availability in failures that no drill need show.
-pub fn is_trade_off(change: &Change) -> bool {
+pub(crate) fn is_trade_off(change: &Change) -> bool {
     change.remedy.has(Property::RisksData) || change.remedy.has(Property::RisksAvailability)
 }
 
 /// Pairs the figures of a drill without and with `changes`, for the rule.
-pub fn figures<'a>(
+pub(crate) fn figures<'a>(
     changes: &[Change],
     before: &'a FailoverFigures,
     after: &'a FailoverFigures,
@@ -43,7 +43,7 @@ pub fn figures<'a>(
     }
 }
 
-pub fn instructions(
+pub(crate) fn instructions(
     change: &Change,
     deployment: &ImportedDeployment,
     earlier: &[Change],
@@ -58,7 +58,7 @@ pub fn instructions(
 }
 
 /// Returns the condition of a remedy, if it changes something that no input shows.
-pub fn condition(
+pub(crate) fn condition(
     remedy: &Remedy,
     plan: &Plan,
     rehearsal: &Rehearsal<'_>,

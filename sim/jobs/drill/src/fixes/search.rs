@@ -62,7 +62,7 @@ impl<'a> RemedySearch<'a> {
     }
 
     /// Returns the advice for one harm. A report has room for few changes, so the worst must come first.
-    pub fn advise(
+    pub(crate) fn advise(
         &mut self,
         target: AdviceTarget<'_>,
         stage: SearchStage,

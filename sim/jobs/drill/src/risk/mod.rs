@@ -48,7 +48,7 @@ pub enum RiskKind {
 }
 
 impl RiskKind {
-    pub fn is_loss(self) -> bool {
+    pub(crate) fn is_loss(self) -> bool {
         matches!(self, Self::OldDataLost | Self::RecentWritesLost)
     }
 }

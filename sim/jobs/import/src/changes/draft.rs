@@ -111,12 +111,12 @@ impl EditedInputs {
     }
 
     /// Returns the Sentinels or the servers that the files declare.
-    pub fn processes(&self, are_sentinels: bool) -> impl Iterator<Item = &ProcessConfig> {
+    pub(crate) fn processes(&self, are_sentinels: bool) -> impl Iterator<Item = &ProcessConfig> {
         let declared = self.inputs.declared.iter();
         declared.filter(move |process| process.is_sentinel == are_sentinels)
     }
 
-    pub fn containers(&self, of_sentinels: bool) -> impl Iterator<Item = &ContainerFacts> {
+    pub(crate) fn containers(&self, of_sentinels: bool) -> impl Iterator<Item = &ContainerFacts> {
         self.processes(of_sentinels)
             .flat_map(|process| &process.container)
     }
@@ -231,12 +231,12 @@ impl EditedInputs {
         self.edited.keys().chain(by_hand)
     }
 
-    pub fn changed_files(&self) -> impl Iterator<Item = &str> {
+    pub(crate) fn changed_files(&self) -> impl Iterator<Item = &str> {
         self.replaced.keys().map(String::as_str)
     }
 
     /// Returns the diff of the current change and the commands that apply it, if it has edited a file.
-    pub fn diff(&self) -> Option<(String, String)> {
+    pub(crate) fn diff(&self) -> Option<(String, String)> {
         let mut diff = String::new();
         let mut commands = String::new();
         for (file, old) in &self.replaced {

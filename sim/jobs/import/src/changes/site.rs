@@ -89,7 +89,7 @@ fn renamed_commands(draft: &EditedInputs) -> BTreeMap<String, CommandRename> {
 }
 
 /// Describes the deployment that runs with the `deployed` changes.
-pub fn describe(
+pub(crate) fn describe(
     deployment: &ImportedDeployment,
     draft: &EditedInputs,
     deployed: &[&Remedy],

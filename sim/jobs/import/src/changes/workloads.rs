@@ -44,7 +44,7 @@ impl<'d> OwnerWorkload<'d> {
 }
 
 /// Returns the reason why no tested steps make `change` on this platform.
-pub fn obstacle(draft: &EditedInputs, change: &Remedy) -> Option<String> {
+pub(crate) fn obstacle(draft: &EditedInputs, change: &Remedy) -> Option<String> {
     let nodes = OwnerWorkload::all(draft, false);
     let is_compose = !nodes.first()?.facts.is_pod;
 
@@ -114,7 +114,7 @@ pub(crate) fn add_process(draft: &mut EditedInputs, is_sentinel: bool) -> Option
     })
 }
 
-pub fn add_volumes(draft: &mut EditedInputs) -> Option<String> {
+pub(crate) fn add_volumes(draft: &mut EditedInputs) -> Option<String> {
     edit_by_hand(draft, false, |nodes| {
         nodes.iter().copied().map(describe_volume).collect()
     })

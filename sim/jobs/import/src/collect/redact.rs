@@ -31,7 +31,7 @@ pub fn info(reply: &str) -> String {
 }
 
 /// Returns names and values as `valkey-cli` prints a map.
-pub fn pairs(pairs: &[ConfigDirective]) -> String {
+pub(crate) fn pairs(pairs: &[ConfigDirective]) -> String {
     (1..)
         .zip(pairs)
         .map(|(index, pair)| {
@@ -45,7 +45,7 @@ pub fn pairs(pairs: &[ConfigDirective]) -> String {
 }
 
 /// Returns the settings that matter. Equal `passwords` get equal replacements on all servers.
-pub fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>) -> String {
+pub(crate) fn settings(mut settings: Vec<ConfigDirective>, passwords: &mut Vec<String>) -> String {
     settings.retain_mut(|setting| {
         let name = setting_name(&setting.name);
         let value = setting.value();

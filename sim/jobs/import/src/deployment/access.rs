@@ -53,7 +53,7 @@ pub(crate) fn mask_command_names(processes: &mut [ProcessConfig]) {
 }
 
 /// Stores the access setting `name` in `server_config`. A Sentinel's may be for one `service`.
-pub fn import(
+pub(crate) fn import(
     (name, service): (&str, Option<&str>),
     directive: &ConfigDirective,
     server_config: &mut Map<String, Value>,
@@ -125,7 +125,7 @@ fn is_acl_rule(rule: &str) -> bool {
 }
 
 /// Adds a line to the list `key`, in place of an earlier one for the same user or command.
-pub fn add_line(server_config: &mut Map<String, Value>, key: &str, line: &str) {
+pub(crate) fn add_line(server_config: &mut Map<String, Value>, key: &str, line: &str) {
     let subject = |line: &str| line.split(' ').take(key.split(' ').count()).join(" ");
     if let Value::Array(lines) = server_config.entry(key).or_insert(json!([])) {
         lines.retain(|earlier| earlier.as_str().map(subject) != Some(subject(line)));

@@ -10,7 +10,7 @@ use crate::options::{DeploymentMode, ImportOptions};
 use crate::source::InputLine;
 
 /// Returns the service that the user names or the inputs show.
-pub fn platform(
+pub(crate) fn platform(
     inputs: &InitInputs,
     options: &ImportOptions,
     notes: &mut ImportNotes,

@@ -196,7 +196,7 @@ impl ImportedDeployment {
     }
 
     /// Returns the input that shows the settings of the servers.
-    pub fn settings_input(&self) -> &'static str {
+    pub(crate) fn settings_input(&self) -> &'static str {
         self.platform.map_or(
             "valkey.conf or the output of CONFIG GET *",
             Platform::settings_input,
@@ -224,7 +224,7 @@ impl ImportedDeployment {
     }
 
     /// Returns the mode that the inputs show, or else the one that the options ask for.
-    pub fn mode(
+    pub(crate) fn mode(
         &self,
         options: &ImportOptions,
         notes: &mut ImportNotes,

@@ -61,7 +61,7 @@ pub(crate) fn services_with(
 }
 
 /// Returns the names that `process` monitors.
-pub fn services(process: &ProcessConfig) -> impl Iterator<Item = &str> {
+pub(crate) fn services(process: &ProcessConfig) -> impl Iterator<Item = &str> {
     services_with(process, |word| word == "monitor")
 }
 
@@ -92,7 +92,7 @@ impl ImportedSentinel {
         sentinel
     }
 
-    pub fn quorum(&self) -> Option<u64> {
+    pub(crate) fn quorum(&self) -> Option<u64> {
         self.settings.config.get("quorum")?.as_u64()
     }
 

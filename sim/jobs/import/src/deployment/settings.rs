@@ -82,7 +82,7 @@ impl ImportedSettings {
     }
 
     /// Adds the settings of `later`. Returns the names of those whose value it changes.
-    pub fn overlay(&mut self, later: &ImportedSettings) -> Vec<String> {
+    pub(crate) fn overlay(&mut self, later: &ImportedSettings) -> Vec<String> {
         let mut changed = Vec::new();
         for (own, other) in [
             (&mut self.config, &later.config),
@@ -123,11 +123,11 @@ impl ImportedSettings {
             .is_some_and(|facts| facts.is_uncertain)
     }
 
-    pub fn is_cluster(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         self.topology_setting("cluster-enabled") == Some("yes")
     }
 
-    pub fn is_replica(&self) -> bool {
+    pub(crate) fn is_replica(&self) -> bool {
         self.topology_setting("replicaof").is_some()
     }
 
@@ -147,7 +147,7 @@ impl ImportedSettings {
     }
 
     /// Returns the name that this node announces.
-    pub fn own_name(&self) -> Option<String> {
+    pub(crate) fn own_name(&self) -> Option<String> {
         if let Some(name) = &self.place.server {
             return Some(name.to_string());
         }
@@ -211,7 +211,7 @@ impl ImportedSettings {
     }
 
     /// Keeps a setting that the model lacks for real servers, if it matters and they can use it.
-    pub fn set_unmodelled(
+    pub(crate) fn set_unmodelled(
         &mut self,
         name: String,
         directive: &ConfigDirective,

@@ -303,7 +303,7 @@ pub(crate) fn add_pace(
 
 /// Returns a writer and a reader with the library of `group`. A client that hangs in a read sends no
 /// write, and a slow one may miss an outage, so these two add to what the group shows.
-pub fn probes(
+pub(crate) fn probes(
     group: &ClientGroupDraft,
     deployment: &ImportedDeployment,
     options: &ImportOptions,

@@ -231,7 +231,7 @@ fn longest_timeout(plan: &Plan) -> u64 {
     timeouts.max().map_or(0, seconds)
 }
 
-pub fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
+pub(crate) fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
     plan.sentinels()
         .count()
         .saturating_sub(parameters.sentinels_down)

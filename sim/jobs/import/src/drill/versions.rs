@@ -17,7 +17,7 @@ const FORK: (u32, u32) = (7, 2);
 const OLDEST_TESTED: (u32, u32) = (6, 2);
 
 /// Returns the plain name of a version. If the model lacks it, this warns and returns the nearest.
-pub fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
+pub(crate) fn modelled(text: &str, notes: &mut ImportNotes) -> Result<String, String> {
     let found = version_named(text);
     if found.is_ok() && !is_newer_than_model(text) {
         return Ok(canonical_version(text).unwrap_or_else(|| text.to_owned()));
@@ -66,7 +66,7 @@ pub(crate) fn of_image(
 }
 
 /// Returns the version that `--from` or `INFO` gives to all servers.
-pub fn stated(
+pub(crate) fn stated(
     deployment: &ImportedDeployment,
     options: &ImportOptions,
     notes: &mut ImportNotes,
@@ -89,7 +89,7 @@ pub fn stated(
 }
 
 /// Returns the version of servers that do not show theirs.
-pub fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, String> {
+pub(crate) fn assumed(drill: FailoverKind, notes: &mut ImportNotes) -> Result<String, String> {
     if drill.properties().upgrades {
         let message =
             "an upgrade needs the version that the servers run: pass --from, or the output of INFO";
@@ -146,7 +146,7 @@ pub(crate) fn upgrade_target(
 
 /// Returns whether `version`, such as `6.2.14` or `redis:6`, is older than a `release` of Redis up
 /// to 7.2. A major version alone stands for its last release.
-pub fn is_before(version: &str, release: (u32, u32)) -> bool {
+pub(crate) fn is_before(version: &str, release: (u32, u32)) -> bool {
     let parts = version.trim_start_matches("redis:").split(['.', '+']);
     let mut numbers = parts.map_while(|part| part.parse::<u32>().ok());
     numbers

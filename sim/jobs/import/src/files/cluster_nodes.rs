@@ -23,7 +23,7 @@ pub struct ClusterNodesEntry {
 }
 
 impl ClusterNodesEntry {
-    pub fn has_flag(&self, flag: &str) -> bool {
+    pub(crate) fn has_flag(&self, flag: &str) -> bool {
         self.flags.iter().any(|own| own == flag)
     }
 }

@@ -13,7 +13,7 @@ use crate::source::{InputLine, InputPlace};
 use crate::template::find_placeholder;
 
 /// The end of a message about an input in no known format.
-pub const EXPECTED: &str = "expected valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a \
+pub(crate) const EXPECTED: &str = "expected valkey.conf, sentinel.conf, nodes.conf, Kubernetes manifests, a \
     Compose file, haproxy.cfg with a backend of servers, an ElastiCache parameter group, or the \
     output of CLUSTER NODES, INFO, CONFIG GET *, CLIENT LIST or SENTINEL MASTERS";
 

@@ -10,7 +10,7 @@ const MAX_INCLUDES: usize = 64;
 
 /// Replaces each directive that names a file with that file's directives, so that later lines
 /// override them. A directive stays if `read` does not find its file.
-pub fn expand(
+pub(crate) fn expand(
     directives: Vec<ConfigDirective>,
     read: &mut dyn FnMut(&str) -> Option<Vec<InputLine>>,
     notes: &mut ImportNotes,

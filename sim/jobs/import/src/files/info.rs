@@ -90,11 +90,11 @@ impl InfoOutput {
         self.get("server_mode").or(self.get("redis_mode"))
     }
 
-    pub fn is_sentinel(&self) -> bool {
+    pub(crate) fn is_sentinel(&self) -> bool {
         self.mode() == Some("sentinel") || self.get("sentinel_masters").is_some()
     }
 
-    pub fn is_cluster(&self) -> bool {
+    pub(crate) fn is_cluster(&self) -> bool {
         self.mode() == Some("cluster") || self.get("cluster_enabled") == Some("1")
     }
 
@@ -105,7 +105,7 @@ impl InfoOutput {
     }
 
     /// Returns the settings that a server's reply shows.
-    pub fn settings(&self) -> Vec<ConfigDirective> {
+    pub(crate) fn settings(&self) -> Vec<ConfigDirective> {
         let setting = |field: &ConfigDirective| {
             let (_, name) = SETTINGS.iter().find(|(own, _)| *own == field.name)?;
             let value = match (*name, &*field.arguments[0]) {

@@ -31,7 +31,7 @@ impl SentinelReplyEntry {
         self.field(name).map_or("", |field| &field.arguments[0])
     }
 
-    pub fn has_flag(&self, flag: &str) -> bool {
+    pub(crate) fn has_flag(&self, flag: &str) -> bool {
         self.get("flags").split(',').any(|own| own == flag)
     }
 
@@ -39,7 +39,7 @@ impl SentinelReplyEntry {
         self.has_flag("master") || self.field("quorum").is_some()
     }
 
-    pub fn is_replica(&self) -> bool {
+    pub(crate) fn is_replica(&self) -> bool {
         self.has_flag("slave")
             || self
                 .field("primary-host")
@@ -47,7 +47,7 @@ impl SentinelReplyEntry {
                 .is_some()
     }
 
-    pub fn is_sentinel(&self) -> bool {
+    pub(crate) fn is_sentinel(&self) -> bool {
         self.has_flag("sentinel") || self.field("last-hello-message").is_some()
     }
 

@@ -61,7 +61,7 @@ impl RecipeHeader {
     }
 
     /// Returns the time that the scorecard allows. A field that names the mode takes precedence.
-    pub fn recovery_seconds(&self, mode: &str) -> u64 {
+    pub(crate) fn recovery_seconds(&self, mode: &str) -> u64 {
         let chosen = self
             .recoveries
             .iter()

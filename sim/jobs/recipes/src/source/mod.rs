@@ -119,11 +119,11 @@ impl RecipeScope {
         Ok(scope)
     }
 
-    pub fn has_mode(&self, mode: &str) -> bool {
+    pub(crate) fn has_mode(&self, mode: &str) -> bool {
         self.modes.is_empty() || self.modes.contains(&mode)
     }
 
-    pub fn has_any(&self, causes: &BTreeSet<RecipeTag>) -> bool {
+    pub(crate) fn has_any(&self, causes: &BTreeSet<RecipeTag>) -> bool {
         !self.tags.is_disjoint(causes)
     }
 }

@@ -10,7 +10,7 @@ pub fn mean(values: &[i64]) -> Option<i64> {
 
 /// Returns the distance from the mean of `values` beyond which they refute a mean with the `required`
 /// evidence, or `None` if they are too few to refute any.
-pub fn margin(values: &[i64], required: f64) -> Option<i64> {
+pub(crate) fn margin(values: &[i64], required: f64) -> Option<i64> {
     let count = values.len() as f64;
 
     // Outages come in steps, so a few changes can be exactly equal by chance, which looks like a

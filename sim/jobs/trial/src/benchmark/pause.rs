@@ -49,7 +49,7 @@ impl WritePauseTimer {
         }
     }
 
-    pub fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
+    pub(crate) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
         if let Some(node) = self.state.plan.node_at(host) {
             self.state.annotate(at, host, annotation);
             self.update(node, at);

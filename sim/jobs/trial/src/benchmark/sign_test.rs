@@ -5,7 +5,7 @@
 //! Ville's inequality, it ever reaches `t` with a probability of at most `1 / t`.
 
 /// Returns the likelihood ratio of a coin with an unknown bias (Jeffreys prior) to a fair one.
-pub fn evidence(wins: usize, losses: usize) -> f64 {
+pub(crate) fn evidence(wins: usize, losses: usize) -> f64 {
     let earlier_alike = (0..wins).chain(0..losses).enumerate();
     // A product would overflow in a long series of wins.
     let factors =

@@ -90,7 +90,7 @@ impl TrialJudgement {
     }
 
     /// Returns a phrase for the harm in `figures`, and for each harm that has no figure.
-    pub fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
+    pub(crate) fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
         RowJudgement::from(self).harms(figures)
     }
 

@@ -101,7 +101,7 @@ impl TrialPolicy {
     }
 
     /// The benchmark compares servers, so whatever they do after the fault is a measurement.
-    pub fn benchmark() -> TrialPolicy {
+    pub(crate) fn benchmark() -> TrialPolicy {
         TrialPolicy {
             limits: HarmLimits::default(),
             client_fault: Harm,
@@ -126,7 +126,7 @@ impl TrialPolicy {
 
     /// Returns the result of a trial that has no worse reason than this one.
     /// The results in the policy's fields are those in which the commands differ.
-    pub fn severity(&self, reason: &TrialReason) -> TrialResult {
+    pub(crate) fn severity(&self, reason: &TrialReason) -> TrialResult {
         use TrialReason::*;
 
         match reason {

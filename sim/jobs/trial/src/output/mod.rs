@@ -144,7 +144,7 @@ impl NewOutput {
     }
 
     /// Returns the messages that are harm, the most serious first.
-    pub fn harmful(&self) -> impl Iterator<Item = &NewMessage> {
+    pub(crate) fn harmful(&self) -> impl Iterator<Item = &NewMessage> {
         self.messages
             .iter()
             .filter(|message| message.harm.is_some())

@@ -59,7 +59,7 @@ impl ModelVsRealPlan {
     }
 
     /// Returns the time in the adjusted plan at which the scenario starts.
-    pub fn begins(&self) -> Time {
+    pub(crate) fn begins(&self) -> Time {
         self.begins_at
     }
 

@@ -555,7 +555,7 @@ impl ProgramMachine {
     ///
     /// # Errors
     /// If there is no such file.
-    pub fn read_file(&self, path: &str) -> io::Result<Vec<u8>> {
+    pub(crate) fn read_file(&self, path: &str) -> io::Result<Vec<u8>> {
         self.kernel.read_file(path.as_ref())
     }
 

@@ -118,7 +118,7 @@ impl ScriptFolder {
     }
 
     /// Returns a label such as `scripts@5f3a09c1`, whose hash covers all files.
-    pub fn label(&self) -> String {
+    pub(crate) fn label(&self) -> String {
         format!("scripts@{:08x}", self.hash >> 32)
     }
 }

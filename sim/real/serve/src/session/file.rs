@@ -48,7 +48,7 @@ pub struct ClientRecordingFile {
 
 impl ClientRecordingFile {
     /// The value of the `schema` field.
-    pub const SCHEMA: &str = "rebound.session/1";
+    pub(crate) const SCHEMA: &str = "rebound.session/1";
 
     /// Returns the version of the model that served the session.
     pub fn model(&self) -> &str {

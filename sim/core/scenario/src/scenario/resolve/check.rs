@@ -102,7 +102,7 @@ pub(crate) fn not_longer_than_a_run(path: impl Into<String>, span: Duration) -> 
 }
 
 /// Requires `low <= high <= LONGEST_RUN`.
-pub fn ordered(path: impl Into<String>, low: Duration, high: Duration) -> Result<()> {
+pub(crate) fn ordered(path: impl Into<String>, low: Duration, high: Duration) -> Result<()> {
     if low > high {
         bail!(
             path,

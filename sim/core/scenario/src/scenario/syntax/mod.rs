@@ -127,7 +127,7 @@ fn parse_number(text: &str) -> Option<Value> {
 
 impl SyntaxNode {
     /// Converts the tree at `path`, and adds an error for each key that an object repeats.
-    pub fn to_value(&self, path: &str, errors: &mut Vec<FieldError>) -> Value {
+    pub(crate) fn to_value(&self, path: &str, errors: &mut Vec<FieldError>) -> Value {
         match &self.content {
             SyntaxNodeValue::Scalar(value) => value.clone(),
             SyntaxNodeValue::List(items) => (items.iter().enumerate())
@@ -151,7 +151,7 @@ impl SyntaxNode {
     }
 
     /// Returns the offsets of the key and of the value at `path`, or of its nearest ancestor.
-    pub fn offsets(&self, mut path: &str) -> (usize, usize) {
+    pub(crate) fn offsets(&self, mut path: &str) -> (usize, usize) {
         let mut key = self.offset;
         let mut node = self;
         loop {

@@ -582,7 +582,7 @@ impl ConfigSetting {
     }
 
     /// Returns whether this is `cluster-replica-no-failover if-empty`, which is new in 9.2.
-    pub fn is_if_empty(self) -> bool {
+    pub(crate) fn is_if_empty(self) -> bool {
         self.parameter == Parameter::ClusterReplicaNoFailover && self.value == IF_EMPTY.1
     }
 }

@@ -149,7 +149,7 @@ impl SentinelHelloInterner {
     }
 
     /// Interns a message.
-    pub fn intern(&mut self, hello: SentinelHello) -> SentinelHelloId {
+    pub(crate) fn intern(&mut self, hello: SentinelHello) -> SentinelHelloId {
         let known = self.messages.iter().rposition(|known| *known == hello);
         let index = known.unwrap_or_else(|| {
             self.messages.push(hello);

@@ -17,7 +17,7 @@ pub struct RdbSnapshotStore {
 
 impl RdbSnapshotStore {
     /// Removes all snapshots and keeps their allocations.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.rdb_versions.clear();
         self.dumps.clear();
         self.memory = 0;

@@ -44,7 +44,7 @@ impl ServerBuild {
     }
 
     /// Returns the first eight digits of the hash.
-    pub fn short_hash(&self) -> &str {
+    pub(crate) fn short_hash(&self) -> &str {
         self.hash.get(..8).unwrap_or(&self.hash)
     }
 

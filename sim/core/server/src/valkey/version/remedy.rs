@@ -143,7 +143,7 @@ pub enum RemedyTargetRule {
 
 impl RemedyTargetRule {
     /// Returns a noun phrase that completes "both change …".
-    pub const fn description(self) -> &'static str {
+    pub(crate) const fn description(self) -> &'static str {
         match self {
             RemedyTargetRule::WhileInProgress => {
                 "what the redirect does while a failover is in progress"

@@ -20,7 +20,7 @@ pub(super) struct FurtherRunPair {
 pub(super) struct FurtherEvidence(pub Vec<FurtherRunPair>);
 
 impl FurtherEvidence {
-    pub fn harm(&self) -> PairedHarm {
+    pub(crate) fn harm(&self) -> PairedHarm {
         let figures = self.0.iter().map(|pair| FigurePair {
             before: pair.before.figures.clone(),
             after: pair.after.figures.clone(),

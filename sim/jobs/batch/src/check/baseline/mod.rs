@@ -280,7 +280,7 @@ impl<'a> KeptBaseline<'a> {
 
     /// Returns the clear changes of harm in a run of the seed on other software. A growth is
     /// among them only if the further runs confirm it.
-    pub fn changes_in(&self, record: &RunHarm) -> Vec<HarmChange> {
+    pub(crate) fn changes_in(&self, record: &RunHarm) -> Vec<HarmChange> {
         let mut changes = self.kept.figures.changes_in(&HarmFigures::of(record));
         changes.retain(|change| !change.is_regression() || self.evidence().harm().confirms(change));
         changes

@@ -170,7 +170,7 @@ impl FurtherRuns {
     }
 
     /// Describes what an edit has broken, if anything.
-    pub fn find_mistake(&self) -> Option<String> {
+    pub(crate) fn find_mistake(&self) -> Option<String> {
         if self.seeds > MAX_SEEDS {
             let seeds = self.seeds;
             return Some(format!("found {seeds} seeds, expected at most {MAX_SEEDS}"));

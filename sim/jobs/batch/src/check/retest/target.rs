@@ -87,7 +87,7 @@ impl<'a> SeedRetest<'a> {
     }
 
     /// Returns the command that tests the same change on many more runs.
-    pub fn wider_command(&self) -> String {
+    pub(crate) fn wider_command(&self) -> String {
         let plan = &self.task.plan;
         let tested = self.task.version;
         if let Some(test) = KeptTest::of(plan, tested, self.seed) {

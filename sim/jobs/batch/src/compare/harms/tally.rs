@@ -89,7 +89,7 @@ impl HarmTally {
     }
 
     /// Adds the runs of other seeds.
-    pub fn append(&mut self, other: &HarmTally) {
+    pub(crate) fn append(&mut self, other: &HarmTally) {
         self.runs += other.runs;
         self.figures.append(&other.figures);
 

@@ -96,7 +96,7 @@ fn shown_faults<'i>(info: &'i InfoOutput, service: &str) -> Vec<(&'static str, &
 }
 
 /// Notes an unknown for each fault that `INFO` shows, because a drill starts with healthy processes.
-pub fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
+pub(crate) fn check_health(deployment: &ImportedDeployment, notes: &mut ImportNotes) {
     for info in deployment
         .server_infos
         .iter()

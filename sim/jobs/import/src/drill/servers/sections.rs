@@ -106,7 +106,7 @@ pub struct SentinelSection {
 
 impl SentinelSection {
     /// Returns whether all Sentinels both resolve and announce host names.
-    pub fn uses_hostnames(&self) -> bool {
+    pub(crate) fn uses_hostnames(&self) -> bool {
         let is_enabled = |name| self.shared.server_config.get(name) == Some(&"yes".into());
         is_enabled("sentinel announce-hostnames") && is_enabled("sentinel resolve-hostnames")
     }

@@ -121,7 +121,7 @@ impl ConfiguredProcess {
 }
 
 /// Returns the first failure of each kind.
-pub fn warnings(plan: &Plan) -> Vec<ImportWarning> {
+pub(crate) fn warnings(plan: &Plan) -> Vec<ImportWarning> {
     let describe = |id| ConfiguredProcess::new(plan, id);
     let nodes: Vec<_> = plan
         .addresses

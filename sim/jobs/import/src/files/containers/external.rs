@@ -30,7 +30,7 @@ impl<'t> ExternalFiles<'t> {
 
     /// Returns the path of `source` if it exists in the project. Somebody else's Compose file must
     /// not make `init` read arbitrary files.
-    pub fn locate(&self, source: &str) -> Option<PathBuf> {
+    pub(crate) fn locate(&self, source: &str) -> Option<PathBuf> {
         let root = self.project?.join(".").canonicalize().ok()?;
         let real = root.join(source).canonicalize().ok()?;
         Some(self.project?.join(real.strip_prefix(root).ok()?))

@@ -40,7 +40,7 @@ impl FileText {
             .collect()
     }
 
-    pub fn append(&mut self, other: &FileText) {
+    pub(crate) fn append(&mut self, other: &FileText) {
         let lines = Arc::make_mut(&mut self.0);
         for line in other.iter() {
             match lines.last_mut().filter(|last| !last.text.ends_with('\n')) {

@@ -88,7 +88,7 @@ impl<'t> ContainerFiles<'t> {
         }
     }
 
-    pub fn absolute(&self, path: &str) -> String {
+    pub(crate) fn absolute(&self, path: &str) -> String {
         let base = if path.starts_with('/') {
             ""
         } else {
@@ -98,7 +98,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns the innermost mount that holds `path`, and the path at its source.
-    pub fn resolve(&self, path: &str) -> (Option<&ContainerMount>, String) {
+    pub(crate) fn resolve(&self, path: &str) -> (Option<&ContainerMount>, String) {
         if let Some(source) = path.strip_prefix(MISSING_PREFIX) {
             return (None, source.to_owned());
         }
@@ -114,7 +114,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns the name by which the user knows the file.
-    pub fn origin(&self, path: &str) -> String {
+    pub(crate) fn origin(&self, path: &str) -> String {
         self.resolve(path)
             .1
             .trim_start_matches(HOST_PREFIX)
@@ -126,13 +126,13 @@ impl<'t> ContainerFiles<'t> {
         format!("{MISSING_PREFIX}{}", self.origin(path))
     }
 
-    pub fn is_external(&self, path: &str) -> bool {
+    pub(crate) fn is_external(&self, path: &str) -> bool {
         self.resolve(path)
             .0
             .is_some_and(|mount| mount.kind == MountKind::External)
     }
 
-    pub fn is_read_only(&self, path: &str) -> bool {
+    pub(crate) fn is_read_only(&self, path: &str) -> bool {
         // The official images declare a volume for their data.
         let is_data = path_below(&self.absolute(path), DEFAULT_DIRECTORY).is_some();
         self.resolve(path)
@@ -182,7 +182,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns the known paths that match a pattern with wildcards in its last part.
-    pub fn matching(&self, pattern: &str) -> Vec<String> {
+    pub(crate) fn matching(&self, pattern: &str) -> Vec<String> {
         let (directory, glob) = pattern.split_at(pattern.len() - file_name(pattern).len());
         let names = self.list(directory).into_iter();
         names
@@ -205,7 +205,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns whether `path` exists, if the inputs show that.
-    pub fn exists(&self, path: &str) -> Option<bool> {
+    pub(crate) fn exists(&self, path: &str) -> Option<bool> {
         let (mount, source) = self.resolve(path);
         if self.is_removed(&source) {
             return Some(false);
@@ -257,7 +257,7 @@ impl<'t> ContainerFiles<'t> {
     }
 
     /// Returns the text of a file that holds one value, such as a password.
-    pub fn read_value(&self, path: &str) -> String {
+    pub(crate) fn read_value(&self, path: &str) -> String {
         self.read(path).map_or_else(
             || unknown_value(&self.origin(path)),
             |text| text.concat().trim_end_matches('\n').to_owned(),
@@ -282,12 +282,12 @@ impl<'t> ContainerFiles<'t> {
             .insert(self.resolve(path).1, ContainerEntry::File(text));
     }
 
-    pub fn create_directory(&mut self, path: &str) {
+    pub(crate) fn create_directory(&mut self, path: &str) {
         self.contents
             .insert(self.resolve(path).1, ContainerEntry::Directory);
     }
 
-    pub fn remove(&mut self, path: &str) {
+    pub(crate) fn remove(&mut self, path: &str) {
         let (_, source) = self.resolve(path);
         self.contents
             .retain(|key, _| !Path::new(key).starts_with(&source));
@@ -296,7 +296,7 @@ impl<'t> ContainerFiles<'t> {
 }
 
 /// Returns an absolute path without `.`, `..` or empty parts.
-pub fn normalize(path: &str) -> String {
+pub(crate) fn normalize(path: &str) -> String {
     let mut parts = Vec::new();
     for part in path.split('/') {
         match part {

@@ -57,7 +57,7 @@ impl ContainerImage {
     }
 
     /// Returns whether it adds no configuration to that of the container.
-    pub fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         is_listed(&self.name, BASE_IMAGES)
             || self.resembles_official() && is_listed(&self.owner, OFFICIAL_OWNERS)
     }
@@ -89,7 +89,7 @@ impl ContainerImage {
         self.is_plain() || self.is_from_bitnami
     }
 
-    pub fn is_harmless(&self) -> bool {
+    pub(crate) fn is_harmless(&self) -> bool {
         is_listed(&self.name, HARMLESS_IMAGES)
     }
 
@@ -101,7 +101,7 @@ impl ContainerImage {
         self.is_plain() && !self.has_busybox()
     }
 
-    pub fn product(&self) -> &'static str {
+    pub(crate) fn product(&self) -> &'static str {
         if self.name.contains("redis") {
             "redis"
         } else {
@@ -128,7 +128,7 @@ impl ContainerImage {
 }
 
 /// Returns whether a name is like `redis-replica-1`, and unlike `redis-exporter`.
-pub fn names_server(name: &str) -> bool {
+pub(crate) fn names_server(name: &str) -> bool {
     const PRODUCTS: &str = "redis valkey sentinel";
     const ROLES: &str = "leader follower replicas master primary slave replica node server \
         cluster ha cache db";

@@ -60,7 +60,7 @@ impl Manifest {
     }
 
     /// Returns the services of a Compose document. In its first version, they are at the top level.
-    pub fn services(root: &ManifestNode) -> &[(String, ManifestNode)] {
+    pub(crate) fn services(root: &ManifestNode) -> &[(String, ManifestNode)] {
         let has_image = |(_, service): &(String, ManifestNode)| {
             service["image"].text().is_some() || service.has("build")
         };

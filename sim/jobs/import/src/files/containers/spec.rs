@@ -53,7 +53,7 @@ pub struct PodAlias {
 
 impl PodAlias {
     /// Returns a name that resolves to the pod's own address, whether or not the pod is ready.
-    pub fn direct(name: &str) -> PodAlias {
+    pub(crate) fn direct(name: &str) -> PodAlias {
         PodAlias {
             name: name.to_owned(),
             needs_readiness: false,

@@ -12,7 +12,7 @@ use crate::source::{InputLine, InputPlace, is_listed};
 pub use route::ProxyFile;
 use settings::ProxySettings;
 
-pub const SECTIONS: &str =
+pub(crate) const SECTIONS: &str =
     "global defaults listen frontend backend resolvers peers userlist mailers cache program ring";
 /// These set up the process, its logs and its ciphers. `hard-stop-after` applies only to a reload.
 const HARMLESS_GLOBALS: &str = "ca-base chroot cpu-map crt-base daemon description gid group \

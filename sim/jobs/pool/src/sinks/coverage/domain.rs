@@ -54,7 +54,7 @@ impl CoverageReachabilityFacts {
     }
 
     /// Returns the possible kinds of message in flight.
-    pub fn in_flight(&self) -> impl Iterator<Item = InFlightMessageKind> {
+    pub(crate) fn in_flight(&self) -> impl Iterator<Item = InFlightMessageKind> {
         let is_possible = |in_flight: &&InFlightMessageKind| match in_flight {
             InFlightMessageKind::Nothing => true,
             InFlightMessageKind::Snapshot | InFlightMessageKind::SyncReply => self.several_nodes,
@@ -101,7 +101,7 @@ impl CoverageReachabilityFacts {
 
     /// Returns whether `event_kind` can occur in `phase`. Nothing occurs at a primary while there is
     /// none.
-    pub fn is_possible(&self, event_kind: CoverageEventKind, phase: CoveragePhase) -> bool {
+    pub(crate) fn is_possible(&self, event_kind: CoverageEventKind, phase: CoveragePhase) -> bool {
         let at_primary = matches!(
             event_kind,
             CoverageEventKind::Decided(Role::Primary, ..)

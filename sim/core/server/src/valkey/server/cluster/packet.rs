@@ -148,7 +148,7 @@ pub struct BusPacketStore {
 
 impl BusPacketStore {
     /// Removes all packets and keeps the allocations.
-    pub fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         let BusPacketStore {
             places,
             stored: _,

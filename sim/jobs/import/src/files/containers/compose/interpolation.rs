@@ -36,7 +36,7 @@ impl ComposeEnvironment {
 
     /// Returns the `NAME=VALUE` and `NAME: VALUE` lines of an environment file. A name alone has the
     /// value that the user's shell gives it.
-    pub fn parse_file(&self, text: &FileText) -> Vec<(String, String)> {
+    pub(crate) fn parse_file(&self, text: &FileText) -> Vec<(String, String)> {
         let mut scope = self.clone();
         let mut entries = Vec::new();
         for line in text.iter().filter(|line| line.has_content()) {
@@ -61,7 +61,7 @@ impl ComposeEnvironment {
     }
 
     /// Replaces the variables in `text`. `$$` is a dollar sign.
-    pub fn interpolate(&self, mut text: &str) -> String {
+    pub(crate) fn interpolate(&self, mut text: &str) -> String {
         let mut result = String::new();
         let limit = text.len() + 4 * MAX_VALUE_BYTES;
         while result.len() < limit

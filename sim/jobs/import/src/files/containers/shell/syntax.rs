@@ -391,7 +391,7 @@ impl<'t> ShellParser<'t> {
 }
 
 /// Splits `text` at the first space or one of `operators` that is outside quotes and brackets.
-pub fn split_word<'t>(text: &'t str, operators: &str) -> (&'t str, &'t str) {
+pub(crate) fn split_word<'t>(text: &'t str, operators: &str) -> (&'t str, &'t str) {
     let mut rest = text;
     while rest.starts_with(|c| !" \t\n".contains(c) && !operators.contains(c)) {
         rest = &rest[unit_length(rest)..];

@@ -27,7 +27,7 @@ impl ShellVariables {
         self.array(name).first().cloned()
     }
 
-    pub fn array(&self, name: &str) -> &[String] {
+    pub(crate) fn array(&self, name: &str) -> &[String] {
         self.values
             .get(name)
             .map_or(&[], |variable| &variable.items)
