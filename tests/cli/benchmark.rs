@@ -68,17 +68,17 @@ fn every_case_fails_over_and_has_the_figures_of_its_scenario() {
 fn the_headline_has_the_direction_of_the_difference_in_every_format() {
     let lab = Lab::empty();
     let seeds = few_or_more(10, 20);
-    for (builds, word, result) in each_in_ci(
+    for (builds, word, result, code) in each_in_ci(
         2,
         [
-            ("8.0.1,9.1", "sooner", "better"),
-            ("9.1,8.0.1", "later", "WORSE"),
+            ("8.0.1,9.1", "sooner", "better", 0),
+            ("9.1,8.0.1", "later", "WORSE", 1),
         ],
     ) {
         let options = format!(
             "--versions {builds} --failover frozen-primary --seeds {seeds} --label 'a|b,<i>' --summary s.md --html p.html"
         );
-        let text = text(&lab, &options, 0);
+        let text = text(&lab, &options, code);
         assert!(
             text.starts_with("A frozen primary is replaced") && text.contains("<i> against a|b"),
             "{text}"

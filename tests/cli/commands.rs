@@ -327,7 +327,7 @@ fn a_combination_has_one_name() {
     }
     let (code, listed) = lab.json(&["versions", written]);
     assert_eq!(code, 0);
-    assert_valid(&lab, "behaviours", &listed);
+    assert_valid(&lab, "versions", &listed);
     assert_eq!(listed["behaviours"][0]["base"], "8.0.1");
     assert_eq!(listed["remedies"].as_array().map(Vec::len), Some(2));
     let (code, run) = lab.json(&["run", SLOW, "--version", written]);
@@ -353,7 +353,7 @@ fn versions_are_those_of_the_model() {
     let lab = Lab::new();
     let (code, list) = lab.json(&["versions"]);
     assert_eq!(code, 0);
-    assert_valid(&lab, "behaviours", &list);
+    assert_valid(&lab, "versions", &list);
     let table = lab.run(&["versions", "--verbose"]).stdout;
     assert!(table.lines().all(|line| line.chars().count() <= 100));
     // The table is split into as many parts as needed, each with its own header.
@@ -457,7 +457,7 @@ fn policies_cite_the_source_of_each_parameter() {
     let lab = Lab::new();
     let (code, list) = lab.json(&["libraries"]);
     assert_eq!(code, 0);
-    assert_valid(&lab, "policies", &list);
+    assert_valid(&lab, "libraries", &list);
     let text = lab.run(&["libraries"]).stdout;
     for (index, preset) in PRESETS.iter().enumerate() {
         assert_eq!(list["policies"][index]["name"], preset.name);

@@ -133,7 +133,7 @@ fn files_that_are_not_scenarios_are_refused() {
         ),
         (
             &["run", CLEAN, "--schedule", "huge.json"],
-            &["huge.json is not a schedule"],
+            &["huge.json has a zero byte"],
         ),
         (
             &["run", CLEAN, "--schedule", "truncated.json"],
@@ -141,7 +141,7 @@ fn files_that_are_not_scenarios_are_refused() {
         ),
         (
             &["sweep", CLEAN, "--seeds", "0..5", "--resume", "huge.json"],
-            &["huge.json is not the checkpoint of a sweep"],
+            &["huge.json has a zero byte"],
         ),
         (
             &["check", "--scenarios", "scenarios/canary.json"],

@@ -155,13 +155,13 @@ fn a_harm_without_a_finding_fails_a_clean_seed() {
 }
 
 #[test]
-fn an_entry_of_an_earlier_release_or_model_does_not_fail_for_its_size() {
+fn an_entry_of_another_model_is_compared_if_it_has_its_harm() {
     let longer = LOOP.replace("END", "1100ms");
     let lab = keep_loop("1020ms");
     edit_entry(&lab, |entry| entry["model"] = json!("19"));
-    let text = check(&lab, &longer, 6).stdout;
+    let text = check(&lab, &longer, 1).stdout;
     assert!(text.contains("Repeated redirects rose from"), "{text}");
-    assert!(text.contains("The new model version may explain"), "{text}");
+    assert!(text.contains("The model version has changed too"), "{text}");
 
     as_of_earlier_release(&lab);
     let text = check(&lab, &longer, 6).stdout;

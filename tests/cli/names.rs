@@ -22,7 +22,7 @@ fn errors_name_only_the_documented_fields() {
     for (field, options, expected) in [
         ("network: {los: 2%}", "", "nearest: \"loss\""),
         (
-            "clients: [{name: c, polcy: warm}]",
+            "clients: [{name: c, libary: warm}]",
             "",
             "nearest: \"library\"",
         ),

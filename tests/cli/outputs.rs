@@ -134,7 +134,7 @@ fn a_file_that_cannot_be_written_is_one_line_and_code_2() {
     );
     assert_eq!(lab.read("own/regressions.json"), before);
     let names = std::fs::read_dir(lab.path("")).expect("a folder");
-    assert_eq!(names.count(), 4, "nothing half-written is left");
+    assert_eq!(names.count(), 3, "nothing half-written is left");
 }
 
 /// Writes a regression seed whose trace hash is not known yet.

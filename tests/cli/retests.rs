@@ -102,7 +102,8 @@ fn a_version_that_trades_one_finding_for_another_fails() {
     let (code, report) = retest(&lab, "--version state-check");
     let seed = &report["retested"][0];
     assert_eq!(code, 1);
-    assert_eq!(seed["gone"], json!(["bounce"]));
+    assert_eq!(seed["gone"], json!([]));
+    assert_eq!(seed["replaced"], json!(["bounce"]));
     assert_eq!(seed["new"], json!(["error-surfaced"]));
 }
 
@@ -220,7 +221,7 @@ const SWAP: &str = r#"
 name: swap
 version: "9.1"
 nodes: [{name: a}, {name: b, replica_of: a}]
-clients: [{name: web, count: 2, library: valkey-go}]
+clients: [{name: web, count: 2, library: valkey-go, workload: {mix: {get: 1}}}]
 timeline:
   - {at: 1s, do: {command: {node: a, run: [REPLICAOF b 6379]}}}
   - {at: 1020ms, do: {command: {node: b, run: [REPLICAOF NO ONE]}}}

@@ -26,11 +26,17 @@ fn scenarios_and_regression_files_run() {
         let sentinel = release.report("run scenarios/sentinel.json --no-advice", 1);
         assert_eq!(checks(&sentinel), ["lost-write", "two-primaries"]);
         // Exit code 6 is the same findings with another trace, which `--keep` resolves.
-        let checked = release.expect("check --scenarios scenarios -j 1", &[0, 6]);
-        let names_model = checked
-            .stdout
-            .contains(&format!("in model version {}", release.model()));
-        assert_eq!(names_model, checked.code == 6, "{}", checked.stdout);
+        // The seeds of real servers are skipped, which gives code 3.
+        let has_real_seeds = release
+            .read("scenarios/regressions.json")
+            .contains(r#""server""#);
+        let codes: &[i32] = if has_real_seeds { &[3] } else { &[0, 6] };
+        let checked = release.expect("check --scenarios scenarios -j 1", codes);
+
+        let text = &checked.stdout;
+        let names_model = text.contains(&format!("in model version {}", release.model()));
+        assert_eq!(names_model, !text.contains(" 0 drifted"), "{text}");
+        assert!(text.contains(" 0 failed"), "{text}");
     }
 }
 

@@ -100,7 +100,7 @@ impl<'a> FinishedSweep<'a> {
             return Ok(self);
         };
         let subject = text::current_plan(&self).map(|plan| (plan, self.version));
-        self.growths = find_growths(&latest.harm, self.report, subject)?;
+        self.growths = find_growths(latest, self.report, subject)?;
         self.has_other_model = latest.is_of_other_model;
 
         let has_grown = |harm| {

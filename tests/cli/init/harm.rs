@@ -30,8 +30,10 @@ fn worst_harms(lab: &Lab, arguments: &str) -> Vec<Value> {
 #[test]
 fn a_row_has_the_harm_of_its_saved_run() {
     let drills = "--drill crash,silent-host,quick-restart --seeds 2";
-    let arguments = format!("sentinel --client lettuce --clients 1 {drills}");
-    let worst = worst_harms(&lab(), &arguments);
+    let lab = lab();
+    lab.write("monitor", "sentinel monitor prod 10.0.0.1 6379 2\n");
+    let arguments = format!("monitor --client lettuce --clients 1 {drills}");
+    let worst = worst_harms(&lab, &arguments);
 
     assert!(worst.iter().all(Value::is_string), "{worst:?}");
     assert_eq!(worst[2], "lost-data");

@@ -38,7 +38,7 @@ fn the_reported_version_decides_the_verdict() {
                 "SE.Redis",
                 "2.8.0.1",
                 "3.1.31.0",
-                "monitor --drill planned-failover --max-outage 10s",
+                "monitor --drill planned-failover --max-outage 10s --max-lost-writes 100",
             ),
         ],
     ) {

@@ -98,6 +98,10 @@ fn the_exit_code_follows_the_harm_or_else_the_limits() {
             ("prod --drill silent-host --max-outage 20s", 3),
             (
                 "never-fails-over.yaml --drill split-brain --max-outage 20s",
+                1,
+            ),
+            (
+                "never-fails-over.yaml --drill split-brain --max-outage 20s --accept unnamed-volume",
                 3,
             ),
         ],

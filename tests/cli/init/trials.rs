@@ -56,7 +56,7 @@ fn a_batch_resumes_with_any_number_of_jobs_and_writes_the_ci_formats() {
         first.stdout
     );
     let cases = junit_parser::from_reader(lab.read("j.xml").as_bytes()).unwrap();
-    assert_eq!((cases.tests, cases.failures), (9, 2));
+    assert_eq!((cases.tests, cases.failures), (12, 3));
     assert!(lab.read("s.md").contains("until repaired"));
     assert_eq!(drill("--max-outage 30s -j 1").stdout, first.stdout);
     for (other, input) in [

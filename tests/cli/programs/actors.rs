@@ -1,6 +1,7 @@
 //! The diagnosis of each role of a program, by what it last asked and heard.
 
 use rebound_batch::explain::ClientRemedy::{self, AskSentinelAgain, MakeIdempotent, ReliableQueue};
+use rebound_sim::results::{Cause, CheckId, Finding, FindingCauseAndSubjects};
 use rebound_sim::scenario::parse;
 use serde_json::{Value, json};
 
@@ -222,6 +223,7 @@ fn a_reported_call_needs_no_particular_line_end() {
 fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
     let lab = lab(&sentinel_failover());
     let mut stored = report(&lab, &run("asks_once"));
+    let stuck: Finding = serde_json::from_value(stored["findings"][0].take()).unwrap();
     let plan = parse(&lab.read("s.json"), "s.json").unwrap();
     let outages: Vec<_> = serde_json::from_value(stored["outages"].take()).unwrap();
     for (check, cause, owner, remedy) in [
@@ -240,11 +242,24 @@ fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
         ),
         ("lost-message", "lost-pop", "client", Some(ReliableQueue)),
     ] {
-        let mut finding = stored["findings"][0].clone();
-        for (field, value) in [("check", check), ("cause", cause), ("owner", owner)] {
-            finding[field] = json!(value);
-        }
-        let finding = serde_json::from_value(finding).unwrap();
+        let check = CheckId::named(check).unwrap();
+        let finding = Finding {
+            check,
+            cause: cause.to_owned(),
+            owner: serde_json::from_value(json!(owner)).unwrap(),
+            data: Some(FindingCauseAndSubjects {
+                cause: Cause::named(check, cause).unwrap(),
+                node: None,
+                client: None,
+                command: None,
+                period: None,
+                events: Vec::new(),
+                details: Vec::new(),
+                fate: None,
+                harm: None,
+            }),
+            ..stuck.clone()
+        };
         assert_eq!(
             ClientRemedy::of_finding(&finding, &plan, &outages),
             remedy.as_slice()

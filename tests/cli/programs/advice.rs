@@ -178,8 +178,7 @@ fn a_row_that_passes_or_is_accepted_gets_no_recipe() {
 
     let harm = &program["failovers"][1]["harms"][0];
     assert_eq!(harm["check"], "lost-write");
-    // Releases have written this field, so the JSON keeps it.
-    assert_in_order(&harm["remedies"].to_string(), &["WAIT"]);
+    assert!(harm["remedies"].is_null(), "{harm}");
 }
 
 #[test]

@@ -201,7 +201,8 @@ fn names_only_expose_a_client_that_checks_the_address_of_a_redirect() {
         )
     };
 
-    test("", "", 0);
+    // This client prints each redirect as an error.
+    test("--accept planned:new-errors", "", 0);
 
     let clients: [(&str, &[&str]); 2] = [
         (

@@ -14,6 +14,14 @@ const LOSSES: &str = "losses of cause";
 const NO_LOSS: &str = "--set loss=0%";
 const RULES: &str = "rules of bisect";
 
+/// The words with which `bisect` introduces a command that lacks the finding.
+const FREE_OF_FINDING: [&str; 4] = [
+    "this change fixes",
+    "a worse harm instead",
+    "does not break",
+    "is inconclusive",
+];
+
 pub const LAW: Law = Law {
     name: "counterfactuals",
     topics: &[HAS_COMMAND, STEPS, PARTS, LOSSES, NO_LOSS, RULES],
@@ -149,9 +157,7 @@ fn judge_rules(case: &Case, judgements: &mut Judgements) -> Result<(), CommandFa
         let runs = sweep.runs_with_cause(&main.check, &main.cause);
 
         let words = &command.introduction;
-        let is_free = ["this change fixes", "does not break", "is inconclusive"]
-            .iter()
-            .any(|phrase| words.contains(phrase));
+        let is_free = FREE_OF_FINDING.iter().any(|phrase| words.contains(phrase));
         judgements.add(RULES, presence(&line, runs, !is_free));
     }
     Ok(())

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::{
-    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, MODEL, Margin, OwnedCause,
-    RealServersReport, RunReport, SweepReport,
+    Cause, CauseSummary, CheckId, FindingIdentity, FindingSignature, Harm, MODEL, Margin,
+    OwnedCause, RealServersReport, RunReport, SweepReport,
 };
 use rebound_sim::scenario::quoted;
 use rebound_trial::chance::SeedShare;
@@ -21,7 +21,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
 use crate::seeds::Seeds;
-use crate::sweep_growth::typical_harm;
 
 /// The placeholder cause for reports that record none.
 const UNRECORDED: &str = "an unrecorded cause";
@@ -172,6 +171,19 @@ impl FindingsOfReport {
                 .any(|own| own.matches(same) || (is_unclassified && is_of_check(&own.signature)))
     }
 
+    /// Returns the number of runs from which its figure of `harm` comes.
+    pub(crate) fn runs_behind(&self, harm: Harm) -> u64 {
+        let findings = self.findings.iter();
+        let of_harm =
+            findings.filter(|(finding, _)| finding.signature.check.description().harm == harm);
+
+        // The longest outage is that of all runs, and so is the absence of a harm.
+        match of_harm.map(|(_, frequency)| frequency.runs).max() {
+            Some(affected) if harm != Harm::LongOutage => affected,
+            Some(_) | None => self.runs,
+        }
+    }
+
     /// Returns the scenario's name.
     pub fn scenario(&self) -> &str {
         &self.scenario
@@ -240,6 +252,52 @@ impl From<&SweepReport> for FindingsOfReport {
         FindingsOfReport::new(&report.scenario, &report.model, of, found)
             .with_crashes(report.real_servers.as_ref())
     }
+}
+
+/// Returns the mean of each count over the runs that have its finding, and the longest outage.
+/// The result lacks the figures that the report does not have.
+pub(crate) fn typical_harm(report: &SweepReport) -> HarmFigures {
+    let runs_with = |check: CheckId| report.finding_seeds.get(check.name()).copied().unwrap_or(0);
+    let mean = |total: u64, runs: u64| total.checked_div(runs).unwrap_or(0);
+    let notable = &report.notable_runs;
+
+    let lost = report.writes.lost + notable.harm.writes_at_risk;
+    let losing_runs = runs_with(CheckId::LostWrite).max(notable.harm.runs_at_risk);
+    // Unlike `bounces`, the hops have one meaning in the reports of every release.
+    let redirected: u64 = report.hops.histogram.iter().skip(1).sum();
+    let repeated_redirects = report.hops.total.saturating_sub(redirected);
+    let failed = mean(report.commands.failed, runs_with(CheckId::ErrorSurfaced));
+
+    let mut figures = HarmFigures::default();
+    figures.0.extend([
+        (Harm::LostData, mean(lost, losing_runs)),
+        (Harm::WrongData, typical_wrong_data(report)),
+        (Harm::FailedCommands, failed),
+        (
+            Harm::Bounces,
+            mean(repeated_redirects, runs_with(CheckId::Bounce)),
+        ),
+    ]);
+
+    // An outage without a recovery only measures the length of its run.
+    if notable.harm.runs > 0 && notable.harm.unrecovered_runs == 0 {
+        let longest = notable.outage.as_ref().map_or(0, |outage| outage.value);
+        figures.0.insert(Harm::LongOutage, longest);
+    }
+    figures
+}
+
+fn typical_wrong_data(report: &SweepReport) -> u64 {
+    let mut findings = 0;
+    let mut runs = 1;
+    for cause in Cause::all().filter(|cause| cause.is_wrong_data()) {
+        let of_check = report.causes.get(cause.check().name());
+        if let Some(summary) = of_check.and_then(|causes| causes.get(cause.name())) {
+            findings += summary.findings;
+            runs = summary.runs.max(runs);
+        }
+    }
+    findings / runs
 }
 
 fn signature_without_cause(check: CheckId) -> FindingSignature {

@@ -6,79 +6,35 @@
 use std::sync::Arc;
 
 use rebound_sim::harm_change::HarmChange;
-use rebound_sim::results::{Cause, CheckId, Harm, SweepReport};
+use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::Plan;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
-use rebound_trial::chance::DECIDING_SEEDS;
+use rebound_trial::chance::SeedShare;
 use rebound_trial::comparison::{FigurePair, HarmFigures, PairedHarm};
 use rebound_trial::growth::{HarmChangeStatus, RowHarmChange};
 
+use crate::baseline::{FindingsOfReport, typical_harm};
 use crate::error::Error;
 use crate::run_spec::RunSpec;
 
-/// The most runs that may test a growth on the model.
-const MAX_RUNS: usize = 32;
+/// The most runs that may test a growth on the model. It takes 40 to outweigh a single stored run.
+const MAX_RUNS: usize = 48;
 
 /// The same with real servers or programs.
 const MAX_REAL_RUNS: usize = 8;
 
-/// Returns the mean of each count over the runs that have its finding, and the longest outage.
-/// The result lacks the figures that the report does not have.
-pub(crate) fn typical_harm(report: &SweepReport) -> HarmFigures {
-    let runs_with = |check: CheckId| report.finding_seeds.get(check.name()).copied().unwrap_or(0);
-    let mean = |total: u64, runs: u64| total.checked_div(runs).unwrap_or(0);
-    let notable = &report.notable_runs;
-
-    let lost = report.writes.lost + notable.harm.writes_at_risk;
-    let losing_runs = runs_with(CheckId::LostWrite).max(notable.harm.runs_at_risk);
-    // Unlike `bounces`, the hops have one meaning in the reports of every release.
-    let redirected: u64 = report.hops.histogram.iter().skip(1).sum();
-    let repeated_redirects = report.hops.total.saturating_sub(redirected);
-    let failed = mean(report.commands.failed, runs_with(CheckId::ErrorSurfaced));
-
-    let mut figures = HarmFigures::default();
-    figures.0.extend([
-        (Harm::LostData, mean(lost, losing_runs)),
-        (Harm::WrongData, typical_wrong_data(report)),
-        (Harm::FailedCommands, failed),
-        (
-            Harm::Bounces,
-            mean(repeated_redirects, runs_with(CheckId::Bounce)),
-        ),
-    ]);
-
-    // An outage without a recovery only measures the length of its run.
-    if notable.harm.runs > 0 && notable.harm.unrecovered_runs == 0 {
-        let longest = notable.outage.as_ref().map_or(0, |outage| outage.value);
-        figures.0.insert(Harm::LongOutage, longest);
-    }
-    figures
-}
-
-fn typical_wrong_data(report: &SweepReport) -> u64 {
-    let mut findings = 0;
-    let mut runs = 1;
-    for cause in Cause::all().filter(|cause| cause.is_wrong_data()) {
-        let of_check = report.causes.get(cause.check().name());
-        if let Some(summary) = of_check.and_then(|causes| causes.get(cause.name())) {
-            findings += summary.findings;
-            runs = summary.runs.max(runs);
-        }
-    }
-    findings / runs
-}
-
-/// Returns the growths of harm in `report` since a report with the `stored` figures. Without the
+/// Returns the growths of harm in `report` since the `earlier` one. Without the
 /// sweep's scenario and version, none can be confirmed.
 ///
 /// # Errors
 /// If the model panics, or a real process cannot continue.
 pub fn find_growths(
-    stored: &HarmFigures,
+    earlier: &FindingsOfReport,
     report: &SweepReport,
     subject: Option<(&Arc<Plan>, &'static Behaviour)>,
 ) -> Result<Vec<RowHarmChange>, Error> {
+    let stored = &earlier.harm;
     let current = typical_harm(report);
     let mut growths = stored.changes_in(&current);
     growths.retain(|change| {
@@ -92,7 +48,7 @@ pub fn find_growths(
         let limit = if is_real { MAX_REAL_RUNS } else { MAX_RUNS };
 
         for seed in seeds_to_try(report).take(limit) {
-            let mut weighed = growths.iter().map(|change| weigh(*change, stored, &runs));
+            let mut weighed = growths.iter().map(|change| weigh(*change, earlier, &runs));
             if weighed.all(|growth| growth.status == HarmChangeStatus::Regressed) {
                 break;
             }
@@ -101,7 +57,7 @@ pub fn find_growths(
         }
     }
 
-    let weighed = growths.iter().map(|change| weigh(*change, stored, &runs));
+    let weighed = growths.iter().map(|change| weigh(*change, earlier, &runs));
     Ok(weighed.collect())
 }
 
@@ -114,16 +70,26 @@ fn seeds_to_try(report: &SweepReport) -> impl Iterator<Item = u64> {
 }
 
 /// Compares each run that has the harm of `change` with the stored figure.
-fn weigh(change: HarmChange, stored: &HarmFigures, runs: &[HarmFigures]) -> RowHarmChange {
+fn weigh(change: HarmChange, earlier: &FindingsOfReport, runs: &[HarmFigures]) -> RowHarmChange {
     let affected = runs.iter().filter(|run| run.get(change.harm) > 0);
-    let pairs = affected.map(|run| FigurePair::of_seed(stored.clone(), run.clone()));
+    let pairs = affected.map(|run| FigurePair::of_seed(earlier.harm.clone(), run.clone()));
     let pairs = PairedHarm(pairs.collect());
     let seeds = pairs.0.len() as u64;
     let moves = pairs.moves(&change);
 
-    let status = if moves.is_rise() {
+    // A figure from very few runs may be a lucky one, which most other seeds would exceed anyway.
+    let grown = SeedShare {
+        count: moves.new,
+        of: seeds,
+    };
+    let stored = SeedShare {
+        count: 0,
+        of: earlier.runs_behind(change.harm),
+    };
+
+    let status = if moves.is_rise() && grown.exceeds(stored, 1) {
         HarmChangeStatus::Regressed
-    } else if seeds < DECIDING_SEEDS && moves.new == seeds {
+    } else if moves.new == seeds {
         HarmChangeStatus::Unconfirmed
     } else {
         HarmChangeStatus::Chance

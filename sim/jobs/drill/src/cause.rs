@@ -144,7 +144,7 @@ impl RestartSource {
             Self::NoVolume
         } else if config.persistence == Persistence::None {
             Self::NothingSaved
-        } else if config.appendonly || config.persistence == Persistence::Everything {
+        } else if config.has_append_only_file() {
             Self::AppendOnlyFile
         } else if never_saves {
             Self::NothingSaved

@@ -231,7 +231,11 @@ fn follows_from_unknown(doubt: &TrialReason, report: &RunReport) -> bool {
 
 impl DrillOutcome {
     /// Returns the row of a drill without a run. It has no result if it does not fit.
-    pub(crate) fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+    pub(crate) fn not_run(
+        drill: FailoverKind,
+        result: Option<TrialResult>,
+        reason: &str,
+    ) -> DrillOutcome {
         DrillOutcome {
             drill: drill.name().to_owned(),
             failover: drill,

@@ -297,7 +297,12 @@ impl ImportNotes {
     }
 
     /// Notes that a directive of `process` is invalid. That is an error only if its value is known.
-    pub(crate) fn reject(&mut self, process: &ProcessConfig, directive: &ConfigDirective, error: String) {
+    pub(crate) fn reject(
+        &mut self,
+        process: &ProcessConfig,
+        directive: &ConfigDirective,
+        error: String,
+    ) {
         match &process.container {
             Some(facts) if facts.is_uncertain => {}
             Some(facts) if is_unknown(&directive.value()) => {

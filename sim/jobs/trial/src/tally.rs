@@ -114,6 +114,9 @@ pub(crate) struct HarmTally {
     pub lost_by_probes: u64,
     /// The time at which the oldest lost write was acknowledged.
     pub oldest_loss: Option<Time>,
+    /// True if the primary lost writes by restarting without an AOF. That erases data of any age,
+    /// although a program that has just started has only recent writes to show for it.
+    pub has_forgotten_data: bool,
     pub lost_messages: u64,
     pub duplicates: ObservedCount,
     /// True if only the program can know whether a resend did harm.
@@ -142,6 +145,7 @@ impl HarmTally {
             },
             lost_by_probes: 0,
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
+            has_forgotten_data: false,
             lost_messages: 0,
             duplicates: ObservedCount::of_duplicates(report, |cause| report.count_findings(cause)),
             has_unjudged_repeats: false,
@@ -193,7 +197,7 @@ impl HarmTally {
             bounces: self.bounces,
             write_outage: no_outage,
             read_outage: no_outage,
-            loses_old_data: self.oldest_loss.is_some_and(is_old),
+            loses_old_data: self.has_forgotten_data || self.oldest_loss.is_some_and(is_old),
             probe_lost_writes: self.lost_by_probes > 0,
             probe_needs_repair: false,
         };

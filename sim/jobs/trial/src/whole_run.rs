@@ -204,6 +204,20 @@ impl TrialRun {
         self.tally().harm_without_probes()
     }
 
+    /// Returns whether a primary that nobody replaced lost writes by restarting without an AOF.
+    fn has_forgotten_data(&self) -> bool {
+        let lacks_log = |name: &String| {
+            let mut nodes = self.plan.nodes.iter();
+            nodes.any(|node| node.name == *name && !node.config.has_append_only_file())
+        };
+        let is_forgotten = |finding: &Finding| {
+            finding.check == CheckId::LostWrite
+                && finding.cause == Cause::Restart.name()
+                && finding.node.as_ref().is_some_and(lacks_log)
+        };
+        self.extent.promotions.is_empty() && self.report.findings.iter().any(is_forgotten)
+    }
+
     /// Counts the harm of the whole run.
     pub(crate) fn tally(&self) -> HarmTally {
         let outages = self
@@ -215,6 +229,7 @@ impl TrialRun {
             began_at: self.began_at(),
             is_complete: self.is_complete() && !self.exits_during_outage(),
             lost_by_probes: self.lost_by_probes(),
+            has_forgotten_data: self.has_forgotten_data(),
             lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
             unanswered_requests: self.unanswered_requests().len() as u64,
             has_unjudged_repeats: self.unjudged_repeats().next().is_some(),

@@ -35,8 +35,11 @@ pub use crate::scenario::check_config::{
 };
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
-pub use check::{CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
 pub(crate) use check::describe_outcome;
+pub use check::{
+    CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestResult,
+    ScenarioTestTotals,
+};
 pub use choices::RecordedRandomChoices;
 pub use detail::{
     FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,

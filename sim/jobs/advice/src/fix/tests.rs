@@ -103,7 +103,7 @@ fn a_change_that_ends_a_harm_by_adding_a_worse_one_is_only_a_trade_off() {
     let confirm = |harm, before: Rerun, after: Rerun| {
         let pair = RunPair { before, after };
         let screened = PairedRuns(vec![pair.clone()]);
-        let found = PairedRuns(vec![pair; 5]).confirm(&screened, harm, &change(ChangeBasis::Guess));
+        let found = PairedRuns(vec![pair; 6]).confirm(&screened, harm, &change(ChangeBasis::Guess));
         assert!(found.is_accepted());
         found.is_offered()
     };
@@ -120,14 +120,14 @@ fn a_change_that_ends_a_harm_by_adding_a_worse_one_is_only_a_trade_off() {
 }
 
 #[test]
-fn a_gain_needs_five_further_seeds_or_else_a_diagnosis_that_no_seed_contradicts() {
+fn a_gain_needs_six_further_seeds_or_else_a_diagnosis_that_no_seed_contradicts() {
     use ChangeBasis::{Diagnosis, Guess};
     let screened = with_errors(&[(9, 0)]);
 
     for (fresh, basis, is_accepted, may_be_luck) in [
-        (&[(9, 0); 5][..], Guess, true, false),
-        (&[(9, 0); 4], Guess, false, false),
-        (&[(9, 0); 4], Diagnosis, true, true),
+        (&[(9, 0); 6][..], Guess, true, false),
+        (&[(9, 0); 5], Guess, false, false),
+        (&[(9, 0); 5], Diagnosis, true, true),
         (&[(0, 0); 20], Diagnosis, true, true),
         // A change that only shifts the timing moves the harm to other seeds.
         (&[(9, 0), (9, 0), (0, 9), (0, 0)], Diagnosis, false, false),
@@ -238,7 +238,7 @@ fn a_small_loss_in_every_seed_withholds_a_change() {
     let change = change(ChangeBasis::Diagnosis);
     assert!(screened.assess(ERRORS, &change).is_accepted());
 
-    let found = PairedRuns(vec![pair; 5]).confirm(&screened, ERRORS, &change);
+    let found = PairedRuns(vec![pair; 6]).confirm(&screened, ERRORS, &change);
     assert_eq!(found.effect, ChangeEffect::LosesMore);
 }
 

@@ -39,7 +39,7 @@ pub(super) const ROWS: &[Remedy] = &[
         name: "append-only",
         causes: &[LossInRestart],
         // A node without a volume would lose its AOF in a restart.
-        applies: |at| !configs(at.plan).all(logs_writes) && !lacks_volume(at.plan),
+        applies: |at| !configs(at.plan).all(Config::has_append_only_file) && !lacks_volume(at.plan),
         edit: Edit::Settings(|_| set("appendonly", "yes")),
         sentence: Fixed("Make each node log its writes, so that it restarts with them."),
         price: "Each write goes to the disk. A power loss can still lose about a second of writes.",
@@ -328,11 +328,6 @@ fn configs(plan: &Plan) -> impl Iterator<Item = &Config> {
 
 fn has_replicas(plan: &Plan) -> bool {
     plan.nodes.iter().any(|node| node.replica_of.is_some())
-}
-
-/// `Everything` is `appendonly` with `appendfsync always`.
-fn logs_writes(config: &Config) -> bool {
-    config.appendonly || config.persistence == Persistence::Everything
 }
 
 fn required_replicas(plan: &Plan) -> u32 {

@@ -115,9 +115,12 @@ impl CaseComparison {
             .iter()
             .filter(|harm| harm.measure != LongDelay || exceeds_limit(harm));
 
-        // Chance does not give a healthy build a new kind of harm in every seed, or in many.
-        let is_proven =
-            |harm: &BuildDifference| harm.worse == harm.seeds || harm.evidence() >= WEAK_EVIDENCE;
+        // Chance does not give a healthy build a new kind of harm in every seed, or in many. It does
+        // give it a few long delays, which therefore need a limit to exceed.
+        let is_proven = |harm: &BuildDifference| {
+            let is_frequent = harm.worse == harm.seeds || harm.evidence() >= WEAK_EVIDENCE;
+            is_frequent && (harm.measure != LongDelay || self.criteria.max_regression.is_some())
+        };
         if self.differences.iter().any(exceeds_limit) || harms.clone().any(is_proven) {
             return RegressionCheck::Failed;
         }

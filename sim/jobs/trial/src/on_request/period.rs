@@ -121,6 +121,7 @@ impl FailoverPeriod<'_> {
             },
             lost_by_probes: 0,
             oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
+            has_forgotten_data: false,
             lost_messages: self.share_of(session.run.lost_messages()),
             unanswered_requests: unanswered.filter(|time| self.owns(*time)).count() as u64,
             has_unjudged_repeats: self.unjudged_repeats().next().is_some(),

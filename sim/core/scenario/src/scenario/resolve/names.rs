@@ -161,7 +161,12 @@ impl<'s> ScenarioNameTable<'s> {
     }
 
     /// Resolves a group's `start`: nodes, DNS names, or Sentinels if the policy uses them.
-    pub(crate) fn starts(&self, path: &str, written: &NameList, ask_sentinels: bool) -> Result<Vec<Addr>> {
+    pub(crate) fn starts(
+        &self,
+        path: &str,
+        written: &NameList,
+        ask_sentinels: bool,
+    ) -> Result<Vec<Addr>> {
         resolve_each(path, written, |path, name| {
             if let Some(index) = self
                 .dns_names

@@ -198,6 +198,11 @@ impl Default for Config {
 }
 
 impl Config {
+    /// Returns whether writes go to an AOF. `Everything` is `appendonly` with `appendfsync always`.
+    pub fn has_append_only_file(&self) -> bool {
+        self.appendonly || self.persistence == Persistence::Everything
+    }
+
     /// Returns the names and values of the durations that depend on the machine and that
     /// `valkey.conf` therefore lacks.
     pub fn machine_times(&self) -> [(&'static str, Duration); 6] {

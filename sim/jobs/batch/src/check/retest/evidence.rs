@@ -105,8 +105,10 @@ impl SeedRetest<'_> {
 
         let mut evidence = self.judge_runs(&runs, fail_on);
         self.judge_symptom(&runs[0], &mut evidence);
-        // A run in which a step has failed met another failover, so its figures say nothing.
+        // A run in which a step has failed met another failover, so its figures say nothing. Nor do
+        // those of a seed from the other architecture.
         if is_conclusive(&runs[0])
+            && self.entry.architecture_mismatch().is_none()
             && let Some(harm) = &runs[0].harm
         {
             self.judge_harm(harm, &mut evidence)?;
