@@ -578,7 +578,7 @@ pub type Causes<T> = BTreeMap<String, BTreeMap<String, T>>;
 
 /// The findings of one cause in a sweep.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "SweptCause", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct CauseSummary {
     /// Runs with such a finding.
     pub runs: u64,
@@ -596,7 +596,7 @@ pub struct CauseSummary {
 
 /// The findings with one cause and one redirect pattern.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "SweptHops", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct RedirectPatternSummary {
     /// Runs with such a finding.
     pub runs: u64,
@@ -607,7 +607,6 @@ pub struct RedirectPatternSummary {
 /// The findings of several runs by cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-#[serde(rename = "CausesTally")]
 pub(super) struct TalliesByCause(Causes<CauseTally>);
 
 /// The findings of one cause in several runs.

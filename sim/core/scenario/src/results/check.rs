@@ -9,7 +9,6 @@ use super::run::{RunReport, Verdict};
 /// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "CheckItem")]
 pub struct ScenarioTestResult {
     /// A regression seed or an expectation.
     pub kind: ScenarioTestKind,
@@ -36,7 +35,6 @@ pub struct ScenarioTestResult {
 /// The kind of a checked item.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "CheckKind")]
 pub enum ScenarioTestKind {
     /// A seed of the regression file.
     Regression,
@@ -62,7 +60,6 @@ pub enum CheckOutcome {
 /// The number of items with each outcome.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "CheckTotals")]
 pub struct ScenarioTestTotals {
     /// As expected.
     pub passed: u64,
@@ -98,7 +95,6 @@ impl ScenarioTestTotals {
 /// The file of regression seeds, `regressions.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Regressions")]
 pub struct RegressionSeedFile {
     /// Always `rebound.regressions/1`.
     pub schema: String,
@@ -114,7 +110,6 @@ impl RegressionSeedFile {
 /// A seed that once exposed a problem, with its expected result. An entry of the file may also have
 /// a model version and a schedule, which this type ignores.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Regression")]
 pub struct RegressionSeed {
     /// The scenario's path, relative to the regression file.
     pub scenario: String,

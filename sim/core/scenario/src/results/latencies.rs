@@ -16,7 +16,6 @@ const DIGITS: u8 = 2;
 /// A histogram of latencies. It allocates on the first value and never grows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<(u64, u64)>", into = "Vec<(u64, u64)>")]
-#[serde(rename = "Latencies")]
 pub struct LatencyHistogram {
     counts: Option<Box<Histogram<u64>>>,
     /// The exact maximum, in nanoseconds.

@@ -10,7 +10,6 @@ use rebound_server::valkey::Resync;
 /// The resyncs of a replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Resyncs")]
 pub struct ResyncCounts {
     /// Partial resyncs.
     pub partial: u64,

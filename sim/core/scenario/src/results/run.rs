@@ -169,7 +169,7 @@ pub struct BouncedClient {
 
 /// Client counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Clients", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct ClientCounts {
     /// All clients.
     pub total: u64,
@@ -179,7 +179,7 @@ pub struct ClientCounts {
 
 /// Counts of logical commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Commands", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct CommandCounts {
     /// Issued by applications.
     pub issued: u64,
@@ -202,7 +202,7 @@ impl CommandCounts {
 
 /// Counts of lost and duplicated writes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Writes", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct WriteCounts {
     /// Commands whose acknowledged writes were gone at the end (counted by `lost-write`).
     pub lost: u64,
@@ -213,7 +213,6 @@ pub struct WriteCounts {
 /// Redirects of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Hops")]
 pub struct RedirectCounts {
     /// All redirects.
     pub total: u64,
@@ -228,7 +227,6 @@ pub struct RedirectCounts {
 /// allows, and each of them after its first is a bounce.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Bounces")]
 pub struct BounceCounts {
     /// All bounces.
     pub total: u64,
@@ -376,7 +374,6 @@ impl Finding {
 /// One redirect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ChainHop")]
 pub struct RedirectChainHop {
     /// The virtual time at which the client received it, in nanoseconds.
     pub at_ns: u64,
@@ -390,7 +387,6 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         #[derive(Deserialize)]
         #[serde(deny_unknown_fields, expecting = "struct ChainHop")]
-        #[serde(rename = "Flat")]
         struct SerializedRedirectHop {
             at_ns: u64,
             node: String,
@@ -415,7 +411,6 @@ impl<'de> Deserialize<'de> for RedirectChainHop {
 
 /// The source and target of a redirect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Redirection")]
 pub struct RedirectEndpoints {
     /// The node that redirected.
     pub node: String,

@@ -39,7 +39,6 @@ impl ReadOrWrite {
 /// The service of one client group in one or more runs. Merging is commutative and associative.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "GroupTally")]
 pub struct ClientGroupTally {
     /// The group's name.
     pub name: String,
@@ -56,7 +55,6 @@ pub struct ClientGroupTally {
 /// Latencies and outages of one kind of command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ServiceTally")]
 pub struct LatencyAndOutageTally {
     /// The time from a command's issue to its completion, or to the end of the run.
     pub latencies: LatencyHistogram,
@@ -149,7 +147,6 @@ impl LatencyAndOutageTally {
 /// The latencies, outages and errors of a client group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "GroupReport")]
 pub struct ClientGroupReport {
     /// The group's name.
     pub group: String,
@@ -168,7 +165,6 @@ pub struct ClientGroupReport {
 /// The latencies and outages of reads or of writes.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ServiceReport")]
 pub struct LatencyAndOutageReport {
     /// The time from a command's issue to its reply or failure, or to the end of the run. Blocking
     /// pops are omitted, because they wait for an element.

@@ -10,7 +10,7 @@ use super::{CheckId, Finding, RunReport};
 /// The identity of a finding across runs: its check, cause and redirect pattern. It ignores the
 /// client and the length of the chain.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Same", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct FindingSignature {
     /// The check.
     pub check: CheckId,

@@ -75,7 +75,6 @@ impl StepReport {
 /// A timeline step over many seeds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "StepSummary")]
 pub struct StepSweepSummary {
     /// The step's index in `timeline`.
     pub index: usize,
@@ -95,7 +94,6 @@ pub struct StepSweepSummary {
 /// A run in which a step did not take effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "StepExample")]
 pub struct IneffectiveStepExample {
     /// The seed, as a decimal string.
     pub seed: String,
@@ -153,7 +151,6 @@ impl StepSweepSummary {
 /// The point at which a budget stopped a run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "BudgetStop")]
 pub struct BudgetExhaustion {
     /// The virtual time at which the run stopped, in nanoseconds.
     pub at_ns: u64,

@@ -151,7 +151,6 @@ impl SweepReport {
 /// The seeds of a sweep.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SeedSpan")]
 pub struct SweepSeedCoverage {
     /// The first, as a decimal string.
     pub from: String,
@@ -170,7 +169,6 @@ impl std::fmt::Display for SweepSeedCoverage {
 /// Runs by verdict.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Verdicts")]
 pub struct VerdictCounts {
     /// Every step took effect, and no check has a finding.
     pub clean: u64,
@@ -197,7 +195,6 @@ impl VerdictCounts {
 /// The size and the first members of a set of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SeedList")]
 pub struct TruncatedSeedList {
     /// The number of seeds.
     pub count: u64,
@@ -209,7 +206,6 @@ pub struct TruncatedSeedList {
 /// A seed with a long redirect chain.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "WorstSeed")]
 pub struct LongRedirectChainSeed {
     /// The seed, as a decimal string.
     pub seed: String,
@@ -220,7 +216,6 @@ pub struct LongRedirectChainSeed {
 /// The number of runs whose longest redirect chain is within a range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ChainLengths")]
 pub struct ChainLengthBucket {
     /// The minimum length.
     pub from: u64,

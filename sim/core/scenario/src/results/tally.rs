@@ -78,7 +78,6 @@ pub struct SweepTally {
 /// A seed and the hash of its run's trace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SeedTrace")]
 pub struct SeedTraceHash {
     /// The seed.
     pub seed: u64,
@@ -89,7 +88,6 @@ pub struct SeedTraceHash {
 /// A seed with the longest chain of its run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "RankedSeed")]
 pub struct SeedByChainLength {
     /// The longest chain.
     pub max_chain: u64,

@@ -13,7 +13,7 @@ macro_rules! checks_config {
         /// The settings of each check. `"enabled"` turns a check on or off.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
         #[serde(deny_unknown_fields, default, rename_all = "kebab-case")]
-        #[serde(rename = "CheckConfig", expecting = "an object")]
+        #[serde(expecting = "an object")]
         pub struct ChecksConfig {
             $(
                 /// The settings of the check with this name.
@@ -82,7 +82,6 @@ impl ChecksConfig {
 /// The settings of a check without parameters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "Toggle")]
 pub struct CheckToggle {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -91,7 +90,7 @@ pub struct CheckToggle {
 /// The settings of `bounce`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "Bounce", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct BounceCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -102,7 +101,7 @@ pub struct BounceCheckConfig {
 /// The settings of `two-primaries`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "TwoPrimaries", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct TwoPrimariesCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -113,7 +112,7 @@ pub struct TwoPrimariesCheckConfig {
 /// The settings of `no-primary`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "NoPrimary", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct NoPrimaryCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -124,7 +123,7 @@ pub struct NoPrimaryCheckConfig {
 /// The settings of `orphaned-replica`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "OrphanedReplica", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct OrphanedReplicaCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -136,7 +135,7 @@ pub struct OrphanedReplicaCheckConfig {
 /// The settings of `inconsistent-slots`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "InconsistentSlots", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct SlotConsistencyCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -148,7 +147,7 @@ pub struct SlotConsistencyCheckConfig {
 /// The settings of `stuck-client`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "StuckClient", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct StuckClientCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -160,7 +159,7 @@ pub struct StuckClientCheckConfig {
 /// The settings of `lost-message`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "LostMessage", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct LostMessageCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -172,7 +171,7 @@ pub struct LostMessageCheckConfig {
 /// The settings of `error-surfaced`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "ErrorSurfaced", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct ErrorSurfacedCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -183,7 +182,7 @@ pub struct ErrorSurfacedCheckConfig {
 /// The settings of `connection-storm`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "ConnectionStorm", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct ConnectionStormCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -196,7 +195,7 @@ pub struct ConnectionStormCheckConfig {
 /// The settings of `stale-redirect`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "StaleRedirect", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct StaleRedirectCheckConfig {
     /// Turns the check on or off. Default off: late clients get such a redirect in every version,
     /// so the check serves to compare remedies.
@@ -208,7 +207,7 @@ pub struct StaleRedirectCheckConfig {
 /// The settings of `thundering-herd`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "ThunderingHerd", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct ThunderingHerdCheckConfig {
     /// Turns the check on or off. Default off, because the limit depends on the scenario's load.
     pub enabled: bool,
@@ -221,7 +220,7 @@ pub struct ThunderingHerdCheckConfig {
 /// The settings of `early-unblock`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "EarlyUnblock", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct EarlyUnblockCheckConfig {
     /// Turns the check on or off. Default off, because every version that it could flag unblocks
     /// its clients when it is demoted.
@@ -231,7 +230,7 @@ pub struct EarlyUnblockCheckConfig {
 /// The settings of `stale-read`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "StaleRead", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct StaleReadCheckConfig {
     /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
@@ -242,7 +241,7 @@ pub struct StaleReadCheckConfig {
 /// The settings of `linearizability`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "Linearizability", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct LinearizabilityCheckConfig {
     /// Turns the check on or off. Default off, because it stores the history of a run.
     pub enabled: bool,
@@ -254,7 +253,7 @@ pub struct LinearizabilityCheckConfig {
 /// The settings of `still-blocked`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "StillBlocked", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct StillBlockedCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,
@@ -265,7 +264,7 @@ pub struct StillBlockedCheckConfig {
 /// The settings of `broken-durability`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "BrokenDurability", expecting = "an object")]
+#[serde(expecting = "an object")]
 pub struct DurabilityCheckConfig {
     /// Turns the check on or off.
     pub enabled: bool,

@@ -59,7 +59,6 @@ pub struct SavedLimits {
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a scenario, which is an object")]
 #[schemars(title = "Rebound scenario")]
-#[serde(rename = "Scenario")]
 pub struct ScenarioFile {
     /// The location of this schema, for editors. Ignored.
     #[serde(rename = "$schema")]
@@ -176,7 +175,6 @@ impl ScenarioFile {
     default,
     expecting = "the cluster, which is an object"
 )]
-#[serde(rename = "Cluster")]
 pub struct ClusterSection {
     /// Generates this many shards. `shard-7-0` is the primary of shard 7, and `shard-7-1` its first
     /// replica. An entry of `nodes` with such a name adds its fields to that node.
@@ -203,7 +201,6 @@ fn zones_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
 /// A server.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a node, which is an object")]
-#[serde(rename = "Node")]
 pub struct NodeSection {
     /// Its name, which is also the address that it announces: a host name or an IP address, with an
     /// optional port, such as `10.0.0.1:6379` or `[::1]:6379`.
@@ -254,7 +251,6 @@ pub enum RestartRole {
 /// A name that resolves to nodes.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a name, which is an object")]
-#[serde(rename = "Named")]
 pub struct DnsName {
     /// The name. Clients can start there, and nodes can replicate from it, at port 6379.
     pub name: String,
@@ -274,7 +270,6 @@ pub struct DnsName {
     default,
     expecting = "the network, which is an object"
 )]
-#[serde(rename = "Network")]
 pub struct NetworkSection {
     /// One-way delay of a segment on every path. Default: log-normal, median 120us, p99 400us
     /// (round trips of 0.2 to 0.5 ms, as within an availability zone).
@@ -309,7 +304,6 @@ impl NetworkSection {
 /// The connections that some hosts open to others, in both directions.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a path, which is an object")]
-#[serde(rename = "PathSpec")]
 pub struct NetworkPathSpec {
     /// The hosts that connect: `all`, `nodes`, `clients`, `sentinel`, a node, a group,
     /// `zone/ZONE` or `outside/ZONE`. A cluster also has `bus`, and `NODE@bus` for a node's end of
@@ -333,7 +327,6 @@ pub struct NetworkPathSpec {
     default,
     expecting = "the backward direction, which is an object"
 )]
-#[serde(rename = "Backward")]
 pub struct ReversePathSpec {
     /// One-way delay. Default: the path's.
     pub latency: Option<LatencySpec>,
@@ -348,7 +341,6 @@ pub struct ReversePathSpec {
     default,
     expecting = "TCP's timers, which are an object"
 )]
-#[serde(rename = "Tcp")]
 pub struct TcpTimersSection {
     /// Minimum retransmission timeout (`tcp_rto_min_us`). Default 200ms.
     pub rto_min: Option<Duration>,
@@ -375,7 +367,6 @@ pub struct TcpTimersSection {
     deny_unknown_fields,
     expecting = "a group of clients, which is an object"
 )]
-#[serde(rename = "Group")]
 pub struct ClientGroupSection {
     /// The group's name.
     pub name: String,
@@ -404,7 +395,6 @@ pub struct ClientGroupSection {
 /// the timeline requests it.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "the Sentinels, which are an object")]
-#[serde(rename = "Sentinel")]
 pub struct SentinelSection {
     /// The number of Sentinels. Default 3.
     pub count: Option<u32>,
@@ -469,7 +459,6 @@ impl<'de> Deserialize<'de> for SentinelVersion {
     default,
     expecting = "a Sentinel, which is an object"
 )]
-#[serde(rename = "SentinelInstance")]
 pub struct SentinelInstanceSection {
     /// The number of Sentinels that must consider the primary down before this one acts.
     pub quorum: Option<u32>,
@@ -495,7 +484,6 @@ pub struct SentinelInstanceSection {
 /// previous step.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a timeline step, which is an object")]
-#[serde(rename = "Item")]
 pub struct StepSpec {
     /// The time, counted from the run's start.
     pub at: Option<Duration>,
@@ -537,7 +525,6 @@ pub struct WaitSpec {
 /// A trigger: a node or a Sentinel, and exactly one of the other fields.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a trigger, which is an object")]
-#[serde(rename = "When")]
 pub struct TriggerSpec {
     /// The node. With `says` a Sentinel, or `sentinel` for any of them. Only `request` can do without.
     #[serde(default)]
@@ -567,7 +554,7 @@ pub struct TriggerSpec {
 
 /// A failover state, as `INFO` names it.
 #[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "FailoverPhase", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum FailoverStateName {
     /// None.
     NoFailover,
@@ -589,7 +576,7 @@ pub enum RoleName {
 
 /// An action: an object with exactly one key.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Act", rename_all = "snake_case", deny_unknown_fields)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum ActionSpec {
     /// The operator runs commands on a node's own machine, one after the other.
     Command {
@@ -797,7 +784,7 @@ pub enum ActionSpec {
 
 /// A resharding. It waits for each reply, and stops at an error.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Reshard", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct ReshardSpec {
     /// The primary that has the slots.
     pub from: String,
@@ -899,7 +886,6 @@ pub type ServerConfig = serde_json::Map<String, serde_json::Value>;
 /// Paths that are cut or clogged.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
-#[serde(rename = "Between")]
 pub struct PathOutageSpec {
     /// The hosts that connect.
     pub from: PathEndHosts,
@@ -916,7 +902,7 @@ pub struct PathOutageSpec {
 
 /// A direction of a path.
 #[derive(Copy, Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Heading", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum PathDirection {
     /// From the host that opens connections to the one that accepts them.
     Forward,
@@ -931,7 +917,6 @@ pub enum PathDirection {
     default,
     expecting = "the faults, which are an object"
 )]
-#[serde(rename = "MayHappen")]
 pub struct RandomFaultsSection {
     /// The maximum number of faults in one run. Default: all.
     pub budget: Option<u32>,
@@ -942,7 +927,6 @@ pub struct RandomFaultsSection {
 /// A random fault.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a fault, which is an object")]
-#[serde(rename = "May")]
 pub struct RandomFaultSpec {
     /// The probability that a run has it. Default 100%.
     pub chance: Option<Chance>,
@@ -963,7 +947,6 @@ pub struct RandomFaultSpec {
     default,
     expecting = "the phases, which are an object"
 )]
-#[serde(rename = "Phases")]
 pub struct RunPhasesSection {
     /// The time at which every fault heals. Default 5s, or later if a fault needs it, but never after `load_until`.
     pub faults_until: Option<Duration>,
@@ -980,7 +963,6 @@ pub struct RunPhasesSection {
     default,
     expecting = "the budget, which is an object"
 )]
-#[serde(rename = "Budget")]
 pub struct RunBudgetSection {
     /// Events. By default a run may take 50,000,000 more than its load explains.
     pub max_events: Option<u64>,
@@ -995,7 +977,7 @@ pub struct RunBudgetSection {
 
 /// The order of events at the same nanosecond.
 #[derive(Copy, Clone, Debug, Default, Deserialize, JsonSchema)]
-#[serde(rename = "Ties", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum TieBreakSpec {
     /// The order in which they were scheduled.
     #[default]
@@ -1016,7 +998,6 @@ impl From<TieBreakSpec> for TieBreak {
 /// The expected result of a sweep.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an expectation, which is an object")]
-#[serde(rename = "Expected")]
 pub struct ExpectationSpec {
     /// The versions it applies to. Default: the scenario's.
     pub versions: Option<Vec<VersionName>>,

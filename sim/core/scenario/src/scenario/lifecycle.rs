@@ -59,7 +59,6 @@ pub struct StepWait {
 /// The fate of connection attempts to an address that a node has left.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "VacatedAddress")]
 pub enum VacatedAddressMode {
     /// Nothing answers, so they time out.
     #[default]

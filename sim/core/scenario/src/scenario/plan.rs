@@ -338,7 +338,7 @@ pub enum Trigger {
 
 /// A message of the hand-over.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "HandoverMessage", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum TriggerMessage {
     /// `PING` of the handshake.
     HandshakePing,
@@ -412,11 +412,7 @@ pub struct Expectation {
 
 /// The expected share of flagged runs.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(
-    rename = "ExpectedRuns",
-    rename_all = "kebab-case",
-    deny_unknown_fields
-)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum ExpectedVerdict {
     /// No run is flagged.
     Clean,

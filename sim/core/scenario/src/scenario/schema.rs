@@ -22,7 +22,7 @@ pub fn schema() -> Value {
     let version = json!({"type": ["string", "number"], "pattern": pattern});
     add_alternative(&mut types["Behaviour"], version.clone());
     add_alternative(&mut types["Release"], version);
-    for section in ["Sentinel", "SentinelInstance"] {
+    for section in ["SentinelSection", "SentinelInstanceSection"] {
         for (setting, field, _) in SENTINEL_SETTINGS {
             add_alias(&mut types[section], field, setting);
             add_alternative(&mut types[section]["properties"][setting], digits_schema());

@@ -27,7 +27,6 @@ pub enum LatencySpec {
 /// The distribution of a random delay.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[serde(rename = "Shape")]
 pub enum DelayDistributionShape {
     /// Every duration from `low` to `high`, equally likely.
     Uniform {
@@ -117,7 +116,6 @@ pub struct ClientStartWindow {
 /// An interval.
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "an object with `from` and `to`")]
-#[serde(rename = "Interval")]
 struct TimeRange {
     /// The earliest.
     from: Duration,

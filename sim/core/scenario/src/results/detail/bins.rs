@@ -13,7 +13,6 @@ const MIN_EXPONENT: u32 = 20;
 /// Up to `MAX` sums over equal intervals of virtual time, starting at time zero.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "UnvalidatedTimeBins")]
-#[serde(rename = "Bins")]
 pub struct TimeBins<const MAX: usize> {
     /// The base-2 logarithm of the width in nanoseconds.
     exponent: u32,
@@ -24,7 +23,6 @@ pub struct TimeBins<const MAX: usize> {
 /// The serialized form, before validation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "RawBins")]
 struct UnvalidatedTimeBins {
     exponent: u32,
     sums: Vec<u64>,

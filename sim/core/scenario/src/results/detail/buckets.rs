@@ -10,7 +10,6 @@ const MAX: usize = 128;
 /// Counts of values by magnitude. Zero and one have buckets of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "Vec<u64>", into = "Vec<u64>")]
-#[serde(rename = "Buckets")]
 pub struct LogScaleHistogram {
     /// The last one is never zero.
     counts: Vec<u64>,
@@ -36,7 +35,6 @@ impl TryFrom<Vec<u64>> for LogScaleHistogram {
 /// The number of values in the range `from..to`.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Bucket")]
 pub struct HistogramBucket {
     /// The lower bound, inclusive.
     pub from: u64,

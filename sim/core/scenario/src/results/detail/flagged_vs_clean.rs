@@ -12,12 +12,10 @@ const DIGITS: u32 = 8;
 
 /// The figures of flagged and of clean runs, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename = "FlaggedVsClean")]
 pub struct MetricHistogramsByVerdict(BTreeMap<String, ValueCountsByVerdict>);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "VerdictGroups")]
 struct ValueCountsByVerdict {
     flagged: RunCountsByValue,
     clean: RunCountsByValue,
@@ -25,12 +23,11 @@ struct ValueCountsByVerdict {
 
 /// The number of runs with each value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename = "ValueCounts")]
 struct RunCountsByValue(BTreeMap<u64, u64>);
 
 /// A comparison of one figure between flagged and clean runs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "FigureApart", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct FlaggedCleanContrast {
     /// The figure's name, as in `rebound compare`.
     pub figure: String,

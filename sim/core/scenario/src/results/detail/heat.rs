@@ -18,7 +18,6 @@ pub type RunBins = TimeBins<MAX>;
 /// whenever there would be too many rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "HeatTally")]
 pub struct RedirectHeatMapTally {
     /// The base-2 logarithm of the seeds per row.
     exponent: u32,
@@ -28,7 +27,6 @@ pub struct RedirectHeatMapTally {
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "RowTally")]
 struct HeatMapRowTally {
     runs: u64,
     redirects: RunBins,
@@ -47,7 +45,6 @@ impl HeatMapRowTally {
 /// Redirects by seed and time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "HeatMap")]
 pub struct RedirectHeatMap {
     /// The seeds that one row covers, a power of two.
     pub seeds_per_row: u64,
@@ -60,7 +57,6 @@ pub struct RedirectHeatMap {
 /// The redirects of a range of seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "HeatRow")]
 pub struct HeatMapRow {
     /// The first seed of the range, as a decimal string, even if it was not run.
     pub from: String,

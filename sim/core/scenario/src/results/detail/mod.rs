@@ -19,7 +19,6 @@ pub use heat::{HeatMapRow, RedirectHeatMap, RedirectHeatMapTally, RunBins};
 /// The distributions of a set of runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "DetailTally")]
 pub struct SweepDetailTally {
     /// Completed commands by their number of redirects.
     pub chains: LogScaleHistogram,
@@ -56,7 +55,6 @@ impl SweepDetailTally {
 /// The part of a sweep's report that `--detail` adds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "DetailReport")]
 pub struct SweepDetailReport {
     /// Completed commands by their number of redirects.
     pub chains: Vec<HistogramBucket>,

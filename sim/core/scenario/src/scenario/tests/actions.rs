@@ -92,7 +92,10 @@ fn every_kind_has_an_example() {
 fn the_schema_has_every_kind_and_marks_those_for_real_servers() {
     let schema = schema();
     let mut kinds = Vec::new();
-    for action in schema["$defs"]["Act"]["oneOf"].as_array().expect("a list") {
+    for action in schema["$defs"]["ActionSpec"]["oneOf"]
+        .as_array()
+        .expect("a list")
+    {
         let kind = kind_of(&action["properties"]);
         let text = action["description"].as_str().expect("a description");
         let is_marked = text.ends_with("Needs real servers.");
