@@ -1,10 +1,7 @@
-//! The items of the report of `rebound check`, and the file of regression seeds.
+//! The items of the report of `rebound check`.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-
-use super::CheckId;
-use super::run::{RunReport, Verdict};
 
 /// The result for one regression seed or expectation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -90,106 +87,4 @@ impl ScenarioTestTotals {
         }
         totals
     }
-}
-
-/// The file of regression seeds, `regressions.json`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct RegressionSeedFile {
-    /// Always `rebound.regressions/1`.
-    pub schema: String,
-    /// The seeds.
-    pub regressions: Vec<RegressionSeed>,
-}
-
-impl RegressionSeedFile {
-    /// The value of [`RegressionSeedFile::schema`].
-    pub const SCHEMA: &str = "rebound.regressions/1";
-}
-
-/// A seed that once exposed a problem, with its expected result. An entry of the file may also have
-/// a model version and a schedule, which this type ignores.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct RegressionSeed {
-    /// The scenario's path, relative to the regression file.
-    pub scenario: String,
-    /// The behaviour that nodes follow.
-    #[serde(rename = "behaviour")]
-    pub version: String,
-    /// The seed, as a decimal string.
-    pub seed: String,
-    /// The verdict.
-    pub verdict: Verdict,
-    /// The checks that have a finding, in alphabetical order.
-    pub findings: Vec<CheckId>,
-    /// Hash of the trace, 32 hexadecimal digits; empty until it is known (`check --keep`
-    /// fills it in).
-    pub trace_hash: String,
-    /// The reason for keeping the seed.
-    pub note: String,
-}
-
-impl RegressionSeed {
-    /// Compares `run` with the expected result.
-    pub fn judge(&self, run: &RunReport) -> CheckOutcome {
-        if self.verdict != run.verdict || self.sorted_findings() != checks_found(run) {
-            CheckOutcome::Failed
-        } else if self.trace_hash != run.trace_hash {
-            CheckOutcome::Drifted
-        } else {
-            CheckOutcome::Passed
-        }
-    }
-
-    /// Returns this entry with the result of `run` as the expected one.
-    pub fn kept(&self, run: &RunReport) -> RegressionSeed {
-        RegressionSeed {
-            verdict: run.verdict,
-            findings: checks_found(run),
-            trace_hash: run.trace_hash.clone(),
-            ..self.clone()
-        }
-    }
-
-    /// Describes the expected result.
-    pub fn expected(&self) -> String {
-        format_outcome(self.verdict, &self.sorted_findings(), &self.trace_hash)
-    }
-
-    fn sorted_findings(&self) -> Vec<CheckId> {
-        let mut findings = self.findings.clone();
-        findings.sort_unstable_by_key(|check| check.name());
-        findings.dedup();
-        findings
-    }
-}
-
-/// Describes the result of `run` in the format of [`RegressionSeed::expected`].
-pub(crate) fn describe_outcome(run: &RunReport) -> String {
-    format_outcome(run.verdict, &checks_found(run), &run.trace_hash)
-}
-
-/// Returns the checks that have a finding, sorted by name.
-fn checks_found(run: &RunReport) -> Vec<CheckId> {
-    let mut found: Vec<CheckId> = CheckId::ALL
-        .into_iter()
-        .filter(|check| run.found().any(|name| name == check.name()))
-        .collect();
-    found.sort_unstable_by_key(|check| check.name());
-    found
-}
-
-fn format_outcome(verdict: Verdict, findings: &[CheckId], trace_hash: &str) -> String {
-    let names: Vec<_> = findings.iter().map(|check| check.name()).collect();
-    let findings = if names.is_empty() {
-        String::new()
-    } else {
-        format!(" ({})", names.join(", "))
-    };
-    let trace = if trace_hash.is_empty() {
-        "unknown"
-    } else {
-        trace_hash
-    };
-    format!("{}{findings}, trace {trace}", verdict.name())
 }

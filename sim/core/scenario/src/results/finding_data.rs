@@ -4,7 +4,6 @@ use super::Harm;
 use rebound_engine::Time;
 
 use crate::results::{Cause, FindingDetail};
-use crate::scenario::{DisplayNames, QuotedName};
 use rebound_client::ClientId;
 use rebound_server::sentinel::{SentinelEvent, SentinelId};
 use rebound_server::valkey::{Addr, CommandKind, NodeId};
@@ -83,67 +82,5 @@ impl FailoverEvent {
     /// Creates an event.
     pub fn new(at: Time, node: NodeId, kind: FailoverEventKind) -> FailoverEvent {
         FailoverEvent { at, node, kind }
-    }
-
-    /// Describes the event in one sentence.
-    pub(crate) fn describe(&self, names: DisplayNames<'_>) -> String {
-        use FailoverEventKind as Kind;
-        let node = names.quoted_node(self.node);
-        let at = self.at;
-
-        match self.kind {
-            Kind::Command(kind) => format!("The operator ran {} on {node} at {at}.", kind.name()),
-            Kind::FailoverAborted => format!("The failover on {node} was aborted at {at}."),
-            Kind::Died => format!("The primary {node} went down at {at}."),
-            Kind::Promoted => format!("{node} was promoted at {at}."),
-            Kind::Demoted(None) => format!("{node} was demoted at {at}."),
-            Kind::Demoted(Some(primary)) => {
-                let primary = names.quoted().listener(primary);
-                format!("{node} was demoted to a replica of {primary} at {at}.")
-            }
-            Kind::Sentinel(sentinel, event) => {
-                let action = sentinel_action(event, node);
-                let sentinel = names.sentinel(sentinel);
-                format!(
-                    "Sentinel {action} at {at} ({} on {sentinel}).",
-                    event.name()
-                )
-            }
-            Kind::MarkedFailed(by) => {
-                format!("{} marked {node} FAIL at {at}.", names.quoted_node(by))
-            }
-            Kind::ManualFailover => format!("{node} started a manual failover at {at}."),
-            Kind::ManualFailoverTimedOut => {
-                format!("The manual failover of {node} timed out at {at}.")
-            }
-            Kind::ElectionWon(epoch) => {
-                format!("{node} won the election of epoch {epoch} at {at}.")
-            }
-            Kind::Takeover(epoch) => {
-                format!("{node} took over with epoch {epoch} and no election at {at}.")
-            }
-        }
-    }
-}
-
-#[expect(
-    clippy::wildcard_enum_match_arm,
-    reason = "the sentence quotes the name of any other event"
-)]
-fn sentinel_action(event: SentinelEvent, node: QuotedName<'_>) -> String {
-    match event {
-        SentinelEvent::Down => format!("considered {node} down, without a quorum,"),
-        SentinelEvent::ObjectivelyDown => format!("marked {node} down"),
-        SentinelEvent::TryFailover => format!("started a failover of {node}"),
-        SentinelEvent::Selected => format!("selected {node} for promotion"),
-        SentinelEvent::NoGoodReplica => "found no replica to promote and aborted".to_owned(),
-        SentinelEvent::NotElected => "elected no leader and aborted".to_owned(),
-        SentinelEvent::PrimaryTimeout | SentinelEvent::ReplicaTimeout => {
-            "timed out and aborted the failover".to_owned()
-        }
-        SentinelEvent::ConvertToReplica => format!("turned {node} into a replica"),
-        SentinelEvent::Reset => "was reset and forgot the replicas".to_owned(),
-        SentinelEvent::Removed => format!("stopped monitoring {node}"),
-        _ => format!("logged an event about {node}"),
     }
 }

@@ -35,16 +35,14 @@ pub use crate::scenario::check_config::{
 };
 pub use crate::scenario::check_id::{CheckClass, CheckDescription, CheckEvidence, CheckId, Harm};
 pub use cause::{Cause, CauseCount, CauseSummary, Causes, RedirectPatternSummary};
-pub use check::{CheckOutcome, RegressionSeed, RegressionSeedFile, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
-pub(crate) use check::describe_outcome;
+pub use check::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, ScenarioTestTotals};
 pub use choices::RecordedRandomChoices;
 pub use detail::{
     FlaggedCleanContrast, HeatMapRow, HistogramBucket, LogScaleHistogram,
     MetricHistogramsByVerdict, RedirectHeatMap, RedirectHeatMapTally, RunBins, SweepDetailReport,
     SweepDetailTally, TimeBins,
 };
-pub use finding_data::CommandFate;
-pub use finding_data::{FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
+pub use finding_data::{CommandFate, FailoverEvent, FailoverEventKind, FindingCauseAndSubjects};
 pub use finding_detail::FindingDetail;
 pub use harm::{ClientGroupHarm, RunHarm, larger_count};
 pub use identity::FindingIdentity;

@@ -56,7 +56,7 @@ impl Owner {
 }
 
 impl Finding {
-    /// Returns the owner, which is unknown in the results of earlier releases.
+    /// Returns the owner, which is unknown if a stored result lacks it.
     pub fn owner(&self) -> Owner {
         self.owner.unwrap_or(Owner::Unknown)
     }

@@ -47,7 +47,7 @@ struct RankedFacts {
 }
 
 impl RankedFacts {
-    /// Returns the facts of a finding, unless a release without typed causes has stored it.
+    /// Returns the facts of a finding, unless it was read from a file.
     fn of(finding: &Finding, end: Time, outages: &[HarmfulOutage]) -> Option<RankedFacts> {
         let data = finding.data.as_ref()?;
         let (since, until) = data.period.unwrap_or_default();

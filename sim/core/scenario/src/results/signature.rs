@@ -5,7 +5,7 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{CheckId, Finding, RunReport};
+use super::{CheckId, Finding};
 
 /// The identity of a finding across runs: its check, cause and redirect pattern. It ignores the
 /// client and the length of the chain.
@@ -30,12 +30,6 @@ impl FindingSignature {
             cause: finding.cause.clone(),
             hops: hops_signature(finding),
         }
-    }
-
-    /// Returns the first finding in `report` with this signature.
-    pub fn find<'r>(&self, report: &'r RunReport) -> Option<&'r Finding> {
-        let mut findings = report.findings.iter();
-        findings.find(|finding| FindingSignature::of(finding) == *self)
     }
 }
 

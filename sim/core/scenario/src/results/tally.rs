@@ -296,11 +296,6 @@ impl SweepTally {
         &self.verdicts
     }
 
-    /// Returns the number of events in all runs.
-    pub fn events(&self) -> u64 {
-        self.events
-    }
-
     /// Returns the ten lowest flagged seeds.
     pub fn flagged(&self) -> &[SeedTraceHash] {
         &self.flagged
