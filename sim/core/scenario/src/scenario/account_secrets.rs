@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use super::config_line::{quote_config_word, split_config_line};
+use super::config_line::{join_config_words, split_config_line};
 use super::passwords::{is_placeholder, variable_in};
 use super::resolve::is_access_setting;
 use super::{Plan, ScenarioError};
@@ -94,14 +94,9 @@ pub(super) fn conceal_user(target: Option<&str>, line: &str) -> Result<Concealed
     let line = if secrets.is_empty() {
         line.to_owned()
     } else {
-        join_words(&words)
+        join_config_words(&words)
     };
     Ok((line, secrets))
-}
-
-fn join_words(words: &[String]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| quote_config_word(word)).collect();
-    quoted.join(" ")
 }
 
 /// Returns the value of a variable.
@@ -124,13 +119,11 @@ impl Plan {
         &mut self,
         lookup: VariableLookup<'_>,
     ) -> Result<(), ScenarioError> {
-        let missing = |variable| ScenarioError {
-            file: self.path.clone(),
-            position: None,
-            path: String::new(),
-            message: format!(
+        let missing = |variable| {
+            let message = format!(
                 "a password of its servers is in {variable}: add --env {variable}=PASSWORD"
-            ),
+            );
+            ScenarioError::of_file(&self.path, message)
         };
 
         for (name, line) in self.real.all_settings_mut() {
@@ -144,7 +137,7 @@ impl Plan {
                 fill_in_word(word, lookup).map_err(missing)?;
             }
             if words != written {
-                *line = join_words(&words);
+                *line = join_config_words(&words);
             }
         }
 

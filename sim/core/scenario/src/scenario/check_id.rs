@@ -107,8 +107,6 @@ pub struct CheckDescription {
     /// that a report shows the outage first.
     pub follows_outage: bool,
     pub evidence: CheckEvidence,
-    /// The reason why `tools/fidelity` cannot judge the check, if there is one.
-    pub real_time: Result<(), &'static str>,
 }
 
 /// The meaning of a finding for an audit of a server build.
@@ -221,7 +219,6 @@ impl CheckId {
                 harm: Harm::Bounces,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::LostWrite => CheckDescription {
                 summary: "An acknowledged write was gone at the end.",
@@ -229,7 +226,6 @@ impl CheckId {
                 harm: Harm::LostData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::DuplicateWrite => CheckDescription {
                 summary: "A command was executed twice.",
@@ -237,7 +233,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs a server's dataset before each write"),
             },
             CheckId::TwoPrimaries => CheckDescription {
                 summary: "Two nodes were primaries at the same time.",
@@ -245,7 +240,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::NoPrimary => CheckDescription {
                 summary: "There was no primary for a long time.",
@@ -253,7 +247,6 @@ impl CheckId {
                 harm: Harm::LongOutage,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::StuckClient => CheckDescription {
                 summary: "A command was unfinished long after the faults healed.",
@@ -261,7 +254,6 @@ impl CheckId {
                 harm: Harm::NoRecovery,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::LostMessage => CheckDescription {
                 summary: "A subscriber did not receive a published message.",
@@ -269,7 +261,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs each message's path through the servers"),
             },
             CheckId::UndoneMigration => CheckDescription {
                 summary: "Slots that had moved to another shard were taken back.",
@@ -278,7 +269,6 @@ impl CheckId {
                 follows_outage: false,
                 // It needs each step of an atomic slot migration, with its slots and both ends.
                 evidence: CheckEvidence::ModelInternals,
-                real_time: Err("needs each node's view of slot ownership at every moment"),
             },
             CheckId::TwoInOneEpoch => CheckDescription {
                 summary: "Two nodes of a cluster had the same config epoch.",
@@ -286,9 +276,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err(
-                    "needs to know who voted for whom, which servers only write to their logs",
-                ),
             },
             CheckId::UnvotedElection => CheckDescription {
                 summary: "A node won an election without a majority's votes.",
@@ -296,9 +283,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err(
-                    "needs to know who voted for whom, which servers only write to their logs",
-                ),
             },
             CheckId::ErrorSurfaced => CheckDescription {
                 summary: "An error reached an application.",
@@ -306,7 +290,6 @@ impl CheckId {
                 harm: Harm::FailedCommands,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::ConnectionStorm => CheckDescription {
                 summary: "A client or a node opened connections too fast.",
@@ -314,7 +297,6 @@ impl CheckId {
                 harm: Harm::Degradation,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Ok(()),
             },
             CheckId::StaleRedirect => CheckDescription {
                 summary: "A redirect led to a node that was not a primary.",
@@ -322,10 +304,6 @@ impl CheckId {
                 harm: Harm::Degradation,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Err(
-                    "needs each server's role at the instant of a redirect, and polling is only \
-                     accurate to a few milliseconds",
-                ),
             },
             CheckId::ThunderingHerd => CheckDescription {
                 summary: "Too many requests reached one node at once.",
@@ -333,7 +311,6 @@ impl CheckId {
                 harm: Harm::Degradation,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the instant at which a server reads each request"),
             },
             CheckId::EarlyUnblock => CheckDescription {
                 summary: "A blocked command was unblocked with an error before there was a new \
@@ -342,7 +319,6 @@ impl CheckId {
                 harm: Harm::FailedCommands,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the instant at which a server releases a blocked command"),
             },
             CheckId::StaleRead => CheckDescription {
                 summary: "A read returned an already overwritten value.",
@@ -350,7 +326,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::MarkedValues,
-                real_time: Err("needs the order of writes inside a server"),
             },
             CheckId::Linearizability => CheckDescription {
                 summary: "The history of a key is not linearizable.",
@@ -358,7 +333,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::MarkedValues,
-                real_time: Err("needs one clock for all clients and servers, to the microsecond"),
             },
             CheckId::BudgetExceeded => CheckDescription {
                 summary: "A run was stopped before its end.",
@@ -366,7 +340,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("it concerns only the model's budget"),
             },
             CheckId::OrphanedReplica => CheckDescription {
                 summary: "A replica was not replicating at the end of the run.",
@@ -374,7 +347,6 @@ impl CheckId {
                 harm: Harm::Degradation,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs a run that outlasts a full resync"),
             },
             CheckId::ServerCrash => CheckDescription {
                 summary: "A real server crashed or failed an assertion.",
@@ -382,7 +354,6 @@ impl CheckId {
                 harm: Harm::ServerDefect,
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
-                real_time: Err("the model has no crashes to compare with"),
             },
             CheckId::FalseQuorum => CheckDescription {
                 summary: "A Sentinel replaced a primary that no quorum considered down.",
@@ -390,7 +361,6 @@ impl CheckId {
                 harm: Harm::ServerDefect,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the instants at which each Sentinel marks a node down"),
             },
             CheckId::DivergedReplica => CheckDescription {
                 summary: "A replica had other data than its primary.",
@@ -398,7 +368,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the state of several servers at one instant"),
             },
             CheckId::OverstatedWait => CheckDescription {
                 summary: "WAIT counted more replicas than had the write.",
@@ -406,7 +375,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the state of several servers at one instant"),
             },
             CheckId::InconsistentSlots => CheckDescription {
                 summary: "The nodes of a cluster disagreed on a slot's owner, or did not report \
@@ -415,7 +383,6 @@ impl CheckId {
                 harm: Harm::NoRecovery,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the state of several servers at one instant"),
             },
             CheckId::MissingRedirect => CheckDescription {
                 summary: "A cluster replica answered READONLY instead of MOVED.",
@@ -423,7 +390,6 @@ impl CheckId {
                 harm: Harm::FailedCommands,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the node and the keys of each refused command"),
             },
             CheckId::UnsafeElection => CheckDescription {
                 summary: "A real server broke a safety rule of elections.",
@@ -431,7 +397,6 @@ impl CheckId {
                 harm: Harm::ServerDefect,
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
-                real_time: Err("needs the bytes that each server reads and writes"),
             },
             CheckId::BrokenInvariant => CheckDescription {
                 summary: "A real server logged a broken invariant.",
@@ -439,7 +404,6 @@ impl CheckId {
                 harm: Harm::ServerDefect,
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
-                real_time: Err("the model has no log to compare with"),
             },
             CheckId::StillBlocked => CheckDescription {
                 summary: "A client stayed blocked at a node that had lost its key.",
@@ -447,7 +411,6 @@ impl CheckId {
                 harm: Harm::NoRecovery,
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
-                real_time: Err("needs the action exercise, which runs only in virtual time"),
             },
             CheckId::NotSimulated => CheckDescription {
                 summary: "A run depended on something that the model does not simulate.",
@@ -455,7 +418,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("it concerns only the model's limits"),
             },
             CheckId::BrokenDurability => CheckDescription {
                 summary: "A real server did not sync what its configuration promises.",
@@ -463,7 +425,6 @@ impl CheckId {
                 harm: Harm::ServerDefect,
                 follows_outage: false,
                 evidence: CheckEvidence::RealServerInternals,
-                real_time: Err("the model has no system calls to compare with"),
             },
             CheckId::NotJudged => CheckDescription {
                 summary: "A real client's traffic or an unknown input prevented a verdict.",
@@ -471,7 +432,6 @@ impl CheckId {
                 harm: Harm::Unnoticed,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("it concerns only real clients"),
             },
             CheckId::SentinelDisagreement => CheckDescription {
                 summary: "The Sentinels did not agree on a running primary at the end.",
@@ -479,7 +439,6 @@ impl CheckId {
                 harm: Harm::NoRecovery,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the state of several servers at one instant"),
             },
             CheckId::LongOutage => CheckDescription {
                 summary: "A client went unserved for a long time.",
@@ -487,7 +446,6 @@ impl CheckId {
                 harm: Harm::LongOutage,
                 follows_outage: true,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("needs the outages of the model's clients"),
             },
             CheckId::ProgramFailed => CheckDescription {
                 summary: "A program exited with an error.",
@@ -495,7 +453,6 @@ impl CheckId {
                 harm: Harm::WrongData,
                 follows_outage: false,
                 evidence: CheckEvidence::Trace,
-                real_time: Err("programs run only in virtual time"),
             },
         }
     }

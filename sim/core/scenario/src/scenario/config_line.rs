@@ -16,6 +16,11 @@ pub fn quote_config_word(word: &str) -> String {
     format!("\"{}\"", word.bytes().map(escape).collect::<String>())
 }
 
+pub(super) fn join_config_words(words: &[String]) -> String {
+    let quoted: Vec<String> = words.iter().map(|word| quote_config_word(word)).collect();
+    quoted.join(" ")
+}
+
 /// Splits a line into arguments like `sdssplitargs` (8.0.1, sds.c:1054). As in 9.1.2, text may
 /// follow a closing quote. Returns `None` if a quote is not closed.
 pub fn split_config_line(line: &str) -> Option<Vec<String>> {

@@ -31,6 +31,13 @@ pub struct ScenarioError {
     pub message: String,
 }
 
+impl ScenarioError {
+    /// Returns an error about a whole file.
+    pub fn of_file(file: impl Into<String>, message: String) -> ScenarioError {
+        FieldError::new("", message).in_file(file)
+    }
+}
+
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", shorten_path(&escape(&self.file)))?;
@@ -68,6 +75,9 @@ pub(crate) struct FieldError {
     pub range: Option<[u64; 2]>,
     /// True if the field's name is mistaken, and not its value.
     pub concerns_key: bool,
+    /// True if the value is out of range or contradicts another. An unknown or missing field, or a
+    /// value of the wrong type, is a mistake of structure instead.
+    pub concerns_meaning: bool,
 }
 
 impl FieldError {
@@ -77,6 +87,16 @@ impl FieldError {
             message: message.into(),
             range: None,
             concerns_key: false,
+            concerns_meaning: false,
+        }
+    }
+
+    pub fn in_file(self, file: impl Into<String>) -> ScenarioError {
+        ScenarioError {
+            file: file.into(),
+            position: None,
+            path: self.path,
+            message: self.message,
         }
     }
 

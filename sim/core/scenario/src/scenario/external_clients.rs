@@ -52,114 +52,84 @@ pub trait ExternalClients: ExternalCommandHandler {
     fn are_gone(&self) -> bool;
 
     /// Announces that every step of the timeline has run by `now`. Its faults may still last.
-    fn note_last_step(&mut self, _now: Time) {}
+    fn note_last_step(&mut self, now: Time);
 
     /// Hands an input to the program with this index.
-    fn control_program(&mut self, _now: Time, _program: usize, _input: ProgramInput) {}
+    fn control_program(&mut self, now: Time, program: usize, input: ProgramInput);
 
     /// Takes the event of the last [`step`](Self::step), with its program's index, if it had one.
-    fn take_program_event(&mut self) -> Option<(usize, ProgramEvent)> {
-        None
-    }
+    fn take_program_event(&mut self) -> Option<(usize, ProgramEvent)>;
 
     /// Leaves the write IDs below `next` to modelled clients. Returns the first ID that neither
     /// they nor the external clients have used.
-    fn skip_write_ids(&mut self, next: WriteId) -> WriteId {
-        next
-    }
+    fn skip_write_ids(&mut self, next: WriteId) -> WriteId;
 
     /// Takes the next message that the last step or input has sent, after its effects.
-    fn take_message(&mut self) -> Option<(ConnSlot, Message)> {
-        None
-    }
+    fn take_message(&mut self) -> Option<(ConnSlot, Message)>;
 
     /// Describes an unanswered request, unless it is housekeeping or leaves a transaction open.
-    fn open_request(&self, _call: ExternalRequestId) -> Option<ProgramRequest> {
-        None
-    }
+    fn open_request(&self, call: ExternalRequestId) -> Option<ProgramRequest>;
 
     /// Asks for the run to be discarded and repeated with these names. Returns whether it will be.
-    fn start_over(&mut self, _names: RequestNames) -> bool {
-        false
-    }
+    fn start_over(&mut self, names: RequestNames) -> bool;
 
     /// Receives the command table of the real servers, before the first step.
-    fn set_command_catalog(&mut self, _catalog: Arc<dyn CommandCatalog>) {}
+    fn set_command_catalog(&mut self, catalog: Arc<dyn CommandCatalog>);
 
     /// Returns the bytes of a [`Message::Bytes`] that has reached a real server.
-    fn opaque_bytes(&mut self, _on: ConnSlot) -> Vec<u8> {
-        Vec::new()
-    }
+    fn opaque_bytes(&mut self, on: ConnSlot) -> Vec<u8>;
 
     /// Returns the interventions that the replies in [`server_wrote`](Self::server_wrote) have proven.
-    fn take_interventions(&mut self, _on: ConnSlot) -> Vec<Intervention> {
-        Vec::new()
-    }
+    fn take_interventions(&mut self, on: ConnSlot) -> Vec<Intervention>;
 
     /// Returns a message for the bytes that [`server_wrote`](Self::server_wrote) has left over.
-    fn take_partial_reply(&mut self, _on: ConnSlot) -> Option<Message> {
-        None
-    }
+    fn take_partial_reply(&mut self, on: ConnSlot) -> Option<Message>;
 
     /// Handles the arrival of such a message at the client.
-    fn deliver_partial_reply(&mut self, _now: Time, _on: ConnSlot) {}
+    fn deliver_partial_reply(&mut self, now: Time, on: ConnSlot);
 
     /// Returns the message with which a server continues a TLS handshake. It arrives as a partial reply.
-    fn answer_handshake(&mut self, _on: ConnSlot) -> Option<Message> {
-        None
-    }
+    fn answer_handshake(&mut self, on: ConnSlot) -> Option<Message>;
 
     /// Announces that the FIN which arrives next comes from a running server, and not from its death.
-    fn announce_orderly_close(&mut self, _on: ConnSlot) {}
+    fn announce_orderly_close(&mut self, on: ConnSlot);
 
     /// Frees the programs' send buffers, ahead of a [`next_step`](Self::next_step) with this `until`.
-    fn collect_acknowledgements(&mut self, _until: Time, _progress: DeliveryQuery<'_>) {}
+    fn collect_acknowledgements(&mut self, until: Time, progress: DeliveryQuery<'_>);
 
     /// Returns whether a client opens a real server's window by reading. Any other takes all output.
-    fn has_receive_window(&self, _on: ConnSlot) -> bool {
-        false
-    }
+    fn has_receive_window(&self, on: ConnSlot) -> bool;
 
     /// Returns the reaction to the SYN of the connection between programs with this number.
-    fn answer_syn(&self, _number: u32) -> SynResponse {
-        SynResponse::Refuse
-    }
+    fn answer_syn(&self, number: u32) -> SynResponse;
 
     /// Returns the bytes of a request that has reached a real server.
-    fn request_bytes(&mut self, _request: Request) -> Vec<u8> {
-        Vec::new()
-    }
+    fn request_bytes(&mut self, request: Request) -> Vec<u8>;
 
     /// Takes bytes that a real server has written to a connection, and returns the replies that
     /// they complete. The implementation keeps the bytes until the network delivers each reply.
     fn server_wrote(
         &mut self,
-        _on: ConnSlot,
-        _bytes: &[u8],
-        _server: &ReplyingRealServer<'_>,
-    ) -> Vec<RealReply> {
-        Vec::new()
-    }
+        on: ConnSlot,
+        bytes: &[u8],
+        server: &ReplyingRealServer<'_>,
+    ) -> Vec<RealReply>;
 
     /// Describes a request that [`server_wrote`](Self::server_wrote) has just returned, if it may
     /// have changed data.
-    fn possible_write(&self, _call: ExternalRequestId) -> Option<PossibleWrite> {
-        None
-    }
+    fn possible_write(&self, call: ExternalRequestId) -> Option<PossibleWrite>;
 
     /// Records that a request has changed a real server's data, under this ID.
-    fn record_write(&mut self, _call: ExternalRequestId, _write: WriteId) {}
+    fn record_write(&mut self, call: ExternalRequestId, write: WriteId);
 
     /// Records the most by which a request can have raised a real server's change count.
-    fn record_change_count(&mut self, _call: ExternalRequestId, _changes: u64) {}
+    fn record_change_count(&mut self, call: ExternalRequestId, changes: u64);
 
     /// Ends the turn of a real server, with the bytes that it has sent to one of its replicas.
-    fn end_server_turn(&mut self, _replicated: &[u8]) {}
+    fn end_server_turn(&mut self, replicated: &[u8]);
 
     /// Returns the clients' wall clock at the start of the run, as the time since 1970.
-    fn wall_clock(&self) -> Option<Duration> {
-        None
-    }
+    fn wall_clock(&self) -> Option<Duration>;
 }
 
 /// A reply of a real server, with the request that it answers unless it was pushed.
@@ -171,13 +141,6 @@ pub struct ReplyingRealServer<'a> {
     pub node: Option<NodeId>,
     /// Translates the text of an error reply, if it is a redirect or an error that the model has.
     pub read_error: &'a dyn Fn(&str) -> Option<Reply>,
-}
-
-impl<'a> ReplyingRealServer<'a> {
-    /// Describes a server.
-    pub fn new(node: Option<NodeId>, read_error: &'a dyn Fn(&str) -> Option<Reply>) -> Self {
-        ReplyingRealServer { node, read_error }
-    }
 }
 
 /// A recording of external clients, from which a run can be replayed and described.

@@ -282,25 +282,6 @@ pub struct NetworkSection {
     pub tcp: TcpTimersSection,
 }
 
-impl NetworkSection {
-    /// Returns whether the network or any of its paths has a `latency`.
-    pub fn states_latency(&self) -> bool {
-        self.settings().any(|(latency, _)| latency.is_some())
-    }
-
-    /// Returns whether the network or any of its paths has a `loss`.
-    pub fn states_loss(&self) -> bool {
-        self.settings().any(|(_, loss)| loss.is_some())
-    }
-
-    fn settings(&self) -> impl Iterator<Item = (&Option<LatencySpec>, Option<LossRate>)> {
-        let forward = self.paths.iter().map(|path| (&path.latency, path.loss));
-        let backward = self.paths.iter().flat_map(|path| &path.backward);
-        let backward = backward.map(|path| (&path.latency, path.loss));
-        forward.chain(backward).chain([(&self.latency, self.loss)])
-    }
-}
-
 /// The connections that some hosts open to others, in both directions.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a path, which is an object")]

@@ -6,12 +6,14 @@ use rebound_server::valkey::codec::MONITORED;
 use rebound_server::valkey::{Addr, Behaviour};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use super::{Action, Plan};
 
 /// A state that a step can wait for.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema, IntoStaticStr)]
 #[serde(rename_all = "kebab-case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum AwaitedState {
     /// The process answers `PING` and is not loading.
     Ready,
@@ -32,16 +34,8 @@ pub enum AwaitedState {
 
 impl AwaitedState {
     /// Returns the name in scenarios.
-    pub const fn name(self) -> &'static str {
-        match self {
-            AwaitedState::Ready => "ready",
-            AwaitedState::InSync => "in-sync",
-            AwaitedState::Stopped => "stopped",
-            AwaitedState::Primary => "primary",
-            AwaitedState::Replica => "replica",
-            AwaitedState::ClusterHealthy => "cluster-healthy",
-            AwaitedState::Accepted => "accepted",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -19,7 +19,7 @@ use super::format::ScenarioFile;
 use super::normalize::{NormalizationResult, normalize};
 use super::plan::Plan;
 use super::programs::requests::RequestNames;
-use super::recovery::{ValidationError, independent_errors};
+use super::recovery::independent_errors;
 use super::steps::{self, StepSpec};
 use super::syntax::{self, FORMATS, line_and_column};
 use super::{json_path, nulls, resolve};
@@ -69,7 +69,8 @@ pub fn read_with_all_errors(
     input: impl Read,
     path_for_messages: &str,
 ) -> Result<Plan, Vec<ScenarioError>> {
-    let bytes = read_bytes(input).map_err(|why| vec![file_error(path_for_messages, why)])?;
+    let bytes =
+        read_bytes(input).map_err(|why| vec![ScenarioError::of_file(path_for_messages, why)])?;
     parse_bytes(&bytes, path_for_messages, ErrorReportingMode::All)
 }
 
@@ -80,7 +81,7 @@ pub fn read_with_all_errors(
 pub fn read_text(path: &Path) -> Result<String, ScenarioError> {
     let bytes = read_file(path)?;
     let text = decode(&bytes).strict().map(Cow::into_owned);
-    text.map_err(|why| file_error(&path.display().to_string(), why.to_string()))
+    text.map_err(|why| ScenarioError::of_file(path.display().to_string(), why.to_string()))
 }
 
 fn read_file(path: &Path) -> Result<Vec<u8>, ScenarioError> {
@@ -91,7 +92,7 @@ fn read_file(path: &Path) -> Result<Vec<u8>, ScenarioError> {
             .map_err(describe_read_error)
             .and_then(read_bytes)
     };
-    bytes.map_err(|why| file_error(&path.display().to_string(), why))
+    bytes.map_err(|why| ScenarioError::of_file(path.display().to_string(), why))
 }
 
 /// Parses and validates a scenario. `path_for_messages` names it in errors and replay commands.
@@ -150,32 +151,24 @@ fn read_bytes(input: impl Read) -> Result<Vec<u8>, String> {
     Ok(bytes)
 }
 
-fn file_error(file: &str, message: String) -> ScenarioError {
-    ScenarioError {
-        file: file.to_owned(),
-        position: None,
-        path: String::new(),
-        message,
-    }
-}
-
 /// Decodes, parses, normalizes and validates a scenario. The errors are in the text's order.
 fn parse_bytes(
     bytes: &[u8],
     file: &str,
     extent: ErrorReportingMode,
 ) -> Result<Plan, Vec<ScenarioError>> {
-    check_size(bytes.len()).map_err(|why| vec![file_error(file, why)])?;
+    check_size(bytes.len()).map_err(|why| vec![ScenarioError::of_file(file, why)])?;
     let decoded = decode(bytes).strict();
-    let text: &str = &decoded.map_err(|why| vec![file_error(file, why.to_string())])?;
+    let text: &str = &decoded.map_err(|why| vec![ScenarioError::of_file(file, why.to_string())])?;
     if text.trim().is_empty() {
-        return Err(vec![file_error(file, format!("is empty: {FORMATS}"))]);
+        let message = format!("is empty: {FORMATS}");
+        return Err(vec![ScenarioError::of_file(file, message)]);
     }
 
     let error_at = |offset, path, message| ScenarioError {
         position: Some(line_and_column(text, offset)),
         path,
-        ..file_error(file, message)
+        ..ScenarioError::of_file(file, message)
     };
     let tree = syntax::parse(text, file)
         .map_err(|error| vec![error_at(error.offset, String::new(), error.message)])?;
@@ -193,7 +186,7 @@ fn parse_bytes(
         (Ok(_), _) => Vec::new(),
         (Err(_), _) if spelling.lacks_nodes => Vec::new(),
         (Err(_), ErrorReportingMode::First) if !errors.is_empty() => Vec::new(),
-        (Err(error), ErrorReportingMode::First) => vec![error.into_inner()],
+        (Err(error), ErrorReportingMode::First) => vec![error],
         (Err(_), ErrorReportingMode::All) => {
             independent_errors(document, |document| validate(document, file, hash).err())
         }
@@ -215,21 +208,21 @@ fn parse_bytes(
 }
 
 /// Validates a normalized document, in which a field that is `null` counts as omitted.
-pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+pub(super) fn validate(document: &Value, file: &str, hash: u128) -> Result<Plan, FieldError> {
     let mut document = Cow::Borrowed(document);
     loop {
         let error = match validate_as_written(&document, file, hash) {
             Ok(plan) => return Ok(plan),
             Err(error) => error,
         };
-        match nulls::without_rejected_null(&document, error.field_error()) {
+        match nulls::without_rejected_null(&document, &error) {
             Some(smaller) => document = Cow::Owned(smaller),
             None => return Err(error),
         }
     }
 }
 
-fn validate_as_written(document: &Value, file: &str, hash: u128) -> Result<Plan, ValidationError> {
+fn validate_as_written(document: &Value, file: &str, hash: u128) -> Result<Plan, FieldError> {
     let mut steps = document["timeline"].as_array().into_iter().flatten();
     let mut names = RequestNames::default();
     if steps.any(|step| step["when"]["request"].is_string()) {
@@ -252,21 +245,23 @@ pub(super) fn validate_for(
     file: &str,
     hash: u128,
     names: &RequestNames,
-) -> Result<Plan, ValidationError> {
+) -> Result<Plan, FieldError> {
     let mut substituted = Cow::Borrowed(document);
     if !names.is_empty() {
         names.substitute(&mut substituted.to_mut()["timeline"]);
     }
-    let scenario = read(&substituted).map_err(ValidationError::Structure)?;
+    let scenario = read(&substituted)?;
     if let Some(path) = misplaced_list(document, "", "") {
-        let error = FieldError::new(path, "found a list, expected an object");
-        return Err(ValidationError::Structure(error));
+        return Err(FieldError::new(path, "found a list, expected an object"));
     }
-    let mut plan = resolve::plan(&Arc::new(scenario), file, (hash, document.clone()))
-        .map_err(ValidationError::Meaning)?;
+    let resolved = resolve::plan(&Arc::new(scenario), file, (hash, document.clone()));
+    let mut plan = resolved.map_err(|error| FieldError {
+        concerns_meaning: true,
+        ..error
+    })?;
     if !names.is_empty() {
         plan.request_names = names.clone();
-        plan.document = Arc::new(read(document).map_err(ValidationError::Structure)?);
+        plan.document = Arc::new(read(document)?);
     }
     Ok(plan)
 }
@@ -288,7 +283,7 @@ impl Plan {
         let mut plan = self.clone();
         read(&document)
             .and_then(|scenario| resolve::append_timeline(&mut plan, &scenario))
-            .map_err(|error| file_error(&self.name, error.message))?;
+            .map_err(|error| ScenarioError::of_file(&self.name, error.message))?;
         Ok(plan)
     }
 }
@@ -376,10 +371,9 @@ fn misplaced_list(value: &Value, path: &str, field: &str) -> Option<String> {
             .find_map(|(index, item)| misplaced_list(item, &format!("{path}[{index}]"), "")),
         // Any setting can have a list of values, and a raw command can be a list of arguments.
         Value::Object(_) if matches!(field, "server_config" | "send") => None,
-        Value::Object(fields) => fields.iter().find_map(|(name, inner)| {
-            let dot = if path.is_empty() { "" } else { "." };
-            misplaced_list(inner, &format!("{path}{dot}{name}"), name)
-        }),
+        Value::Object(fields) => fields
+            .iter()
+            .find_map(|(name, inner)| misplaced_list(inner, &json_path::join(path, name), name)),
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
     }
 }

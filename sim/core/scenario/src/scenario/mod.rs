@@ -55,8 +55,7 @@ mod validation_status;
 pub mod wire_evidence;
 mod zones;
 
-pub use access::AclLogin;
-pub use access::{AccessSettings, RESERVED_NAME_PREFIX};
+pub use access::{AccessSettings, AclLogin, RESERVED_NAME_PREFIX};
 pub use action::{
     Action, ActionClass, ActionDescription, ActionKind, ActionTarget, ProgramAction,
     RequiredProcessState, SentinelAction, SentinelTarget, UntimedForm,
@@ -73,8 +72,9 @@ pub use lifecycle::{AwaitedState, RestartChanges, RestartVersion, StepWait, Vaca
 pub use live_support::{
     LIVE_FALLBACK, LiveRunObstacle, live_obstacles, live_obstacles_except_random_faults,
 };
-pub use load::validate_document;
-pub use load::{load, load_with_all_errors, parse, read_text, read_with_all_errors};
+pub use load::{
+    load, load_with_all_errors, parse, read_text, read_with_all_errors, validate_document,
+};
 pub use managed_service::ManagedService;
 pub use names::{DisplayNames, HostRole};
 pub use normalize::{is_sentinel_setting, setting_name};

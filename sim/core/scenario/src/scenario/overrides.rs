@@ -266,19 +266,8 @@ impl ScenarioOverride {
             .unwrap_or(OverrideField::RealServer)
     }
 
-    /// Checks that the model has this setting. Otherwise only real servers can use it.
-    ///
-    /// # Errors
-    /// A sentence with the nearest key that the model has.
-    pub fn check_modelled(&self) -> Result<(), String> {
-        self.why_not_modelled().map_or(Ok(()), |why| {
-            Err(format!(
-                "{why}; with --server PATH it is passed to real servers"
-            ))
-        })
-    }
-
-    /// Returns the error of [`check_modelled`](Self::check_modelled) without its advice.
+    /// Returns a sentence with the nearest key that the model has, if only real servers can use this
+    /// setting.
     pub fn why_not_modelled(&self) -> Option<String> {
         // The model checks the logins of real clients against `server_config`.
         let is_account = self.is_user() || self.is_sentinel_password();
@@ -604,16 +593,11 @@ impl Plan {
             return Ok(self.clone());
         }
 
-        let fail = |blamed: &[ScenarioOverride], FieldError { path, message, .. }| {
+        let fail = |blamed: &[ScenarioOverride], error: FieldError| {
             let options = blamed
                 .iter()
                 .map(|change| format!(" {option} {}", change.name()));
-            ScenarioError {
-                file: format!("{} with{}", self.path, options.collect::<String>()),
-                position: None,
-                path,
-                message,
-            }
+            error.in_file(format!("{} with{}", self.path, options.collect::<String>()))
         };
 
         let mut document = Value::clone(&self.written);
@@ -625,8 +609,8 @@ impl Plan {
             hash = xxh3_128(format!("{hash:032x} {change}").as_bytes());
         }
 
-        let mut plan = validate(&document, &self.path, hash)
-            .map_err(|error| fail(overrides, error.into_inner()))?;
+        let mut plan =
+            validate(&document, &self.path, hash).map_err(|error| fail(overrides, error))?;
         plan.overrides = [&self.overrides, overrides].concat();
         plan.with_programs_of(self)
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rebound_server::text::is_password_setting;
 use serde_json::Value;
 
-use super::config_line::{quote_config_word, split_config_line};
+use super::config_line::{join_config_words, split_config_line};
 
 const PLACEHOLDER_PREFIX: &str = "password-";
 
@@ -150,8 +150,7 @@ fn replace_in_setting(name: &str, value: &mut Value, replace: &mut PasswordRepla
 
     let has_changed = words != written;
     if has_changed {
-        let quoted: Vec<String> = words.iter().map(|word| quote_config_word(word)).collect();
-        *value = quoted.join(" ").into();
+        *value = join_config_words(&words).into();
     }
     has_changed
 }

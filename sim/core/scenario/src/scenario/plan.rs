@@ -6,7 +6,7 @@ use super::check_id::CheckId;
 use super::dns::DnsPlan;
 use super::dns_format::ProxyHealthCheck;
 use super::external_clients::RecordedClients;
-use super::format::{SavedLimits, ScenarioFile};
+use super::format::ScenarioFile;
 use super::lifecycle::StepWait;
 use super::managed_service::ManagedService;
 use super::overrides::ScenarioOverride;
@@ -44,8 +44,6 @@ pub struct Plan {
     /// The same as JSON, which keeps the spelling of values and omits the defaults. It is only for
     /// copying, changing and saving the scenario.
     pub written: Arc<Value>,
-    /// `true` if `rebound conform` also runs it on real servers.
-    pub live: bool,
     /// The version of nodes that name none of their own.
     pub version: &'static Behaviour,
     /// The servers. Node `n` is host `n`.
@@ -78,8 +76,6 @@ pub struct Plan {
     pub(super) programs: Option<ProgramPlan>,
     /// The value of `on_request`: the program asks for its failovers at the control address.
     pub is_on_request: bool,
-    /// The value of `slow_machine`.
-    pub has_slow_machine: bool,
     /// The recording, if the groups are external clients.
     pub visit: Option<Arc<dyn RecordedClients>>,
     /// The password that nodes with `requirepass` require from external clients. With `None` they
@@ -112,8 +108,6 @@ pub struct Plan {
     pub checks: ChecksConfig,
     /// The expected results of a sweep, by version.
     pub expect: Vec<Expectation>,
-    /// The value of `reproduces.limits`.
-    pub saved_limits: SavedLimits,
     /// The settings and trigger conditions that only real servers use.
     pub real: RealServerPlan,
     /// The options that a job sets, and no scenario file.

@@ -12,29 +12,6 @@ use rebound_server::text::nearest;
 /// The maximum number of times that a document is validated again.
 const MAX_ROUNDS: usize = 50;
 
-/// A mistake, by the stage that found it.
-#[derive(Debug)]
-pub(super) enum ValidationError {
-    /// An unknown or missing field, or a value of the wrong type.
-    Structure(FieldError),
-    /// A value that is out of range, or contradicts another.
-    Meaning(FieldError),
-}
-
-impl ValidationError {
-    pub(crate) fn field_error(&self) -> &FieldError {
-        match self {
-            ValidationError::Structure(error) | ValidationError::Meaning(error) => error,
-        }
-    }
-
-    pub fn into_inner(self) -> FieldError {
-        match self {
-            ValidationError::Structure(error) | ValidationError::Meaning(error) => error,
-        }
-    }
-}
-
 /// The parts of a scenario that others refer to, each with the parts whose validity depends on it.
 /// The first match counts, and the empty path is the whole scenario.
 const DEPENDENTS: [(&str, &[&str]); 23] = [
@@ -110,7 +87,7 @@ fn original_path(path: &str, removals: &[RemovedJsonValue]) -> String {
 /// Returns the mistakes of `document` that do not depend on each other.
 pub(super) fn independent_errors(
     mut document: Value,
-    validate: impl Fn(&Value) -> Option<ValidationError>,
+    validate: impl Fn(&Value) -> Option<FieldError>,
 ) -> Vec<FieldError> {
     let mut errors = Vec::new();
     let mut removals = Vec::new();
@@ -124,13 +101,11 @@ pub(super) fn independent_errors(
         };
 
         // Report the error, unless an earlier removal may have caused it.
-        let is_about_meaning = matches!(error, ValidationError::Meaning(_));
-        let error = error.into_inner();
         let path = error.path.clone();
         let original = original_path(&path, &removals);
         let covers = |part: &String| part.is_empty() || strip_key(&original, part).is_some();
         let lacks_removed_part = incomplete.contains(&original);
-        let depends_on_removal = is_about_meaning && doubtful.iter().any(covers);
+        let depends_on_removal = error.concerns_meaning && doubtful.iter().any(covers);
         let is_consequence = lacks_removed_part || depends_on_removal;
         if !is_consequence {
             errors.push(FieldError {

@@ -1,16 +1,11 @@
 //! Encoding of scenario commands as RESP arguments for a real server.
 
 use rebound_server::valkey::codec::{self, CommandEncodeError};
-use rebound_server::valkey::{Addr, Command, WriteId};
+use rebound_server::valkey::{Addr, Command};
 
 use super::ClusterPlan;
 
 pub use rebound_server::valkey::codec::cluster_id;
-
-/// Returns the value that `write` stores on a real server. See [`WriteId::payload`].
-pub fn value(write: WriteId) -> String {
-    write.payload()
-}
 
 /// Returns a key's name. In a cluster it has the hash tag that selects its slot
 /// (`HashSlot::of_key`).

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::value::MapAccessDeserializer;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
 
@@ -59,35 +59,46 @@ pub struct Quantile {
     pub is: Duration,
 }
 
+/// Reads a `T` that is written as a duration, or as the object `O`.
+struct DurationOrObjectVisitor<O, T> {
+    /// The expected value, for error messages.
+    expected: &'static str,
+    of_duration: fn(Duration) -> T,
+    of_object: fn(O) -> T,
+}
+
+impl<'de, O: Deserialize<'de>, T> Visitor<'de> for DurationOrObjectVisitor<O, T> {
+    type Value = T;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.expected)
+    }
+
+    fn visit_str<E: de::Error>(self, text: &str) -> Result<T, E> {
+        let duration = Duration::parse(text).map_err(E::custom)?;
+        Ok((self.of_duration)(duration))
+    }
+
+    fn visit_u64<E: de::Error>(self, number: u64) -> Result<T, E> {
+        match number {
+            0 => self.visit_str("0"),
+            _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
+        }
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<T, A::Error> {
+        O::deserialize(MapAccessDeserializer::new(map)).map(self.of_object)
+    }
+}
+
 impl<'de> Deserialize<'de> for LatencySpec {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct LatencyVisitor;
-        impl<'de> Visitor<'de> for LatencyVisitor {
-            type Value = LatencySpec;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a duration such as \"150us\", or an object with one of \"uniform\", \"log_normal\", \"empirical\"")
-            }
-
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<LatencySpec, E> {
-                Duration::parse(text)
-                    .map(LatencySpec::Constant)
-                    .map_err(E::custom)
-            }
-
-            fn visit_u64<E: de::Error>(self, number: u64) -> Result<LatencySpec, E> {
-                match number {
-                    0 => self.visit_str("0"),
-                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
-                }
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<LatencySpec, A::Error> {
-                DelayDistributionShape::deserialize(MapAccessDeserializer::new(map))
-                    .map(LatencySpec::Shape)
-            }
-        }
-        from.deserialize_any(LatencyVisitor)
+        from.deserialize_any(DurationOrObjectVisitor {
+            expected: "a duration such as \"150us\", or an object with one of \"uniform\", \
+                       \"log_normal\", \"empirical\"",
+            of_duration: LatencySpec::Constant,
+            of_object: LatencySpec::Shape,
+        })
     }
 }
 
@@ -125,33 +136,11 @@ struct TimeRange {
 
 impl<'de> Deserialize<'de> for ClientStartWindow {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        struct StartWindowVisitor;
-        impl<'de> Visitor<'de> for StartWindowVisitor {
-            type Value = ClientStartWindow;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("a time such as \"100ms\", or an object with \"from\" and \"to\"")
-            }
-
-            fn visit_str<E: de::Error>(self, text: &str) -> Result<ClientStartWindow, E> {
-                let at = Duration::parse(text).map_err(E::custom)?;
-                Ok(ClientStartWindow { from: at, to: at })
-            }
-
-            fn visit_u64<E: de::Error>(self, number: u64) -> Result<ClientStartWindow, E> {
-                match number {
-                    0 => self.visit_str("0"),
-                    _ => Err(E::invalid_type(de::Unexpected::Unsigned(number), &self)),
-                }
-            }
-
-            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ClientStartWindow, A::Error> {
-                let TimeRange { from, to } =
-                    TimeRange::deserialize(MapAccessDeserializer::new(map))?;
-                Ok(ClientStartWindow { from, to })
-            }
-        }
-        from.deserialize_any(StartWindowVisitor)
+        from.deserialize_any(DurationOrObjectVisitor {
+            expected: "a time such as \"100ms\", or an object with \"from\" and \"to\"",
+            of_duration: |at| ClientStartWindow { from: at, to: at },
+            of_object: |TimeRange { from, to }| ClientStartWindow { from, to },
+        })
     }
 }
 
@@ -192,12 +181,8 @@ impl<'de> Visitor<'de> for NameListVisitor {
         Ok(NameList::One(name.to_owned()))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<NameList, A::Error> {
-        let mut names = Vec::new();
-        while let Some(name) = seq.next_element()? {
-            names.push(name);
-        }
-        Ok(NameList::Several(names))
+    fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<NameList, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(seq)).map(NameList::Several)
     }
 }
 
@@ -301,13 +286,10 @@ impl<'de> Deserialize<'de> for ClientPolicySpec {
                 let mut preset: Option<String> = None;
                 let mut overrides = Map::new();
                 while let Some(key) = map.next_key::<String>()? {
-                    let again = if key == "preset" {
-                        preset.replace(map.next_value()?).is_some()
+                    if key == "preset" {
+                        preset = Some(map.next_value()?);
                     } else {
-                        overrides.insert(key.clone(), map.next_value()?).is_some()
-                    };
-                    if again {
-                        return Err(de::Error::custom(format!("duplicate field `{key}`")));
+                        overrides.insert(key, map.next_value()?);
                     }
                 }
                 let preset = preset.ok_or_else(|| de::Error::missing_field("preset"))?;
@@ -355,14 +337,8 @@ impl<'de> Deserialize<'de> for ConfigOverrides {
                 f.write_str("an object with keys of valkey.conf, such as {\"hz\": 10}")
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<ConfigOverrides, A::Error> {
-                let mut fields = Map::new();
-                while let Some(key) = map.next_key::<String>()? {
-                    if fields.insert(key.clone(), map.next_value()?).is_some() {
-                        return Err(de::Error::custom(format!("duplicate field `{key}`")));
-                    }
-                }
-                Ok(ConfigOverrides(fields))
+            fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<ConfigOverrides, A::Error> {
+                Map::deserialize(MapAccessDeserializer::new(map)).map(ConfigOverrides)
             }
         }
         from.deserialize_map(ConfigVisitor)

@@ -1,7 +1,6 @@
 //! Availability zones and machines: named sets of hosts that faults can target together.
 
-use rebound_server::sentinel::{InstanceId, SentinelId};
-use rebound_server::valkey::NodeId;
+use rebound_server::sentinel::InstanceId;
 
 /// The prefix of a zone's name in faults and paths, as in `zone/a`.
 pub(super) const INSIDE: &str = "zone/";
@@ -46,16 +45,6 @@ impl ZoneLayout {
         format!("{prefix}{}", self.name(zone))
     }
 
-    /// Returns the zone of a node, if it has one.
-    pub(crate) fn of_node(&self, node: NodeId) -> Option<ZoneId> {
-        *self.nodes.get(usize::from(node.0))?
-    }
-
-    /// Returns the zone of a Sentinel, if it has one.
-    pub(crate) fn of_sentinel(&self, sentinel: SentinelId) -> Option<ZoneId> {
-        *self.sentinels.get(usize::from(sentinel.0))?
-    }
-
     /// Returns the zone of the client group at this index, if it has one.
     pub(crate) fn of_group(&self, group: usize) -> Option<ZoneId> {
         *self.groups.get(group)?
@@ -87,8 +76,8 @@ impl ZoneLayout {
 
     pub(super) fn of_process(&self, process: InstanceId) -> Option<ZoneId> {
         match process {
-            InstanceId::Node(node) => self.of_node(node),
-            InstanceId::Sentinel(sentinel) => self.of_sentinel(sentinel),
+            InstanceId::Node(node) => *self.nodes.get(usize::from(node.0))?,
+            InstanceId::Sentinel(sentinel) => *self.sentinels.get(usize::from(sentinel.0))?,
         }
     }
 

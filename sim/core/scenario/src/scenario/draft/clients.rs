@@ -1,6 +1,7 @@
 //! The client groups of a draft.
 
 use rebound_engine::Duration;
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::ScenarioDraft;
@@ -64,17 +65,9 @@ impl ClientGroupDraft {
         !self.fields["workload"]["pace"].is_null()
     }
 
-    /// Gives each client one worker, which waits for `think` between commands.
-    pub fn set_think_time(&mut self, think: Duration) {
-        self.set_closed_pace(json!(think));
-    }
-
-    /// Like [`set_think_time`](Self::set_think_time), but keeps a spelling such as `2000ms`.
-    pub fn set_think_time_text(&mut self, think: &str) {
-        self.set_closed_pace(think.into());
-    }
-
-    fn set_closed_pace(&mut self, think: Value) {
+    /// Gives each client one worker, which waits for `think` between commands. That is a duration,
+    /// or its text to keep a spelling such as `2000ms`.
+    pub fn set_think_time(&mut self, think: impl Serialize) {
         self.fields["workload"]["pace"] = json!({"closed": {"workers": 1, "think": think}});
     }
 }

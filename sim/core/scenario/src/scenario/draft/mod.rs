@@ -28,21 +28,12 @@ pub struct ScenarioDraft {
 }
 
 /// A field of `phases`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, strum::Display)]
+#[strum(serialize_all = "snake_case")]
 pub enum RunPhase {
     FaultsUntil,
     LoadUntil,
     SettleWithin,
-}
-
-impl RunPhase {
-    fn field(self) -> &'static str {
-        match self {
-            RunPhase::FaultsUntil => "faults_until",
-            RunPhase::LoadUntil => "load_until",
-            RunPhase::SettleWithin => "settle_within",
-        }
-    }
 }
 
 /// An entry of `dns.records`. A field that is `None` is not written.
@@ -325,13 +316,13 @@ impl ScenarioDraft {
     }
 
     pub fn set_phase(&mut self, phase: RunPhase, time: Duration) {
-        self.document["phases"][phase.field()] = json!(time);
+        self.document["phases"][phase.to_string()] = json!(time);
     }
 
     /// Like [`set_phase`](Self::set_phase), but writes `1.5s` instead of `1500ms`, with three
     /// decimals at most.
     pub fn set_decimal_phase(&mut self, phase: RunPhase, time: Duration) {
-        self.document["phases"][phase.field()] = time.to_string().into();
+        self.document["phases"][phase.to_string()] = time.to_string().into();
     }
 
     pub fn remove_phases(&mut self) {

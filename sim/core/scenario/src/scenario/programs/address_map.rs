@@ -69,12 +69,8 @@ impl Plan {
         let targets = self.mapping_targets();
         let mut map: Vec<AddressMapping> = Vec::new();
         for text in texts {
-            let error = |message| ScenarioError {
-                file: format!("{} with --map {}", self.path, quoted(text)),
-                position: None,
-                path: String::new(),
-                message,
-            };
+            let file = format!("{} with --map {}", self.path, quoted(text));
+            let error = |message| ScenarioError::of_file(&file, message);
 
             let parts = text.split_once('=').and_then(|(address, name)| {
                 let (host, port) = split_host_and_port(address)?;

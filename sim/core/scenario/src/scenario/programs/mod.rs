@@ -169,12 +169,9 @@ impl Plan {
             }
             None if *target != OPERATOR => {
                 let known = [&names[..], &[ALL_CLIENTS, OPERATOR]].concat();
-                Err(ScenarioError {
-                    file: format!("{} with --program", self.path),
-                    position: None,
-                    path: String::new(),
-                    message: no_such("group", "groups", target, &known),
-                })
+                let file = format!("{} with --program", self.path);
+                let message = no_such("group", "groups", target, &known);
+                Err(ScenarioError::of_file(file, message))
             }
             found => Ok(found),
         };
@@ -197,7 +194,7 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Lets a run go on although a program is in a busy loop, as it did up to model version 19.
+    /// Lets a run go on although a program is in a busy loop, for seeds of model version 19 or older.
     pub fn follow_loops(&mut self) {
         if let Some(programs) = &mut self.programs {
             programs.follows_loops = true;

@@ -233,15 +233,7 @@ impl Plan {
     /// If a step is then invalid, as when it names the replica of a shard without one.
     pub fn with_request_names(&self, names: RequestNames) -> Result<Plan, ScenarioError> {
         let mut aimed = validate_for(&self.written, &self.path, self.hash, &names)
-            .map_err(|error| {
-                let error = error.into_inner();
-                ScenarioError {
-                    file: self.path.clone(),
-                    position: None,
-                    path: error.path,
-                    message: error.message,
-                }
-            })?
+            .map_err(|error| error.in_file(&self.path))?
             .with_programs_of(self)?;
         for index in &self.removed_steps {
             aimed.timeline.remove(*index);

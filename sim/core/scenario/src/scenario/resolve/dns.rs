@@ -236,13 +236,6 @@ fn check_times(path: &str, ttl: Option<Duration>, delay: Option<Duration>) -> Re
     check::not_longer_than_a_run(format!("{path}.delay"), delay.unwrap_or_default())
 }
 
-/// Resolves a `slow_dns` action.
-pub(super) fn slow_resolver(path: String, latency: Duration) -> Result<DnsFault> {
-    check::require_positive(&path, latency)?;
-    check::not_longer_than_a_run(path, latency)?;
-    Ok(DnsFault::Slow(latency))
-}
-
 /// Resolves a `remove_record` action.
 pub(super) fn removed_record(path: String, name: &str, plan: &DnsPlan) -> Result<DnsFault> {
     plan.find(name).map(DnsFault::Removed).ok_or_else(|| {

@@ -171,13 +171,9 @@ fn resolve_versions(
 }
 
 fn duplicate_error(path: String, version: &Behaviour) -> FieldError {
-    FieldError::new(
-        path,
-        format!(
-            "a second expectation for \"{}\": expected one per version",
-            version.name
-        ),
-    )
+    let name = version.name;
+    let message = format!("a second expectation for \"{name}\": expected one per version");
+    FieldError::new(path, message)
 }
 
 fn check_findings(path: &str, expected: &ExpectationSpec, checks: &ChecksConfig) -> Result<()> {

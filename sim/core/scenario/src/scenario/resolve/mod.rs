@@ -126,7 +126,7 @@ fn plan_with_phases(
     check::notes(scenario)?;
     let proxies = nodes::proxies(scenario)?;
     let restart_roles = nodes::restart_roles(scenario)?;
-    let has_slow_machine = has_slow_machine(scenario)?;
+    check_slow_machine(scenario)?;
     let platform = managed_service::resolve(scenario)?;
     if let Some(section) = &scenario.sentinel
         && let Some(shared) = &sentinel
@@ -141,7 +141,6 @@ fn plan_with_phases(
         hash,
         document: Arc::clone(scenario),
         written,
-        live: scenario.live,
         version,
         nodes,
         restart_roles,
@@ -156,7 +155,6 @@ fn plan_with_phases(
         cluster,
         groups,
         is_on_request: scenario.on_request,
-        has_slow_machine,
         password: scenario.password.clone(),
         sentinel,
         limits,
@@ -165,11 +163,6 @@ fn plan_with_phases(
         unnamed: ReplayFallback::Calm,
         tie_break: scenario.tie_break.into(),
         checks: scenario.checks.clone(),
-        saved_limits: scenario
-            .reproduces
-            .as_ref()
-            .map(|run| run.limits)
-            .unwrap_or_default(),
         real,
         // `complete` resolves these.
         dns: DnsPlan::default(),
@@ -218,7 +211,7 @@ fn complete(plan: &mut Plan, scenario: &ScenarioFile, names: &ScenarioNameTable<
 
 /// Rejects a plan that says `live`, but that real servers cannot run.
 fn check_live(plan: &Plan) -> Result<()> {
-    if plan.live
+    if plan.document.live
         && let Some(step) = live_obstacles(plan).into_iter().next()
     {
         let message = format!(
@@ -342,7 +335,7 @@ fn resolve_limits(phases: &RunPhasesSection) -> Result<RunLimits> {
 }
 
 /// A client that stalls for seconds would fail the checks of a scenario.
-fn has_slow_machine(scenario: &ScenarioFile) -> Result<bool> {
+fn check_slow_machine(scenario: &ScenarioFile) -> Result<()> {
     if scenario.slow_machine && scenario.name != super::programs::NO_SCENARIO {
         return Err(FieldError::new(
             "slow_machine",
@@ -350,5 +343,5 @@ fn has_slow_machine(scenario: &ScenarioFile) -> Result<bool> {
              or slow a process with a `pause` or `slow` step",
         ));
     }
-    Ok(scenario.slow_machine)
+    Ok(())
 }

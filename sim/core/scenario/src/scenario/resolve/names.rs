@@ -153,21 +153,19 @@ impl<'s> ScenarioNameTable<'s> {
 
     /// Returns the index of a DNS name.
     pub(crate) fn dns_name(&self, path: impl Into<String>, name: &str) -> Result<usize> {
-        (self
-            .dns_names
-            .iter()
-            .position(|dns_names| *dns_names == name))
-        .ok_or_else(|| FieldError::new(path, no_such("name", "names", name, &self.dns_names)))
+        let index = self.dns_names.iter().position(|known| *known == name);
+        index.ok_or_else(|| FieldError::new(path, no_such("name", "names", name, &self.dns_names)))
     }
 
     /// Resolves a group's `start`: nodes, DNS names, or Sentinels if the policy uses them.
-    pub(crate) fn starts(&self, path: &str, written: &NameList, ask_sentinels: bool) -> Result<Vec<Addr>> {
+    pub(crate) fn starts(
+        &self,
+        path: &str,
+        written: &NameList,
+        ask_sentinels: bool,
+    ) -> Result<Vec<Addr>> {
         resolve_each(path, written, |path, name| {
-            if let Some(index) = self
-                .dns_names
-                .iter()
-                .position(|dns_names| *dns_names == name)
-            {
+            if let Some(index) = self.dns_names.iter().position(|known| *known == name) {
                 return Ok(self.address_of(index));
             }
             match self.sentinel(name) {

@@ -181,13 +181,11 @@ fn check_no_cycles(nodes: &[NodePlan]) -> Result<()> {
             };
             chain.push(&above.name);
             if chain.len() > nodes.len() + 1 || above.name == node.name {
-                return Err(FieldError::new(
+                bail!(
                     format!("nodes[{index}].replica_of"),
-                    format!(
-                        "replicas in a cycle: {} (expected a primary at the end)",
-                        chain.join(" -> ")
-                    ),
-                ));
+                    "replicas in a cycle: {} (expected a primary at the end)",
+                    chain.join(" -> ")
+                );
             }
             next = above.replica_of;
         }
@@ -242,13 +240,11 @@ fn resolve_config(path: &str, base: &Config, changes: Option<&ConfigOverrides>) 
     }
     check::require_positive(at(Parameter::ReplTimeout.name()), config.repl_timeout)?;
     if config.tcp_keepalive != Duration::ZERO && config.tcp_keepalive < Duration::secs(1) {
-        return Err(FieldError::new(
+        bail!(
             at(Parameter::TcpKeepalive.name()),
-            format!(
-                "{} is too short: expected at least 1s, or 0s to turn it off",
-                config.tcp_keepalive
-            ),
-        ));
+            "{} is too short: expected at least 1s, or 0s to turn it off",
+            config.tcp_keepalive
+        );
     }
 
     let delays = [

@@ -1,6 +1,7 @@
 //! Validation of the scenario fields for real servers: `server_config`, triggers and actions.
 
 use serde_json::Value;
+use wildmatch::WildMatch;
 
 use super::names::ScenarioNameTable;
 use super::timeline::ActionResolveContext;
@@ -86,20 +87,6 @@ const REFUSED: [(&[&str], &str); 9] = [
     ),
 ];
 
-fn matches_pattern(name: &str, pattern: &str) -> bool {
-    let mut parts = pattern.split('*');
-    let Some(mut rest) = name.strip_prefix(parts.next().unwrap_or_default()) else {
-        return false;
-    };
-    for part in parts {
-        match rest.rfind(part) {
-            Some(start) => rest = &rest[start + part.len()..],
-            None => return false,
-        }
-    }
-    rest.is_empty()
-}
-
 /// The settings with which a process tells others where to reach it.
 const ANNOUNCEMENTS: [&str; 4] = [
     "replica-announce-ip",
@@ -143,7 +130,7 @@ pub fn refusal(name: &str, value: &str) -> Option<&'static str> {
             .find(|(patterns, _)| {
                 patterns
                     .iter()
-                    .any(|pattern| matches_pattern(name, pattern))
+                    .any(|pattern| WildMatch::new(pattern).matches(name))
             })
             .map(|(_, reason)| *reason),
     }
@@ -355,7 +342,6 @@ pub(super) fn resolve_exercise(
     check::not_longer_than_a_run(format!("{path}.every"), every)?;
     if let Some(lasts) = lasts {
         check::require_positive(format!("{path}.lasts"), lasts)?;
-        check::not_longer_than_a_run(format!("{path}.lasts"), lasts)?;
     }
     let all = CommandFamily::ALL.iter().copied();
     let families = all.filter(|family| families.is_empty() || families.contains(family));

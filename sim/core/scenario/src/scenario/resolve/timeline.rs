@@ -567,8 +567,8 @@ fn single_action(
         }
         ActionSpec::DnsDown { lasts } => Action::Dns(DnsFault::Down, duration(lasts)?),
         ActionSpec::SlowDns { latency, lasts } => {
-            let fault = dns::slow_resolver(at("latency"), *latency)?;
-            Action::Dns(fault, duration(lasts)?)
+            check::require_positive(at("latency"), *latency)?;
+            Action::Dns(DnsFault::Slow(*latency), duration(lasts)?)
         }
         ActionSpec::RemoveRecord { name, lasts } => {
             let fault = dns::removed_record(at("name"), name, context.dns)?;

@@ -18,21 +18,15 @@ const MAX_NODE_ACTIONS: usize = 60_000;
 pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
     let mut zones = ZoneLayout::default();
     for (index, node) in scenario.nodes.iter().enumerate() {
-        let path = || format!("nodes[{index}].zone");
-        let zone = node
-            .zone
-            .as_ref()
-            .map(|name| intern(&mut zones, &path(), name));
-        zones.nodes.push(zone.transpose()?);
+        let path = format!("nodes[{index}].zone");
+        let zone = intern(&mut zones, &path, node.zone.as_deref())?;
+        zones.nodes.push(zone);
     }
 
     for (index, group) in scenario.clients.iter().enumerate() {
-        let path = || format!("clients[{index}].zone");
-        let zone = group
-            .zone
-            .as_ref()
-            .map(|name| intern(&mut zones, &path(), name));
-        zones.groups.push(zone.transpose()?);
+        let path = format!("clients[{index}].zone");
+        let zone = intern(&mut zones, &path, group.zone.as_deref())?;
+        zones.groups.push(zone);
     }
 
     let sentinels = scenario
@@ -40,12 +34,9 @@ pub(super) fn collect_layout(scenario: &ScenarioFile) -> Result<ZoneLayout> {
         .iter()
         .flat_map(|section| &section.instances);
     for (index, sentinel) in sentinels.enumerate() {
-        let path = || format!("sentinel.instances[{index}].zone");
-        let zone = sentinel
-            .zone
-            .as_ref()
-            .map(|name| intern(&mut zones, &path(), name));
-        zones.sentinels.push(zone.transpose()?);
+        let path = format!("sentinel.instances[{index}].zone");
+        let zone = intern(&mut zones, &path, sentinel.zone.as_deref())?;
+        zones.sentinels.push(zone);
     }
 
     collect_machines(scenario, &mut zones)?;
@@ -102,28 +93,6 @@ fn collect_machines(scenario: &ScenarioFile, zones: &mut ZoneLayout) -> Result<(
     Ok(())
 }
 
-/// Resolves a machine's name, with its prefix.
-fn resolve_machine(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
-    zones
-        .machine_ids()
-        .find(|machine| zones.name(*machine) == name)
-        .ok_or_else(|| {
-            let names: Vec<&str> = zones
-                .machine_ids()
-                .map(|machine| zones.name(machine))
-                .collect();
-            let message = if names.is_empty() {
-                format!(
-                    "no machine {}: expected a \"machine\" at some node",
-                    quoted(name)
-                )
-            } else {
-                no_such("machine", "machines", name, &names)
-            };
-            FieldError::new(path, message)
-        })
-}
-
 /// Returns the zone or the machine that `name` stands for, if it has the prefix of one.
 pub(super) fn resolve_target(zones: &ZoneLayout, path: &str, name: &str) -> Result<Option<ZoneId>> {
     let name = name
@@ -153,29 +122,43 @@ fn shared_machine(name: &str, names: &ScenarioNameTable<'_>) -> Option<ZoneId> {
         .find(|machine| zones.contains(*machine, process))
 }
 
-fn intern(zones: &mut ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
+/// Returns the zone that a host names, if it names one, and adds the zone if it is new.
+fn intern(zones: &mut ZoneLayout, path: &str, name: Option<&str>) -> Result<Option<ZoneId>> {
+    let Some(name) = name else {
+        return Ok(None);
+    };
     check::require_identifier(path, name)?;
-    Ok(zones.find(name).unwrap_or_else(|| {
+    if zones.find(name).is_none() {
         zones.names.push(name.to_owned());
-        ZoneId(zones.names.len() as u16 - 1)
-    }))
+    }
+    Ok(zones.find(name))
 }
 
 /// Resolves a zone's name without its prefix, or a machine's with it.
 pub(super) fn resolve_zone(zones: &ZoneLayout, path: &str, name: &str) -> Result<ZoneId> {
-    if name.starts_with(MACHINE) {
-        return resolve_machine(zones, path, name);
+    let is_machine = name.starts_with(MACHINE);
+    let known: Vec<ZoneId> = if is_machine {
+        zones.machine_ids().collect()
+    } else {
+        zones.iter().collect()
+    };
+    let names: Vec<&str> = known.iter().map(|zone| zones.name(*zone)).collect();
+    if let Some(index) = names.iter().position(|other| *other == name) {
+        return Ok(known[index]);
     }
-    zones.find(name).ok_or_else(|| {
-        let names: Vec<&str> = zones.iter().map(|zone| zones.name(zone)).collect();
-        let message = if names.is_empty() {
-            let name = quoted(name);
-            format!("no zone {name}: expected a \"zone\" at some node, or \"zones\" in \"cluster\"")
-        } else {
-            no_such("zone", "zones", name, &names)
-        };
-        FieldError::new(path, message)
-    })
+
+    let found = quoted(name);
+    let message = match (is_machine, names.is_empty()) {
+        (true, true) => format!("no machine {found}: expected a \"machine\" at some node"),
+        (true, false) => no_such("machine", "machines", name, &names),
+        (false, true) => {
+            format!(
+                "no zone {found}: expected a \"zone\" at some node, or \"zones\" in \"cluster\""
+            )
+        }
+        (false, false) => no_such("zone", "zones", name, &names),
+    };
+    Err(FieldError::new(path, message))
 }
 
 /// Resolves an action with `resolve`, once for each process if it targets a zone or a machine.

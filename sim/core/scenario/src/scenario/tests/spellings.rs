@@ -330,8 +330,8 @@ fn overrides_are_part_of_the_hash_and_of_replay_commands() {
         both.real.node_settings[1],
         [("maxmemory".into(), "1gb".into())]
     );
-    assert!(both.overrides[0].check_modelled().is_ok());
-    assert!(both.overrides[1].check_modelled().is_err());
+    assert!(both.overrides[0].why_not_modelled().is_none());
+    assert!(both.overrides[1].why_not_modelled().is_some());
     let command = replay_command(&both, both.version, 3);
     let start = "rebound replay - --set repl-timeout=5 --set maxmemory=1gb --seed 3";
     assert!(command.starts_with(start), "{command}");

@@ -2,9 +2,14 @@
 
 use super::*;
 use rebound_net::HostId;
+use rebound_server::sentinel::InstanceId;
 
 fn sharded(cluster: Value) -> Value {
     json!({"name": "test", "cluster": cluster, "clients": [{"name": "app"}]})
+}
+
+fn zone_of(plan: &Plan, node: NodeId) -> Option<ZoneId> {
+    plan.zones.of_process(InstanceId::Node(node))
 }
 
 fn mistake(document: &Value) -> String {
@@ -19,12 +24,12 @@ fn replicas_are_in_other_zones_than_their_primary() {
         let plan = parse_value(&document).expect("valid");
         assert_eq!(plan.nodes.len(), 48 * (1 + replicas));
         for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
-            let beside = node.replica_of.map(|primary| plan.zones.of_node(primary));
-            assert_ne!(beside, Some(plan.zones.of_node(id)), "{}", node.name);
+            let beside = node.replica_of.map(|primary| zone_of(&plan, primary));
+            assert_ne!(beside, Some(zone_of(&plan, id)), "{}", node.name);
         }
         for zone in plan.zones.iter() {
             let nodes = (0..plan.nodes.len() as u16).map(rebound_server::valkey::NodeId);
-            let members = nodes.filter(|node| plan.zones.of_node(*node) == Some(zone));
+            let members = nodes.filter(|node| zone_of(&plan, *node) == Some(zone));
             assert_eq!(members.count(), plan.nodes.len() / zones);
         }
     }
@@ -41,11 +46,7 @@ fn entries_of_nodes_change_generated_nodes_or_add_others() {
     let changed = &plan.nodes[3];
     assert_eq!((&*changed.name, changed.config.hz), ("shard-1-1", 50));
     assert_eq!(changed.replica_of, Some(NodeId(2)));
-    let zone = |node| {
-        plan.zones
-            .of_node(NodeId(node))
-            .map(|it| plan.zones.name(it))
-    };
+    let zone = |node| zone_of(&plan, NodeId(node)).map(|it| plan.zones.name(it));
     assert_eq!([2, 3, 6].map(zone), ["west", "east", "north"].map(Some));
     let overridden = plan.with_overrides(&["shard-2-0:hz=20".parse().expect("valid")]);
     assert_eq!(overridden.expect("valid").nodes[4].config.hz, 20);
