@@ -39,13 +39,8 @@ pub struct HarmChange {
 }
 
 impl HarmChange {
-    /// Returns the clear differences between two records, the worst kind of harm first.
-    pub fn between(stored: &RunHarm, current: &RunHarm) -> Vec<HarmChange> {
-        HarmChange::of_all(|harm| [stored, current].map(|record| HarmChange::figure(record, harm)))
-    }
-
-    /// Like [`between`](Self::between), given the stored and the current [figure](Self::figure) of
-    /// each kind of harm.
+    /// Returns the clear differences between two records, the worst kind of harm first, given the
+    /// stored and the current [figure](Self::figure) of each kind.
     pub fn of_all(figures: impl Fn(Harm) -> [u64; 2]) -> Vec<HarmChange> {
         let compare = |harm| {
             let [before, after] = figures(harm);
@@ -174,6 +169,10 @@ mod tests {
         HarmChange::of_figures(harm, before, after).map(|change| change.trend)
     }
 
+    fn changes_between(stored: &RunHarm, current: &RunHarm) -> Vec<HarmChange> {
+        HarmChange::of_all(|harm| [stored, current].map(|record| HarmChange::figure(record, harm)))
+    }
+
     #[test]
     fn a_count_is_new_from_one_and_grows_only_beyond_its_margin() {
         for (before, after, expected) in [
@@ -228,7 +227,7 @@ mod tests {
             ..RunHarm::default()
         };
 
-        let changes = HarmChange::between(&stored, &current);
+        let changes = changes_between(&stored, &current);
         let sentences: Vec<String> = changes.iter().map(ToString::to_string).collect();
         assert_eq!(
             sentences,
@@ -249,7 +248,7 @@ mod tests {
             ..RunHarm::default()
         };
         let regresses = |current| {
-            let changes = HarmChange::between(&record(1, 48, 5), &current);
+            let changes = changes_between(&record(1, 48, 5), &current);
             changes.iter().any(HarmChange::is_regression)
         };
 
@@ -272,6 +271,6 @@ mod tests {
             groups: vec![stuck; 4],
             ..stored.clone()
         };
-        assert_eq!(HarmChange::between(&stored, &current), []);
+        assert_eq!(changes_between(&stored, &current), []);
     }
 }

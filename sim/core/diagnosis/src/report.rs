@@ -49,7 +49,7 @@ pub struct MeasuredPeriod {
 }
 
 /// An outage of one client, split into phases.
-// `migration` implements `Deserialize`.
+// `stored_outage` implements `Deserialize`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ExplainedOutage {

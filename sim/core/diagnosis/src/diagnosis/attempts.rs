@@ -45,6 +45,16 @@ pub(super) struct FailedAttempt {
     pub(super) failure: AttemptFailure,
 }
 
+impl FailedAttempt {
+    fn new(at: Time, decided_at: Time, failure: AttemptFailure) -> FailedAttempt {
+        FailedAttempt {
+            at,
+            decided_at,
+            failure,
+        }
+    }
+}
+
 /// The number of attempts that failed in one way.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct FailureCount {
@@ -226,14 +236,7 @@ impl<'a> AttemptScan<'a> {
     }
 
     fn fail(&mut self, at: Time, failure: AttemptFailure, kind: Option<ReadOrWrite>) {
-        self.add(
-            FailedAttempt {
-                at,
-                decided_at: at,
-                failure,
-            },
-            kind,
-        );
+        self.add(FailedAttempt::new(at, at, failure), kind);
     }
 
     /// Removes an attempt that has turned out to be no failure.
@@ -299,12 +302,8 @@ impl<'a> AttemptScan<'a> {
                 && !is_explained
                 && let Some(node) = self.plan.addresses.node(address)
             {
-                let attempt = FailedAttempt {
-                    at,
-                    decided_at: command.waiting_since,
-                    failure: AttemptFailure::NotAccepted(self.plan.node_host(node)),
-                };
-                self.add(attempt, None);
+                let failure = AttemptFailure::NotAccepted(self.plan.node_host(node));
+                self.add(FailedAttempt::new(at, command.waiting_since, failure), None);
             }
         }
     }
@@ -517,34 +516,19 @@ impl<'a> AttemptScan<'a> {
             progress.redirects = FollowedRedirects::default();
             let failure = AttemptFailure::Rejected(over.peer, error);
             progress.rejection = Some((at, failure.clone()));
-            self.add(
-                FailedAttempt {
-                    at,
-                    decided_at,
-                    failure,
-                },
-                kind,
-            );
+            self.add(FailedAttempt::new(at, decided_at, failure), kind);
         } else if let Reply::Redirect(redirect) = reply
             && let Some(from) = self.plan.node_at(over.peer)
         {
             let leg = RedirectLeg::new(from, redirect);
             let failure = AttemptFailure::Redirected(leg);
-            progress.unfollowed = Some(FailedAttempt {
-                at,
-                decided_at,
-                failure,
-            });
+            progress.unfollowed = Some(FailedAttempt::new(at, decided_at, failure));
 
             let Some((since, legs)) = progress.redirects.push(decided_at, leg) else {
                 return;
             };
             let failure = AttemptFailure::Looped(legs);
-            let attempt = FailedAttempt {
-                at: since.max(self.since),
-                decided_at: since,
-                failure,
-            };
+            let attempt = FailedAttempt::new(since.max(self.since), since, failure);
 
             if at < self.since {
                 return;
@@ -591,14 +575,7 @@ impl<'a> AttemptScan<'a> {
                 | CommandOutcome::Disconnected
                 | CommandOutcome::Unreachable => (sent_at, AttemptFailure::Unanswered(over.peer)),
             };
-            self.add(
-                FailedAttempt {
-                    at,
-                    decided_at,
-                    failure,
-                },
-                kind,
-            );
+            self.add(FailedAttempt::new(at, decided_at, failure), kind);
         } else if let Some(redirect) = progress.unfollowed
             && outcome == CommandOutcome::Redirect
             && progress.loops.is_empty()

@@ -105,10 +105,7 @@ impl<'a> FailureTimers<'a> {
 
     /// Returns the times at which a fault of either process, or of the path between them, ended.
     fn recoveries_of(&self, processes: [InstanceId; 2]) -> Vec<Time> {
-        let [first, second] = processes.map(|process| match process {
-            InstanceId::Node(id) => self.plan.node_host(id),
-            InstanceId::Sentinel(id) => self.plan.sentinel_host(id),
-        });
+        let [first, second] = processes.map(|process| self.plan.names().party_host(process));
         let paths = [
             [first, first],
             [first, second],

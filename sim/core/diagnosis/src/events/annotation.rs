@@ -1,4 +1,4 @@
-//! The internal kind of trace event. Unlike the released [`Event`](super::Event), it can grow.
+//! The facts of a run that, unlike an [`Event`](super::Event), are no part of the trace hash.
 
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, PacketLoss};

@@ -52,40 +52,6 @@ pub enum FailureFlag {
     Failed,
 }
 
-/// One node's decision about another.
-#[derive(Copy, Clone, Debug)]
-pub(super) enum PeerFailureOrVoteEvent {
-    /// The node timeout has passed without contact (`PFAIL`).
-    PossiblyFailing,
-    /// The peer is marked `FAIL`.
-    Failed,
-    /// The flags are cleared: the peer is reachable or forgotten, or the deciding node has died.
-    None,
-    /// A vote for the peer in this epoch.
-    Vote(u64),
-    Refusal(VoteRefusal),
-}
-
-impl PeerFailureOrVoteEvent {
-    /// Returns the peer that an event is about and the decision, if the event is one.
-    pub(super) fn of(what: ClusterEvent) -> Option<(NodeId, PeerFailureOrVoteEvent)> {
-        if let ClusterEvent::PossiblyFailing { peer } = what {
-            Some((peer, PeerFailureOrVoteEvent::PossiblyFailing))
-        } else if let ClusterEvent::Failed { peer } = what {
-            Some((peer, PeerFailureOrVoteEvent::Failed))
-        } else if let ClusterEvent::Reachable { peer } | ClusterEvent::NodeForgotten { peer } = what
-        {
-            Some((peer, PeerFailureOrVoteEvent::None))
-        } else if let ClusterEvent::Voted { to, epoch } = what {
-            Some((to, PeerFailureOrVoteEvent::Vote(epoch)))
-        } else if let ClusterEvent::VoteRefused { to, why, .. } = what {
-            Some((to, PeerFailureOrVoteEvent::Refusal(why)))
-        } else {
-            None
-        }
-    }
-}
-
 impl TrackedClusterState {
     /// Applies a cluster event of node `id`. Returns `true` if the printed state may have changed.
     pub(super) fn on_event(&mut self, id: NodeId, what: ClusterEvent) -> bool {
@@ -147,37 +113,17 @@ impl TrackedClusterState {
         self.claim != before
     }
 
-    /// Ends the election, as any change of role or primary does.
-    pub(super) fn on_role_change(&mut self) {
-        self.election = ElectionState::Idle;
+    pub(super) fn count_vote(&mut self, vote_epoch: u64) {
+        *self.votes_by_epoch.entry(vote_epoch).or_default() += 1;
+        if let ElectionState::Asks { epoch, votes } = &mut self.election
+            && *epoch == vote_epoch
+        {
+            *votes += 1;
+        }
     }
 
-    /// Applies node `by`'s decision about this node. Returns `true` if the state changed.
-    pub(super) fn on_peer_decision(
-        &mut self,
-        by: NodeId,
-        decision: PeerFailureOrVoteEvent,
-    ) -> bool {
-        let flag = match decision {
-            PeerFailureOrVoteEvent::PossiblyFailing => Some(FailureFlag::PossiblyFailing),
-            PeerFailureOrVoteEvent::Failed => Some(FailureFlag::Failed),
-            PeerFailureOrVoteEvent::None => None,
-            PeerFailureOrVoteEvent::Refusal(why) => {
-                self.refusal.get_or_insert((by, why));
-                return false;
-            }
-            PeerFailureOrVoteEvent::Vote(vote_epoch) => {
-                *self.votes_by_epoch.entry(vote_epoch).or_default() += 1;
-                if let ElectionState::Asks { epoch, votes } = &mut self.election
-                    && *epoch == vote_epoch
-                {
-                    *votes += 1;
-                }
-                return true;
-            }
-        };
-
-        // Set or clear the flag that `by` holds. The list is sorted by node.
+    /// Sets or clears the flag that node `by` holds for this one. Returns `true` if that changed it.
+    pub(super) fn set_flag(&mut self, by: NodeId, flag: Option<FailureFlag>) -> bool {
         let place = self.flagged_by.binary_search_by_key(&by, |(node, _)| *node);
         match (place, flag) {
             (Ok(index), Some(flag)) => {

@@ -1,6 +1,6 @@
 //! A node's state, reconstructed from the trace.
 
-use super::cluster::TrackedClusterState;
+use super::cluster::{ElectionState, TrackedClusterState};
 use super::reconfiguration::NodeHistory;
 use crate::events::FaultKind;
 use rebound_engine::Time;
@@ -166,7 +166,8 @@ impl TrackedNodeState {
         }
         self.write_gate = None;
         if self.is.role != status.role || self.is.primary != status.primary {
-            self.membership.on_role_change();
+            // Any change of role or primary ends an election.
+            self.membership.election = ElectionState::Idle;
         }
         self.up = true;
         self.loading = false;

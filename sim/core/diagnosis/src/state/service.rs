@@ -26,7 +26,7 @@ use super::impositions::Impositions;
 use super::leftover_pauses::LeftoverPauses;
 use super::pauses::PauseHistory;
 use super::reconfiguration::REPLY_DELAY;
-use super::setslot_waits::{SetSlotWait, SetSlotWaits};
+use super::setslot_waits::SetSlotWaits;
 use super::stalls::StallHistory;
 use super::{DeploymentState, ProcessState, SlotAssignment};
 use crate::events::{Annotation, Event, FailureKind, FaultKind, Record};
@@ -171,7 +171,7 @@ pub struct ServiceHistory {
     pub(crate) stalls: StallHistory,
     pub(crate) leftover_pauses: LeftoverPauses,
     pub(crate) denials: DenialHistory,
-    setslot_waits: SetSlotWaits,
+    pub setslot_waits: SetSlotWaits,
 }
 
 impl ServiceHistory {
@@ -484,17 +484,6 @@ impl ServiceHistory {
     /// Returns each `CLUSTER SETSLOT` that has named a new owner of a slot, in order of time.
     pub fn slot_assignments(&self, slot: HashSlot) -> &[SlotAssignment] {
         self.state.slot_assignments(slot)
-    }
-
-    /// Returns the `CLUSTER SETSLOT` that `node` had received but not applied at `time`, because its
-    /// replicas had not acknowledged it.
-    pub fn unapplied_setslot(
-        &self,
-        node: NodeId,
-        slot: HashSlot,
-        time: Time,
-    ) -> Option<&SetSlotWait> {
-        self.setslot_waits.unapplied(node, slot, time)
     }
 
     fn on_setslot_sent(&mut self, now: Time, host: HostId, slot: HashSlot) {

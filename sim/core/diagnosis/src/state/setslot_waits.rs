@@ -19,7 +19,7 @@ pub struct SetSlotWait {
 }
 
 #[derive(Default)]
-pub(crate) struct SetSlotWaits {
+pub struct SetSlotWaits {
     by_slot: BTreeMap<(NodeId, HashSlot), Vec<SetSlotWait>>,
     /// By node: the slot and the index of each unanswered command, in the order of sending.
     unanswered: BTreeMap<NodeId, VecDeque<(HashSlot, usize)>>,
@@ -65,12 +65,7 @@ impl SetSlotWaits {
 
     /// Returns the last command for `slot` that `node` had received by `time`, if its replicas had
     /// kept that command from taking effect until then.
-    pub(super) fn unapplied(
-        &self,
-        node: NodeId,
-        slot: HashSlot,
-        time: Time,
-    ) -> Option<&SetSlotWait> {
+    pub fn unapplied(&self, node: NodeId, slot: HashSlot, time: Time) -> Option<&SetSlotWait> {
         let mut waits = self.by_slot.get(&(node, slot))?.iter();
         let last = waits.rfind(|wait| wait.since <= time)?;
         (!last.replicas.is_empty() && (time < last.until || last.has_timed_out)).then_some(last)

@@ -10,9 +10,8 @@ use rebound_server::valkey::{
     ProcessEvent, Reply, RequestTag, ServerEvent,
 };
 
-use super::cluster::PeerFailureOrVoteEvent;
 use super::{
-    ClientKnowledge, DeploymentState, ElectionState, NameTarget, ReplicaOfSender,
+    ClientKnowledge, DeploymentState, ElectionState, FailureFlag, NameTarget, ReplicaOfSender,
     ReplicationRoleState, SentinelStall, SlotAssignment, TrackedNodeState, TrackedPathFault,
 };
 use crate::events::{Annotation, Event, FaultKind, Record};
@@ -269,9 +268,8 @@ impl DeploymentState {
     }
 
     fn on_cluster_event(&mut self, id: NodeId, event: ClusterEvent) -> bool {
-        if let Some((peer, decision)) = PeerFailureOrVoteEvent::of(event) {
-            self.on_peer_decision(peer, id, decision);
-        }
+        self.on_decision_about_peer(id, event);
+
         if let ClusterEvent::ShardJoined { formed_by } = event {
             self.node_mut(id).shard = usize::from(formed_by.0);
         } else if let ClusterEvent::SlotMigration { slots, peer, step } = event
@@ -287,12 +285,27 @@ impl DeploymentState {
         self.node_mut(id).membership.on_event(id, event)
     }
 
-    fn on_peer_decision(&mut self, about: NodeId, by: NodeId, decision: PeerFailureOrVoteEvent) {
-        if self
-            .node_mut(about)
-            .membership
-            .on_peer_decision(by, decision)
+    /// Applies an event in which node `by` flags a peer, clears those flags or answers it in an election.
+    fn on_decision_about_peer(&mut self, by: NodeId, event: ClusterEvent) {
+        if let ClusterEvent::PossiblyFailing { peer } = event {
+            self.set_flag(peer, by, Some(FailureFlag::PossiblyFailing));
+        } else if let ClusterEvent::Failed { peer } = event {
+            self.set_flag(peer, by, Some(FailureFlag::Failed));
+        } else if let ClusterEvent::Reachable { peer } | ClusterEvent::NodeForgotten { peer } =
+            event
         {
+            self.set_flag(peer, by, None);
+        } else if let ClusterEvent::Voted { to, epoch } = event {
+            self.node_mut(to).membership.count_vote(epoch);
+            self.changed.push(to);
+        } else if let ClusterEvent::VoteRefused { to, why, .. } = event {
+            let candidate = &mut self.node_mut(to).membership;
+            candidate.refusal.get_or_insert((by, why));
+        }
+    }
+
+    fn set_flag(&mut self, about: NodeId, by: NodeId, flag: Option<FailureFlag>) {
+        if self.node_mut(about).membership.set_flag(by, flag) {
             self.changed.push(about);
         }
     }
@@ -334,7 +347,7 @@ impl DeploymentState {
             // The failure flags that it held for the others die with it.
             if !self.node(id).up {
                 for peer in (0..self.nodes.len() as u16).map(NodeId) {
-                    self.on_peer_decision(peer, id, PeerFailureOrVoteEvent::None);
+                    self.set_flag(peer, id, None);
                 }
             }
         }
