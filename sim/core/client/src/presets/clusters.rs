@@ -10,14 +10,12 @@ use super::standalone;
 
 pub(super) const WARM_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "warm-cluster",
-    aliases: &[],
     id: "C0",
     represents: "a neutral cluster client: follows at once, without limit, corrects the slot and \
                  asks for the topology",
     source: "none: the simplest client of a cluster",
-    release: None,
-    read: &[],
     build: neutral_policy,
+    ..super::neutral::WARM
 };
 
 pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -26,22 +24,15 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     id: "C1",
     represents: "valkey-go's cluster client: follows without limit and retries only reads; a \
                  redirect or failure refreshes its slot map within a second",
-    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
-    release: Some("valkey-go 1.0.76"),
     read: &[
+        "same places as in valkey-go: *",
         "cluster.go:612-662: redirect max_redirects retry_commands dial_attempts timeout_resends",
         "cluster.go:1522-1540: cluster.trouble on_readonly on_transient on_loading on_masterdown",
         "cluster.go:1522-1540: on_noreplicas cluster.on_tryagain cluster.on_clusterdown",
         "cluster.go:156-198: cluster.on_moved cluster.on_ask cluster.on_trouble",
         "cluster.go:567-599: cluster.moved_corrects cluster.own_address",
         "cluster.go (_refresh, redirectOrNew): linger",
-        "retry.go:11-27: dial_backoff resend_delay",
-        "valkey.go:55: dial_timeout",
-        "valkey.go:512-513: command_timeout",
-        "pipe.go:1375-1404: on_timeout notices_close",
-        "valkey.go:509-510: keepalive",
         "mux.go:157-196: unsent_timeout warm_up",
-        "pipe.go:194: readonly",
         "cluster.go:612-662: redirect_deadline redirect_delay",
         "cluster.go:811-885: follow_pipelines follow_transactions",
         "cluster.go:1419-1442: resubscribe",
@@ -50,6 +41,7 @@ pub(super) const VALKEY_GO_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster.go:530-553: cluster.send_to cluster.read_from",
     ],
     build: valkey_go,
+    ..super::redirecting::VALKEY_GO
 };
 
 pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -87,28 +79,17 @@ pub(super) const JEDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-cluster",
-    aliases: &[],
     id: "C3",
     represents: "lettuce 7's cluster client: five redirects; redirects and persistent reconnects \
                  refresh its slot map, at most every 5 s",
-    source: "redis/lettuce 7.7.0.RELEASE",
-    release: Some("lettuce 7.7.0"),
     read: &[
+        "same places as in lettuce: *",
         "ClusterClientOptions.java:48: max_redirects",
-        "SocketOptions.java:37: dial_timeout",
-        "Delay.java:44-50: dial_backoff",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
-        "RedisURI.java:225: command_timeout unsent_timeout",
-        "CommandExpiryWriter.java:187-207: on_timeout",
-        "DefaultEndpoint.java:146: timeout_resends",
         "ClusterTopologyRefreshOptions.java:41-66: cluster.on_moved cluster.on_ask",
         "ClusterTopologyRefreshOptions.java:41-66: cluster.on_trouble cluster.trouble",
         "ClusterTopologyRefreshOptions.java:41-66: cluster.every",
         "ClusterCommand.java:33-50: redirect redirect_delay cluster.on_tryagain",
         "ClusterCommand.java:33-50: cluster.on_clusterdown",
-        "SocketOptions.java:43, 327-331: keepalive",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
-        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
         "RedisClusterClient.java:87, which has no transactions: follow_transactions",
         "ClusterDistributionChannelWriter.java (doWrite): follow_pipelines redirect_deadline",
         "ClusterDistributionChannelWriter.java (doWrite): cluster.moved_corrects",
@@ -121,21 +102,19 @@ pub(super) const LETTUCE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "StatefulRedisClusterPubSubConnectionImpl.java:124-128: resubscribe",
     ],
     build: lettuce,
+    ..standalone::LETTUCE
 };
 
 pub(super) const LETTUCE_6_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-6-cluster",
-    aliases: &[],
-    id: "C3",
     represents: "lettuce 6's cluster client, with its defaults: five redirects, and a slot map \
                  that is never refreshed",
     source: "redis/lettuce 6.8.1.RELEASE",
     release: Some("lettuce 6.8.1"),
     read: &[
-        "ClusterClientOptions.java:48: max_redirects",
+        "same places as in lettuce-cluster: *",
         "SocketOptions.java:36: dial_timeout",
         "DefaultClientResources.java:106: dial_backoff",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
         "DefaultEndpoint.java:144: timeout_resends",
         "ClusterCommand.java:34-52: redirect redirect_delay cluster.on_tryagain",
         "ClusterCommand.java:34-52: cluster.on_clusterdown",
@@ -143,30 +122,16 @@ pub(super) const LETTUCE_6_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "ClusterTopologyRefreshOptions.java:40-53: cluster.on_trouble cluster.every",
         "RedisURI.java:223: command_timeout unsent_timeout",
         "ClientOptions.java:93: on_timeout",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
-        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
-        "RedisClusterClient.java:87, which has no transactions: follow_transactions",
-        "ClusterDistributionChannelWriter.java (doWrite): follow_pipelines redirect_deadline",
-        "ClusterDistributionChannelWriter.java (doWrite): cluster.moved_corrects",
-        "ClusterDistributionChannelWriter.java (doWrite): cluster.own_address linger",
-        "PooledClusterConnectionProvider.java (getWriteConnection): cluster.send_to warm_up",
-        "PooledClusterConnectionProvider.java:151: cluster.read_from readonly",
-        "PooledClusterConnectionProvider.java (isStale): cluster.retry_at",
-        "DefaultClusterTopologyRefresh.java (loadViews): ask_over cluster.ask cluster.ask_others",
-        "DefaultClusterTopologyRefresh.java (loadViews): cluster.ask_at_start",
-        "StatefulRedisClusterPubSubConnectionImpl.java:124-128: resubscribe",
     ],
     build: lettuce_6,
+    ..LETTUCE_CLUSTER
 };
 
 pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-cluster",
-    aliases: &[],
     id: "C5",
     represents: "redis-py's RedisCluster: sixteen attempts; every fifth MOVED refreshes the slot \
                  map",
-    source: "redis/redis-py 8.2.1",
-    release: Some("redis-py 8.2.1"),
     read: &[
         "redis/cluster.py:903: max_redirects",
         "redis/cluster.py:3008-3045: redirect redirect_delay cluster.moved_corrects",
@@ -192,6 +157,7 @@ pub(super) const REDIS_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "redis/cluster.py:4088, which has no timer: cluster.every",
     ],
     build: redis_py,
+    ..standalone::REDIS_PY
 };
 
 pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -227,13 +193,10 @@ pub(super) const VALKEY_PY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis-cluster",
-    aliases: &[],
     id: "C6",
     represents: "ioredis' Cluster: sixteen redirects and retries in all; MOVED corrects the \
                  slot and refreshes the slot map, and so does a failed command before it goes to a \
                  random primary",
-    source: "redis/ioredis 6.2.0",
-    release: Some("ioredis 6.2.0"),
     read: &[
         "built/cluster/ClusterOptions.js:5-25: max_redirects redirect_delay dial_backoff",
         "built/cluster/ClusterOptions.js:5-25: dial_attempts timeout_resends resend_delay",
@@ -259,6 +222,7 @@ pub(super) const IOREDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "measured (reports/presets.md): cluster.refresh_cost",
     ],
     build: || ioredis(standalone::ioredis()),
+    ..standalone::IOREDIS
 };
 
 pub(super) const IOVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -267,27 +231,15 @@ pub(super) const IOVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     source: "valkey-io/iovalkey 0.4.0",
     release: Some("iovalkey 0.4.0"),
     read: &[
+        "same places as in ioredis-cluster: *",
         "built/cluster/ClusterOptions.js:5-20: max_redirects redirect_delay dial_backoff",
         "built/cluster/ClusterOptions.js:5-20: dial_attempts timeout_resends resend_delay",
         "built/cluster/ClusterOptions.js:5-20: cluster.ask_timeout cluster.read_from",
         "built/cluster/ClusterOptions.js:5-20: cluster.every cluster.on_tryagain",
         "built/cluster/ClusterOptions.js:5-20: cluster.on_clusterdown",
-        "built/redis/RedisOptions.js:9: dial_timeout",
         "built/redis/RedisOptions.js (no commandTimeout): command_timeout on_timeout",
-        "built/cluster/index.js (sendCommand): redirect cluster.moved_corrects cluster.on_moved",
-        "built/cluster/index.js (sendCommand): cluster.on_ask cluster.own_address",
-        "built/cluster/index.js (sendCommand): cluster.retry_at",
         "built/cluster/index.js (handleError): retry_budget cluster.on_trouble cluster.trouble",
         "built/cluster/index.js (handleError): on_readonly on_transient on_loading on_masterdown",
-        "built/cluster/index.js (handleError): on_noreplicas",
-        "built/cluster/index.js (getInfoFromNode): ask_over",
-        "built/Pipeline.js (fillResult): follow_pipelines follow_transactions",
-        "built/cluster/ConnectionPool.js: linger notices_close readonly unsent_timeout warm_up",
-        "built/cluster/index.js (handleError): redirect_deadline",
-        "built/cluster/index.js (sendCommand): cluster.send_to",
-        "built/cluster/index.js (refreshSlotsCache): cluster.ask",
-        "built/cluster/ClusterSubscriber.js (selectSubscriber): resubscribe",
-        "measured (reports/presets.md): cluster.refresh_cost",
     ],
     build: || ioredis(standalone::iovalkey()),
     ..IOREDIS_CLUSTER
@@ -300,8 +252,6 @@ pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     represents: "valkey-glide's cluster client: three redirects within 250 ms; MOVED corrects the \
                  slot, or the shard after a failover; the slot map is refreshed at most every 15 \
                  s",
-    source: "valkey-io/valkey-glide v2.5.1",
-    release: Some("valkey-glide 2.5.1"),
     read: &[
         "glide-core/src/client/mod.rs:53-56: max_redirects redirect_deadline command_timeout",
         "glide-core/src/client/mod.rs:53-56: unsent_timeout cluster.every",
@@ -325,6 +275,7 @@ pub(super) const GLIDE_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "glide-core/src/pubsub/synchronizer.rs: resubscribe",
     ],
     build: glide,
+    ..standalone::VALKEY_GLIDE
 };
 
 pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -353,19 +304,12 @@ pub(super) const VALKEY_CLI_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-cluster",
-    aliases: &[],
     id: "C9",
     represents: "redis-rs' blocking cluster client: 16 retries in all, and no reply timeout; it \
                  waits 1.28 s or more after an error reply, and a dead node does not refresh \
                  its slot map",
-    source: "redis-rs/redis-rs redis-1.8.5",
-    release: Some("redis-rs 1.8.5"),
     read: &[
-        "cluster_handling/client.rs:170-174: max_redirects redirect_delay timeout_resends",
-        "cluster_handling/client.rs:170-174: dial_attempts retry_budget",
-        "cluster_handling/client.rs:361-364: dial_timeout command_timeout",
-        "errors/server_error.rs:60-81: on_transient on_loading on_masterdown on_noreplicas",
-        "errors/server_error.rs:60-81: cluster.on_tryagain cluster.on_clusterdown",
+        "same places as in redis-rs-async-cluster: *",
         "cluster_handling/sync_connection/mod.rs:889-1025: redirect on_readonly dial_backoff",
         "cluster_handling/sync_connection/mod.rs:889-1025: cluster.moved_corrects",
         "cluster_handling/sync_connection/mod.rs:889-1025: cluster.on_moved cluster.on_ask",
@@ -380,16 +324,13 @@ pub(super) const REDIS_RS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "cluster_handling/sync_connection/mod.rs:547-585: cluster.ask readonly cluster.read_from",
     ],
     build: redis_rs,
+    ..standalone::REDIS_RS
 };
 
 pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-async-cluster",
-    aliases: &[],
-    id: "C9",
     represents: "redis-rs' asynchronous cluster client: the same, but a READONLY is tried again \
                  as soon as the slot map is refreshed",
-    source: "redis-rs/redis-rs redis-1.8.5",
-    release: Some("redis-rs 1.8.5"),
     read: &[
         "cluster_handling/client.rs:170-174: max_redirects redirect_delay timeout_resends",
         "cluster_handling/client.rs:170-174: dial_attempts retry_budget",
@@ -411,74 +352,55 @@ pub(super) const REDIS_RS_ASYNC_CLUSTER: ClientLibraryPreset = ClientLibraryPres
         "no timer in cluster_handling/async_connection/mod.rs: cluster.every",
     ],
     build: redis_rs_async,
+    ..REDIS_RS_CLUSTER
 };
 
 pub(super) const NODE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "node-redis-cluster",
-    aliases: &[],
     id: "C10",
     represents: "node-redis' cluster client: 16 redirects; each MOVED refreshes the slot map \
                  first",
-    source: "redis/node-redis 6.4.0: @redis/client",
-    release: Some("node-redis 6.4.0"),
     read: &[
+        "same places as in node-redis: *",
         "dist/lib/cluster/index.js:382: max_redirects",
         "dist/lib/cluster/index.js:401-475: redirect redirect_delay on_readonly on_transient",
         "dist/lib/cluster/index.js:401-475: on_loading on_masterdown on_noreplicas",
         "dist/lib/cluster/index.js:401-475: cluster.on_moved cluster.on_ask",
         "dist/lib/cluster/index.js:401-475: cluster.moved_corrects cluster.on_tryagain",
         "dist/lib/cluster/index.js:401-475: cluster.on_clusterdown",
-        "dist/lib/client/socket.js:47: dial_timeout",
-        "dist/lib/client/socket.js:450-460: dial_backoff dial_attempts dial_schedule",
         "dist/lib/client/commands-queue.js (addCommand): command_timeout on_timeout",
-        "dist/lib/defaults.js:5: unsent_timeout",
-        "dist/lib/client/index.js:688: timeout_resends",
         "dist/lib/cluster/cluster-slots.js:503-520: ask_over",
         "dist/lib/cluster/cluster-slots.js:696-701: cluster.ask",
         "dist/lib/cluster/cluster-slots.js:739-749: cluster.trouble",
         "dist/lib/cluster/cluster-reconnection-tracker.js:20: cluster.on_trouble",
-        "dist/lib/client/socket.js:124-125: keepalive",
-        "dist/lib/client/socket.js:333-365: notices_close",
         "dist/lib/cluster/index.js:496-515: follow_pipelines follow_transactions",
         "dist/lib/cluster/index.js:401-475: redirect_deadline cluster.own_address cluster.send_to",
         "dist/lib/cluster/index.js:401-475: linger",
         "dist/lib/cluster/cluster-slots.js:192-203, which connects to primaries: warm_up readonly",
         "dist/lib/cluster/cluster-slots.js:192-203, which connects to primaries: cluster.read_from",
-        "dist/lib/client/pub-sub.js:343: resubscribe",
         "no timer in dist/lib/cluster: cluster.every",
     ],
     build: node_redis_cluster,
+    ..standalone::NODE_REDIS
 };
 
 pub(super) const REDISSON_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-cluster",
-    aliases: &[],
     id: "C11",
     represents: "redisson's cluster mode: follows without limit, reads from replicas, and looks at the cluster every 5 s",
-    source: "redisson/redisson redisson-4.7.0",
-    release: Some("redisson 4.7.0"),
     read: &[
-        "BaseConfig.java:51-67: dial_timeout dial_backoff dial_attempts command_timeout",
-        "BaseConfig.java:51-67: timeout_resends",
+        "same places as in redisson-redirect: *",
         "RedisExecutor.java:467-483: resend_delay retry_budget",
         "BaseMasterSlaveServersConfig.java:61: readonly cluster.read_from",
         "ClusterServersConfig.java:40: cluster.every",
         "RedisExecutor.java:599-618: redirect max_redirects redirect_delay",
         "RedisExecutor.java:599-618: cluster.moved_corrects cluster.on_moved cluster.on_ask",
-        "RedisExecutor.java:635-647: on_readonly on_loading on_masterdown on_noreplicas",
         "RedisExecutor.java:635-647: cluster.on_tryagain cluster.on_clusterdown",
-        "ConnectionWatchdog.java:67: notices_close",
-        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
-        "CommandDecoder.java:384-443: on_transient",
-        "RedisExecutor.java:330-375: unsent_timeout",
-        "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
         "RedisExecutor.java:599-671: cluster.own_address cluster.send_to linger",
-        "PingConnectionHandler.java:62-110 (sendPing): keepalive",
-        "ConnectionWatchdog.java:171-198: resubscribe",
-        "BaseMasterSlaveServersConfig.java:39, 54: warm_up",
         "ClusterConnectionManager.java:453-496: cluster.ask cluster.on_trouble",
     ],
     build: redisson,
+    ..super::redirecting::REDISSON
 };
 
 pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -486,9 +408,8 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
     aliases: &["stackexchange-redis-3-cluster"],
     id: "C12",
     represents: "StackExchange.Redis: follows once; only the fourth timeout closes a silent connection",
-    source: "StackExchange/StackExchange.Redis 3.1.31",
-    release: Some("StackExchange.Redis 3.1.31"),
     read: &[
+        "same places as in stackexchange-redis-3-sentinel: *",
         "ServerSelectionStrategy.cs:211-260: redirect max_redirects redirect_delay",
         "ServerSelectionStrategy.cs:211-260: cluster.moved_corrects",
         "ConnectionMultiplexer.cs:384-388: cluster.on_moved cluster.on_ask",
@@ -496,16 +417,7 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
         "ResultProcessor.cs:313-323: cluster.own_address",
         "ConfigurationOptions.cs:612-624: dial_timeout",
         "ExponentialRetry.cs:50-57: dial_backoff dial_schedule",
-        "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "DefaultOptionsProvider.cs:216: cluster.every",
-        "PhysicalConnection.cs:837: on_timeout",
-        "PhysicalBridge.cs:674-687: keepalive",
-        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
-        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
-        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
-        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
-        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
-        "ServerEndPoint.cs:778: resubscribe",
         "RedisTransaction.cs:211-213, 360: follow_transactions",
         "ServerSelectionStrategy.cs:211-260: follow_pipelines redirect_deadline cluster.read_from",
         "ServerSelectionStrategy.cs:211-260: cluster.send_to",
@@ -513,21 +425,18 @@ pub(super) const STACKEXCHANGE_REDIS_CLUSTER: ClientLibraryPreset = ClientLibrar
         "ConnectionMultiplexer.cs:1623-1630: cluster.ask",
     ],
     build: stackexchange,
+    ..standalone::STACKEXCHANGE
 };
 
 pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "fred-cluster",
-    aliases: &[],
     id: "C13",
     represents: "fred with its default ReconnectPolicy: five redirects, three attempts, no reply \
                  timeout; CLUSTERDOWN ends the connection",
-    source: "aembke/fred.rs v10.1.0",
-    release: Some("fred 10.1.0"),
     read: &[
-        "src/types/config.rs:124-133: dial_backoff",
+        "same places as in fred: *",
         "src/types/config.rs:474-488: dial_timeout max_redirects timeout_resends",
         "src/types/config.rs:479: cluster.ask_timeout",
-        "src/types/config.rs:535-538: command_timeout",
         "src/router/commands.rs:287-315: redirect redirect_delay cluster.on_moved",
         "src/router/commands.rs:287-315: cluster.on_ask",
         "src/router/responses.rs:282-293: on_readonly on_transient on_loading on_masterdown",
@@ -535,11 +444,6 @@ pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "src/router/responses.rs:282-293: cluster.on_tryagain",
         "src/router/clustered.rs:405-480, 527-535: ask_over",
         "src/router/utils.rs:383-408: resend_delay cluster.on_trouble cluster.retry_at",
-        "src/router/commands.rs (read_or_write): notices_close",
-        "src/types/config.rs:535-538: unsent_timeout",
-        "src/router/replicas.rs:277: readonly",
-        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
-        "src/types/config.rs:124-133: dial_attempts",
         "src/types/config.rs:387-390: cluster.ask",
         "src/router/transactions.rs:116-214: follow_transactions",
         "src/router/commands.rs:287-315: follow_pipelines redirect_deadline",
@@ -550,6 +454,7 @@ pub(super) const FRED_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
         "no periodic refresh in src/router: cluster.every",
     ],
     build: fred,
+    ..standalone::FRED
 };
 
 pub(super) const LIBVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
@@ -583,28 +488,18 @@ pub(super) const LIBVALKEY_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_SWIFT_CLUSTER: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift-cluster",
-    aliases: &[],
     id: "C15",
     represents: "valkey-swift's cluster client: four redirects; it waits 1.28 s or more at other errors",
-    source: "valkey-io/valkey-swift 1.4.0",
-    release: Some("valkey-swift 1.4.0"),
     read: &[
+        "same places as in valkey-swift: *",
         "ValkeyClusterClientConfiguration.swift:33-34: max_redirects cluster.every",
         "ValkeyClusterClient.swift:163-201: redirect redirect_delay",
         "ValkeyClusterClient.swift:715-743: timeout_resends on_readonly on_transient on_loading",
         "ValkeyClusterClient.swift:715-743: on_masterdown on_noreplicas cluster.on_tryagain",
         "ValkeyClusterClient.swift:715-743: cluster.on_clusterdown",
         "ValkeyClientConfiguration.swift:105-134: resend_delay",
-        "ValkeyClientConfiguration.swift:185: dial_attempts unsent_timeout",
-        "the connection pool (calculateBackoff): dial_backoff dial_schedule",
-        "ValkeyClientConfiguration.swift:320: command_timeout",
         "HashSlotShardMap.swift:144: cluster.moved_corrects cluster.on_moved cluster.on_ask",
         "HashSlotShardMap.swift:155-156: cluster.moved_promotes",
-        "ValkeyConnection.swift:1031, with the default of SwiftNIO: dial_timeout",
-        "ValkeyChannelHandler.swift:81-95: on_timeout",
-        "ValkeyChannelHandler.swift:303: readonly",
-        "ValkeyChannelHandler.swift:358: notices_close",
-        "ValkeyClientConfiguration.swift:181: warm_up",
         "ValkeyClusterClient.swift:163-201: redirect_deadline cluster.own_address cluster.send_to",
         "ValkeyClusterClient.swift:163-201: linger",
         "ValkeyClusterClient.swift:380-429: follow_transactions",
@@ -615,4 +510,5 @@ pub(super) const VALKEY_SWIFT_CLUSTER: ClientLibraryPreset = ClientLibraryPreset
         "ValkeyClusterClientStateMachine.swift:462, 704: cluster.on_trouble",
     ],
     build: valkey_swift,
+    ..super::redirecting::VALKEY_SWIFT
 };

@@ -77,21 +77,10 @@ pub(super) const SENTINEL: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis with Sentinel: each dial asks, and +switch-master closes connections to \
                  the old primary",
     read: &[
-        "no CLIENT CAPA in its source: capa",
+        "same places as in go-redis-9.22: *",
         "sentinel.go:961-1015: sentinel.ask sentinel.check_role",
         "sentinel.go:647-676: sentinel.each_connection",
         "sentinel.go:1177-1258: sentinel.on_switch linger",
-        "options.go:485-498: dial_timeout dial_attempts",
-        "options.go:518-525: command_timeout",
-        "options.go:547-552: timeout_resends",
-        "internal/internal.go:8-29: resend_delay dial_backoff",
-        "internal/pool/pool.go:687-834: dial_round dial_breaker on_disconnect unsent_timeout",
-        "internal/pool/pool.go:522, 1999: warm_up notices_close",
-        "error.go:84-228: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-        "error.go:84-228: on_timeout",
-        "redis.go:845: readonly",
-        "pubsub.go:122, 758-769: resubscribe subscriber_redial",
-        "options.go:608-613: keepalive",
     ],
     build: || with_sentinel(release_9_22()),
     ..STANDALONE_9_22
@@ -133,32 +122,24 @@ pub(super) const CLUSTER_9_22: ClientLibraryPreset = ClientLibraryPreset {
     ..STANDALONE_9_22
 };
 
-/// The standalone and the Sentinel client of 9.17 share these citations.
-macro_rules! citations_9_17 {
-    ($($more:literal),*) => {
-        &[
-            "no CLIENT CAPA in its source: capa",
-            "options.go:287-299: dial_timeout dial_attempts",
-            "options.go:318: command_timeout",
-            "options.go:343-355: timeout_resends resend_delay dial_backoff",
-            "options.go:397: keepalive",
-            "options.go (Options): readonly warm_up",
-            "internal/pool/pool.go:365-426: dial_round dial_breaker on_disconnect unsent_timeout",
-            "internal/pool/pool.go (isHealthyConn): notices_close",
-            "error.go:79-150: on_readonly on_transient on_loading on_masterdown on_noreplicas",
-            "error.go (isBadConn): on_timeout",
-            "pubsub.go (conn, initMsgChan): resubscribe subscriber_redial",
-            $($more),*
-        ]
-    };
-}
-
 pub(super) const STANDALONE_9_17: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis-9.17",
     represents: "go-redis 9.17: a reply timeout of 3 s, and NOREPLICAS is not retried",
     source: "redis/go-redis v9.17.2",
     release: Some("go-redis 9.17.2"),
-    read: citations_9_17!(),
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "options.go:287-299: dial_timeout dial_attempts",
+        "options.go:318: command_timeout",
+        "options.go:343-355: timeout_resends resend_delay dial_backoff",
+        "options.go:397: keepalive",
+        "options.go (Options): readonly warm_up",
+        "internal/pool/pool.go:365-426: dial_round dial_breaker on_disconnect unsent_timeout",
+        "internal/pool/pool.go (isHealthyConn): notices_close",
+        "error.go:79-150: on_readonly on_transient on_loading on_masterdown on_noreplicas",
+        "error.go (isBadConn): on_timeout",
+        "pubsub.go (conn, initMsgChan): resubscribe subscriber_redial",
+    ],
     build: release_9_17,
     ..STANDALONE_9_22
 };
@@ -167,11 +148,12 @@ pub(super) const SENTINEL_9_17: ClientLibraryPreset = ClientLibraryPreset {
     name: "go-redis-9.17-sentinel",
     id: "S4",
     represents: "go-redis 9.17 with Sentinel",
-    read: citations_9_17!(
+    read: &[
+        "same places as in go-redis-9.17: *",
         "sentinel.go (MasterAddr): sentinel.ask sentinel.check_role",
         "sentinel.go (masterReplicaDialer): sentinel.each_connection",
-        "sentinel.go (listen): sentinel.on_switch linger"
-    ),
+        "sentinel.go (listen): sentinel.on_switch linger",
+    ],
     build: || with_sentinel(release_9_17()),
     ..STANDALONE_9_17
 };
@@ -182,6 +164,7 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
     represents: "go-redis 9.17's ClusterClient: its slot map may be 10 s old, and it renews a \
                  subscription to a shard channel at a random node (issue 3806, fixed in 9.20)",
     read: &[
+        "same places as in go-redis-9.17: *",
         "osscluster.go:158-201: max_redirects timeout_resends command_timeout resend_delay",
         "osscluster.go:158-201: dial_backoff",
         "osscluster.go:989: cluster.every",
@@ -192,11 +175,6 @@ pub(super) const CLUSTER_9_17: ClientLibraryPreset = ClientLibraryPreset {
         "osscluster.go:1373, 1584: follow_pipelines follow_transactions",
         "osscluster.go (cmdNode): cluster.send_to cluster.read_from readonly",
         "options.go:287-293: dial_timeout dial_attempts",
-        "options.go:397: keepalive",
-        "options.go (Options): warm_up",
-        "internal/pool/pool.go:365-426: dial_round dial_breaker unsent_timeout",
-        "internal/pool/pool.go (isHealthyConn): notices_close",
-        "error.go:79-150: on_transient on_loading on_masterdown on_noreplicas",
         "error.go:79-150: cluster.on_tryagain cluster.on_clusterdown",
         "error.go (isBadConn): cluster.own_address on_timeout linger",
         "pubsub.go:71-102; osscluster.go:1881: resubscribe subscriber_redial cluster.subscriptions",

@@ -36,7 +36,8 @@ pub struct ClientLibraryPreset {
     pub release: Option<&'static str>,
     /// Citations, each as `PLACE: PARAMETER…`. A place is a file and lines in the library's source,
     /// or a document. A parameter is a field of the policy, with a dotted name if nested
-    /// (`cluster.every`). `as in PRESET: *` refers to another preset for all remaining parameters.
+    /// (`cluster.every`). `as in PRESET: *` refers to another preset for all remaining parameters,
+    /// and `same places as in PRESET: *` adopts its citations for them.
     read: &'static [&'static str],
     build: fn() -> Policy,
 }

@@ -79,23 +79,18 @@ pub(super) const CAP_16: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const NO_CAPA: ClientLibraryPreset = ClientLibraryPreset {
     name: "no-capa",
-    aliases: &[],
     id: "P6",
     represents: "a neutral client without the capability, which reports READONLY to the application",
     source: "none: the simplest client without the capability",
-    release: None,
-    read: &[],
     build: no_capa,
+    ..WARM
 };
 
 pub(super) const NO_CAPA_REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
     name: "no-capa-rediscover",
-    aliases: &[],
     id: "P6",
     represents: "libraries without the capability that look for the primary again on READONLY",
     source: "valkey-io/valkey-doc: topics/sentinel-clients.md:62-94",
-    release: None,
-    read: &[],
     build: || Policy {
         on_readonly: ErrorAction::Rediscover {
             attempts: 20,
@@ -103,16 +98,14 @@ pub(super) const NO_CAPA_REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
         },
         ..no_capa()
     },
+    ..WARM
 };
 
 pub(super) const REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
     name: "rediscover",
-    aliases: &[],
     id: "P7",
     represents: "a client without the capability that asks ROLE every second, waits before it asks again, and on READONLY",
     source: "valkey-io/valkey-doc: topics/sentinel-clients.md:62-94; the delay is redis-rs's and valkey-swift's 1.28 s",
-    release: None,
-    read: &[],
     build: || Policy {
         refresh: Some(Duration::secs(1)),
         refresh_delay: Backoff::constant(Duration::millis(1_280)),
@@ -122,20 +115,19 @@ pub(super) const REDISCOVER: ClientLibraryPreset = ClientLibraryPreset {
         },
         ..no_capa()
     },
+    ..WARM
 };
 
 pub(super) const BOUNCE_GUARD: ClientLibraryPreset = ClientLibraryPreset {
     name: "bounce-guard",
-    aliases: &[],
     id: "P9",
     represents: "a remedy in the client: waits before it goes back to a node that redirected the command",
     source: "none; min(500, 2·2^k) ms is TiKV's, tikv/client-go b75f6ef: config/retry/config.go:127-128",
-    release: None,
-    read: &[],
     build: || Policy {
         bounce_guard: Some(Backoff::GUARD),
         ..warm_policy()
     },
+    ..WARM
 };
 
 pub(super) fn warm_policy() -> Policy {

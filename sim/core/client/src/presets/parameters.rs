@@ -3,7 +3,7 @@
 use rebound_engine::Duration;
 use serde_json::Value;
 
-use super::ClientLibraryPreset;
+use super::{ClientLibraryPreset, preset};
 use crate::policy::{
     Backoff, ConnectBackoffScope, InitialTargetNode, InternalQueryConnMode, Policy, RedirectAction,
     RedirectConnectionMode, RefreshPolicy, RetryTarget, RetryableCommands, SentinelQueryOrder,
@@ -90,7 +90,10 @@ impl ClientLibraryPreset {
             return ParameterOrigin::Idle;
         }
         if let Some((place, _)) = self.citations().find(|(_, parameter)| *parameter == "*") {
-            return ParameterOrigin::Read(place);
+            return match place.strip_prefix("same places as in ").and_then(preset) {
+                Some(relative) => relative.parameter_origin(policy, name),
+                None => ParameterOrigin::Read(place),
+            };
         }
         match self.release {
             Some(_) => ParameterOrigin::NotLookedUp,

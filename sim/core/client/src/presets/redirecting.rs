@@ -83,20 +83,13 @@ pub(super) const VALKEY_JAVA_60: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-java-plain",
-    aliases: &[],
     id: "P8",
     represents: "valkey-java's plain pools, which declare the capability by default and do not follow",
-    source: "valkey-io/valkey-java v5.3.0",
-    release: Some("valkey-java 5.3.0"),
     read: &[
-        "ClientCapaConfig.java:10-12: capa",
+        "same places as in valkey-java: *",
         "Connection.java:443-449: redirect",
         "DefaultCommandExecutor.java (executeCommand): dial_attempts timeout_resends",
         "DefaultCommandExecutor.java (executeCommand): notices_close",
-        "Protocol.java:31: dial_timeout command_timeout",
-        "Connection.java:348-362: on_timeout",
-        "no READONLY in Connection.java: readonly",
-        "JedisPubSubBase.java:86-95: resubscribe",
         "DefaultCommandExecutor.java (executeCommand): on_disconnect on_noreplicas on_readonly",
         "DefaultCommandExecutor.java (executeCommand): on_transient reach scope redirect_deadline",
         "DefaultCommandExecutor.java (executeCommand): unsent_timeout warm_up",
@@ -107,6 +100,7 @@ pub(super) const VALKEY_JAVA_PLAIN: ClientLibraryPreset = ClientLibraryPreset {
         notices_close: false,
         ..surfacing_policy()
     },
+    ..VALKEY_JAVA
 };
 
 pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
@@ -140,36 +134,19 @@ pub(super) const VALKEY_SWIFT: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const VALKEY_SWIFT_REFRESH: ClientLibraryPreset = ClientLibraryPreset {
     name: "valkey-swift-refresh",
-    aliases: &[],
     id: "P7",
     represents: "valkey-swift when reads go to replicas: it asks ROLE every 30 s, and where that says replica, the next node at once",
-    source: "valkey-io/valkey-swift 1.4.0",
-    release: Some("valkey-swift 1.4.0"),
     read: &[
-        "ValkeyClientConfiguration.swift:325: capa",
-        "ValkeyClient.swift:328-358: redirect scope",
-        "ValkeyClientConfiguration.swift:105-134: max_redirects redirect_delay",
-        "ValkeyClientConfiguration.swift:320: command_timeout",
-        "ValkeyClientConfiguration.swift:185: dial_attempts unsent_timeout",
-        "the connection pool (calculateBackoff): dial_backoff dial_schedule",
-        "ValkeyClient.swift:372-417: follow_pipelines batch",
-        "ValkeyClient.swift:503-600: follow_transactions",
-        "ValkeyClient.swift:639-661: timeout_resends on_readonly on_transient on_loading",
+        "same places as in valkey-swift: *",
         "ValkeyClient.swift:639-661: on_masterdown on_noreplicas",
         "ValkeyClient.swift:194-249: refresh refresh_delay",
-        "ValkeyConnection.swift:1031, with the default of SwiftNIO: dial_timeout",
-        "ValkeyChannelHandler.swift:81-95: on_timeout",
-        "ValkeyChannelHandler.swift:303: readonly",
-        "ValkeyChannelHandler.swift:358: notices_close",
-        "ValkeyClientConfiguration.swift:181: warm_up",
-        "ValkeyClient.swift:617-661: reach on_disconnect redirect_deadline",
-        "ValkeyClient+subscribe.swift:73-82: resubscribe",
     ],
     build: || Policy {
         refresh: Some(Duration::secs(30)),
         refresh_delay: Backoff::NONE,
         ..valkey_swift()
     },
+    ..VALKEY_SWIFT
 };
 
 pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
@@ -206,32 +183,12 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-single-redirect",
-    aliases: &[],
     id: "P4s",
     represents: "redisson with valkeyCapabilities REDIRECT in single-server mode, whose map knows \
                  one node only: it sends to the same node again",
-    source: "redisson/redisson redisson-4.7.0",
-    release: Some("redisson 4.7.0"),
     read: &[
-        "BaseConnectionHandler.java:86-87: capa",
-        "RedisExecutor.java:599-671: redirect scope max_redirects redirect_delay",
-        "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
-        "RedisExecutor.java:635-647: on_noreplicas",
-        "RedisExecutor.java:467-483: resend_delay",
-        "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
-        "BaseConfig.java:51-67: timeout_resends",
-        "ConnectionWatchdog.java:171-198: resubscribe",
+        "same places as in redisson-redirect: *",
         "MasterSlaveConnectionManager.java:613-624: same_node_only",
-        "ConnectionWatchdog.java:67: notices_close",
-        "PingConnectionHandler.java:62-110 (sendPing): keepalive",
-        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
-        "CommandDecoder.java:384-443: on_transient",
-        "RedisExecutor.java:330-375: unsent_timeout",
-        "RedisExecutor.java:599-671: follow_pipelines follow_transactions redirect_deadline",
-        "RedisExecutor.java:599-671: reach",
-        "RedisCommonBatchExecutor.java:125-153: batch",
-        "ConnectionWatchdog.java:67: on_disconnect",
-        "BaseConnectionHandler.java:90: readonly",
         "SingleServerConfig.java:45: warm_up",
     ],
     build: || Policy {
@@ -239,6 +196,7 @@ pub(super) const REDISSON_SINGLE: ClientLibraryPreset = ClientLibraryPreset {
         warm_up: false,
         ..redisson()
     },
+    ..REDISSON
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {

@@ -13,12 +13,9 @@ use rebound_engine::Duration;
 
 pub(super) const SENTINEL_AWARE: ClientLibraryPreset = ClientLibraryPreset {
     name: "sentinel-aware",
-    aliases: &[],
     id: "S0",
     represents: "what Sentinel's documentation asks of clients: ask Sentinels at every connection, and check the ROLE of what they name",
     source: "valkey-io/valkey-doc: topics/sentinel-clients.md:62-94",
-    release: None,
-    read: &[],
     build: || {
         let (attempts, backoff) = (300, Backoff::constant(Duration::millis(100)));
         Policy {
@@ -31,16 +28,14 @@ pub(super) const SENTINEL_AWARE: ClientLibraryPreset = ClientLibraryPreset {
             ..no_capa()
         }
     },
+    ..super::neutral::WARM
 };
 
 pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-py-sentinel",
-    aliases: &[],
     id: "S1",
     represents: "redis-py with Sentinel: the next connection asks, and an error goes to the \
                  application",
-    source: "redis/redis-py 8.2.1",
-    release: Some("redis-py 8.2.1"),
     read: &[
         "no CLIENT CAPA in its source: capa",
         "redis/sentinel.py (check_master_state, discover_master): sentinel.ask",
@@ -64,6 +59,7 @@ pub(super) const REDIS_PY: ClientLibraryPreset = ClientLibraryPreset {
         on_masterdown: Some(ErrorAction::Surface),
         ..valkey_py()
     },
+    ..super::standalone::REDIS_PY
 };
 
 pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
@@ -89,57 +85,48 @@ pub(super) const VALKEY_PY: ClientLibraryPreset = ClientLibraryPreset {
     ..REDIS_PY
 };
 
-/// iovalkey is a fork of ioredis, so both have the same citations.
-const IOREDIS_CITATIONS: &[&str] = &[
-    "no CLIENT CAPA in its source: capa",
-    "RedisOptions.js (connectTimeout): dial_timeout",
-    "RedisOptions.js (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
-    "RedisOptions.js (keepAlive): keepalive",
-    "RedisOptions.js (commandTimeout): command_timeout",
-    "RedisOptions.js (autoResubscribe, autoResendUnfulfilledCommands): resubscribe timeout_resends",
-    "RedisOptions.js (reconnectOnError): on_readonly",
-    "SentinelConnector/index.js (resolveMaster): sentinel.ask",
-    "SentinelConnector/index.js (connect): sentinel.each_connection sentinel.order",
-    "Redis.js (_readyCheck): sentinel.check_role",
-    "redis/event_handler.js (connectHandler, closeHandler): sentinel.close_replica resend_delay",
-    "SentinelConnector/index.js (failoverDetector, off by default): sentinel.on_switch",
-    "redis/event_handler.js (closeHandler): dial_attempts dial_schedule notices_close",
-    "RedisOptions.js (reconnectOnError): on_transient on_noreplicas",
-    "RedisOptions.js (enableOfflineQueue, readOnly, lazyConnect): unsent_timeout readonly warm_up",
-];
-
 pub(super) const IOREDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "ioredis-sentinel",
-    aliases: &[],
     id: "S2",
     represents: "ioredis with Sentinel: commands wait while it connects again, more slowly each time",
-    source: "redis/ioredis 6.2.0",
-    release: Some("ioredis 6.2.0"),
-    read: IOREDIS_CITATIONS,
+    read: &[
+        "no CLIENT CAPA in its source: capa",
+        "RedisOptions.js (connectTimeout): dial_timeout",
+        "RedisOptions.js (retryStrategy, maxRetriesPerRequest): on_disconnect dial_backoff",
+        "RedisOptions.js (keepAlive): keepalive",
+        "RedisOptions.js (commandTimeout): command_timeout",
+        "RedisOptions.js (autoResubscribe, autoResendUnfulfilledCommands): resubscribe timeout_resends",
+        "RedisOptions.js (reconnectOnError): on_readonly",
+        "SentinelConnector/index.js (resolveMaster): sentinel.ask",
+        "SentinelConnector/index.js (connect): sentinel.each_connection sentinel.order",
+        "Redis.js (_readyCheck): sentinel.check_role",
+        "redis/event_handler.js (connectHandler, closeHandler): sentinel.close_replica resend_delay",
+        "SentinelConnector/index.js (failoverDetector, off by default): sentinel.on_switch",
+        "redis/event_handler.js (closeHandler): dial_attempts dial_schedule notices_close",
+        "RedisOptions.js (reconnectOnError): on_transient on_noreplicas",
+        "RedisOptions.js (enableOfflineQueue, readOnly, lazyConnect): unsent_timeout readonly warm_up",
+    ],
     build: || queueing_sentinel_policy(ioredis()),
+    ..super::standalone::IOREDIS
 };
 
+/// iovalkey is a fork of ioredis, so both have the same citations.
 pub(super) const IOVALKEY: ClientLibraryPreset = ClientLibraryPreset {
     name: "iovalkey-sentinel",
-    aliases: &[],
-    id: "S2",
     represents: "iovalkey with Sentinel: the same, with waits that grow by 50 ms",
     source: "valkey-io/iovalkey 0.4.0",
     release: Some("iovalkey 0.4.0"),
-    read: IOREDIS_CITATIONS,
     build: || queueing_sentinel_policy(iovalkey()),
+    ..IOREDIS
 };
 
 pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "node-redis-sentinel",
-    aliases: &[],
     id: "S3",
     represents: "node-redis with Sentinel: looks again each second, and a second after a Sentinel \
                  announces a change",
-    source: "redis/node-redis 6.4.0: @redis/client",
-    release: Some("node-redis 6.4.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
+        "same places as in node-redis: *",
         "dist/lib/sentinel/index.js:841-882: on_readonly on_disconnect timeout_resends",
         "dist/lib/sentinel/index.js:841-882: sentinel.each_connection",
         "dist/lib/sentinel/index.js:1166-1213: sentinel.check_role",
@@ -147,14 +134,8 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
         "dist/lib/sentinel/utils.js (parseNode): sentinel.ask",
         "dist/lib/sentinel/index.js:806-834: sentinel.order",
         "dist/lib/sentinel/index.js:1336: sentinel.redial",
-        "dist/lib/client/socket.js:47: dial_timeout",
-        "dist/lib/client/commands-queue.js (addCommand): command_timeout",
         "dist/lib/sentinel/pub-sub-proxy.js (changeNode): resubscribe",
-        "dist/lib/client/socket.js:124-125: keepalive",
-        "dist/lib/client/socket.js:333-365: notices_close",
         "dist/lib/sentinel/index.js:841-882: on_noreplicas on_transient unsent_timeout",
-        "dist/lib/client/socket.js:450-460: dial_attempts dial_backoff",
-        "dist/lib/client/index.js:623: readonly",
         "dist/lib/sentinel/index.js:1236, 1315-1354: warm_up",
         "measured (reports/presets.md): linger",
     ],
@@ -178,28 +159,19 @@ pub(super) const NODE_REDIS: ClientLibraryPreset = ClientLibraryPreset {
             ..node_redis()
         }
     },
+    ..super::standalone::NODE_REDIS
 };
 
 pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
     name: "jedis-sentinel",
-    aliases: &[],
     id: "S5",
     represents: "jedis with Sentinel: knows only the primary that it was told at the start, or by +switch-master",
-    source: "redis/jedis v7.5.3",
-    release: Some("jedis 7.5.3"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
+        "same places as in jedis: *",
         "SentineledConnectionProvider.java:246: sentinel.ask sentinel.check_role",
         "SentineledConnectionProvider.java:172-179: sentinel.each_connection",
         "SentineledConnectionProvider.java:329-379: sentinel.on_switch",
-        "Protocol.java:27: dial_timeout command_timeout",
-        "DefaultCommandExecutor.java:22-26: dial_attempts timeout_resends notices_close",
         "DefaultCommandExecutor.java:22-26: on_readonly on_transient on_loading on_masterdown",
-        "DefaultCommandExecutor.java:22-26: on_noreplicas",
-        "Connection.java:599: readonly",
-        "JedisPubSubBase.java:106-115: resubscribe",
-        "DefaultCommandExecutor.java:22-26: unsent_timeout on_disconnect",
-        "ConnectionPoolConfig.java:8-15: warm_up",
         "Connection.java:477-488: on_timeout",
         "measured (reports/presets.md): refresh",
     ],
@@ -214,6 +186,7 @@ pub(super) const JEDIS: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..super::standalone::jedis()
     },
+    ..super::standalone::JEDIS
 };
 
 pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
@@ -241,27 +214,14 @@ pub(super) const LETTUCE: ClientLibraryPreset = ClientLibraryPreset {
 
 pub(super) const LETTUCE_MASTER_REPLICA: ClientLibraryPreset = ClientLibraryPreset {
     name: "lettuce-master-replica-sentinel",
-    aliases: &[],
     id: "S6",
     represents: "lettuce's MasterReplica with Sentinel: asks five seconds after the first event, \
                  and then closes its connection to the old primary",
-    source: "redis/lettuce 7.7.0.RELEASE",
-    release: Some("lettuce 7.7.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
+        "same places as in lettuce: *",
         "SentinelTopologyProvider.java:85-103: sentinel.ask sentinel.check_role",
         "MasterReplicaConnectionProvider.java:272-281: sentinel.each_connection",
         "SentinelTopologyRefresh.java:288-355: sentinel.on_switch",
-        "SocketOptions.java:37: dial_timeout",
-        "Delay.java:44-50: dial_backoff",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_schedule",
-        "RedisURI.java:225: command_timeout unsent_timeout",
-        "CommandExpiryWriter.java:187-207: on_timeout",
-        "DefaultEndpoint.java:146: timeout_resends",
-        "SocketOptions.java:43, 327-331: keepalive",
-        "ConnectionWatchdog.java (scheduleReconnect): dial_attempts notices_close resend_delay",
-        "AsyncCommand.java:120-126: on_noreplicas on_readonly on_transient",
-        "ConnectionWatchdog.java (scheduleReconnect): on_disconnect",
         "MasterReplicaChannelWriter.java:67-95: readonly warm_up",
         "StatefulRedisPubSubConnectionImpl.java:127-156: resubscribe",
         "MasterReplicaConnectionProvider.java:181-212; DefaultEndpoint.java:609: sentinel.fails_waiting",
@@ -277,35 +237,20 @@ pub(super) const LETTUCE_MASTER_REPLICA: ClientLibraryPreset = ClientLibraryPres
         }),
         ..super::standalone::lettuce()
     },
+    ..super::standalone::LETTUCE
 };
 
 pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
     name: "redisson-sentinel",
-    aliases: &[],
     id: "S7",
     represents: "redisson with Sentinel: asks each second",
-    source: "redisson/redisson redisson-4.7.0",
-    release: Some("redisson 4.7.0"),
     read: &[
+        "same places as in redisson-redirect: *",
         "Config.java:115: capa",
         "SentinelConnectionManager.java:515: sentinel.ask sentinel.check_role",
         "SentinelConnectionManager.java:311-324: sentinel.each_connection",
         "SentinelServersConfig.java:48: refresh",
         "SentinelConnectionManager.java, which subscribes to nothing: sentinel.on_switch",
-        "RedisExecutor.java:635-647: retry_budget on_readonly on_loading on_masterdown",
-        "RedisExecutor.java:635-647: on_noreplicas",
-        "RedisExecutor.java:467-483: resend_delay",
-        "BaseConfig.java:51-67: dial_timeout command_timeout dial_attempts dial_backoff",
-        "BaseConfig.java:51-67: timeout_resends",
-        "ConnectionWatchdog.java:171-198: resubscribe",
-        "ConnectionWatchdog.java:67: notices_close",
-        "PingConnectionHandler.java:62-110 (sendPing): keepalive",
-        "RedisExecutor.java:467-483, which keeps the connection: on_timeout",
-        "CommandDecoder.java:384-443: on_transient",
-        "RedisExecutor.java:330-375: unsent_timeout",
-        "ConnectionWatchdog.java:67: on_disconnect",
-        "BaseConnectionHandler.java:90: readonly",
-        "BaseMasterSlaveServersConfig.java:39, 54: warm_up",
         "SentinelConnectionManager.java:311-324: refresh_delay",
     ],
     build: || Policy {
@@ -317,6 +262,7 @@ pub(super) const REDISSON: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..super::redirecting::redisson()
     },
+    ..super::redirecting::REDISSON
 };
 
 pub(super) const STACKEXCHANGE: ClientLibraryPreset = ClientLibraryPreset {
@@ -360,22 +306,12 @@ pub(super) const STACKEXCHANGE_3: ClientLibraryPreset = ClientLibraryPreset {
     source: "StackExchange/StackExchange.Redis 3.1.31",
     release: Some("StackExchange.Redis 3.1.31"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.ask",
-        "ConnectionMultiplexer.Sentinel.cs (GetSentinelMasterConnection): sentinel.check_role",
-        "ConnectionMultiplexer.Sentinel.cs (OnManagedConnectionFailed): on_disconnect",
+        "same places as in stackexchange-redis-sentinel: *",
         "ConnectionMultiplexer.Sentinel.cs:434-499: sentinel.each_connection sentinel.on_switch",
         "DefaultOptionsProvider.cs:206: command_timeout unsent_timeout",
         "PhysicalConnection.cs:837: on_timeout",
         "PhysicalBridge.cs:674-687: keepalive",
         "ServerEndPoint.cs:778: resubscribe",
-        "PhysicalConnection.cs (RecordConnectionFailed): notices_close timeout_resends",
-        "PhysicalConnection.cs (ReusableReadOnlyCommand): readonly",
-        "ConnectionMultiplexer.cs (ActivateAllServers): warm_up",
-        "ExponentialRetry.cs (ShouldRetry): dial_attempts",
-        "ResultProcessor.cs (SetResult): on_noreplicas on_readonly on_transient",
-        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_timeout",
-        "ConfigurationOptions.cs (ConnectTimeout, ReconnectRetryPolicy): dial_backoff",
     ],
     build: || {
         stackexchange(SentinelClientPolicy {
@@ -392,9 +328,8 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
     id: "S5",
     represents: "valkey-go with Sentinel: dials the same address until a Sentinel announces \
                  another, and retries only reads",
-    source: "valkey-io/valkey-go v1.0.76; redis/rueidis v1.0.76",
-    release: Some("valkey-go 1.0.76"),
     read: &[
+        "same places as in valkey-go: *",
         "no CLIENT CAPA with Sentinel: capa",
         "sentinel.go:605-649: sentinel.ask sentinel.on_switch",
         "sentinel.go:471: sentinel.check_role",
@@ -402,13 +337,6 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         "sentinel.go:80-100: retry_commands dial_attempts timeout_resends",
         "sentinel.go:341-349: on_readonly on_transient on_loading on_masterdown on_noreplicas",
         "sentinel.go (Receive): resubscribe",
-        "retry.go:11-27: dial_backoff resend_delay",
-        "valkey.go:55: dial_timeout",
-        "valkey.go:512-513: command_timeout",
-        "pipe.go:1375-1404: on_timeout notices_close",
-        "valkey.go:509-510: keepalive",
-        "mux.go:157-196: on_disconnect unsent_timeout",
-        "pipe.go:194: readonly",
         "sentinel.go (newSentinelClient): warm_up",
         "measured (reports/presets.md): linger",
     ],
@@ -425,15 +353,13 @@ pub(super) const VALKEY_GO: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..valkey_go()
     },
+    ..super::redirecting::VALKEY_GO
 };
 
 pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
     name: "redis-rs-sentinel",
-    aliases: &[],
     id: "S1",
     represents: "redis-rs with Sentinel: the application asks for a new connection after an error",
-    source: "redis-rs/redis-rs redis-1.8.5",
-    release: Some("redis-rs 1.8.5"),
     read: &[
         "no CLIENT CAPA in its source: capa",
         "sentinel.rs (find_valid_master): sentinel.ask sentinel.check_role",
@@ -457,29 +383,18 @@ pub(super) const REDIS_RS: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..bare_connection()
     },
+    ..super::standalone::REDIS_RS
 };
 
 pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
     name: "fred-sentinel",
-    aliases: &[],
     id: "S2",
     represents: "fred with Sentinel and its default ReconnectPolicy: commands wait while it asks once a second",
-    source: "aembke/fred.rs v10.1.0",
-    release: Some("fred 10.1.0"),
     read: &[
-        "no CLIENT CAPA in its source: capa",
-        "src/types/config.rs:124-133: dial_backoff dial_attempts",
-        "src/types/config.rs:474-488: dial_timeout timeout_resends",
-        "src/types/config.rs:535-538: command_timeout",
-        "src/router/utils.rs:383-408: resend_delay on_disconnect",
-        "src/router/responses.rs:282-293: on_readonly on_transient on_noreplicas",
+        "same places as in fred: *",
         "src/router/sentinel.rs:196: sentinel.ask",
         "src/router/sentinel.rs:236: sentinel.check_role sentinel.close_replica",
         "src/router/sentinel.rs:318: sentinel.each_connection sentinel.on_switch",
-        "src/router/commands.rs (read_or_write): notices_close",
-        "src/types/config.rs:535-538: unsent_timeout",
-        "src/router/replicas.rs:277: readonly",
-        "src/clients/pubsub.rs:342, which the application must call: resubscribe",
         "src/router/sentinel.rs:318-347: warm_up",
     ],
     build: || Policy {
@@ -495,6 +410,7 @@ pub(super) const FRED: ClientLibraryPreset = ClientLibraryPreset {
         }),
         ..fred()
     },
+    ..super::standalone::FRED
 };
 
 /// The `linger` of a library that interrupts the commands at its old primary. Zero would wait for them.
