@@ -64,7 +64,6 @@ const fn one_worker() -> u16 {
 /// The timing of commands.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[serde(rename = "Pace")]
 pub enum WorkloadPace {
     /// A closed loop: each worker issues its next command a think time after its last one ends.
     Closed {
@@ -86,7 +85,6 @@ pub enum WorkloadPace {
 /// Relative frequencies of commands.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-#[serde(rename = "Mix")]
 pub struct CommandMix {
     pub get: u32,
     pub set: u32,

@@ -115,7 +115,7 @@ impl FromStr for RandomChoiceName {
 
 /// The value of a random choice: a duration or a number.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, schemars::JsonSchema)]
-#[serde(untagged, rename = "Answer")]
+#[serde(untagged)]
 pub enum ChoiceValue {
     /// A duration.
     Time(Duration),

@@ -1,13 +1,14 @@
 //! The data types (register, mutex, key-value store) whose histories can be checked.
 
 use clojure_reader::edn::Edn;
-use strum::VariantArray;
+use strum::{IntoStaticStr, VariantArray};
 
 use crate::error::ParseError;
 use crate::record::{HistoryRecord, HistoryRecordType, abbreviate, truncate};
 
 /// The sequential specification that a history is checked against.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantArray, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum HistoryDataType {
     /// A value that is read and written.
     Register,
@@ -26,14 +27,8 @@ impl HistoryDataType {
     pub const ALL: [HistoryDataType; 5] = *HistoryDataType::VARIANTS.first_chunk().unwrap();
 
     /// Returns the name used on the command line.
-    pub const fn name(self) -> &'static str {
-        match self {
-            HistoryDataType::Register => "register",
-            HistoryDataType::CasRegister => "cas-register",
-            HistoryDataType::MultiRegister => "multi-register",
-            HistoryDataType::Mutex => "mutex",
-            HistoryDataType::Kv => "kv",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 
     /// Returns the values of `:f` that this kind supports.

@@ -12,7 +12,6 @@ use rebound_engine::Duration;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = make_fields_optional)]
-#[serde(rename = "ClusterPolicy")]
 pub struct ClusterClientPolicy {
     /// The node that a command is sent to first.
     #[serde(default)]
@@ -69,7 +68,6 @@ pub struct ClusterClientPolicy {
 /// A cluster client's handling of subscriptions.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "SubscriptionHandling")]
 pub enum SubscribeReplyPolicy {
     /// Handles the reply like that of any command, and notices when a node ends a subscription.
     #[default]
@@ -105,7 +103,6 @@ pub enum RetryTarget {
 /// An event that suggests the cluster's topology has changed.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "Trouble")]
 pub enum RefreshTrigger {
     /// A connection is lost.
     LostConnection,
@@ -136,7 +133,6 @@ pub(crate) fn default_triggers() -> Vec<RefreshTrigger> {
 /// The node that a command is sent to first.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "SendTo")]
 pub enum InitialTargetNode {
     /// The owner of its slot, according to the client's slot map.
     #[default]
@@ -148,7 +144,6 @@ pub enum InitialTargetNode {
 /// The rule by which an event refreshes the slot map.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[serde(rename = "Refresh")]
 pub enum RefreshPolicy {
     /// Never refreshes.
     Never,
@@ -168,7 +163,6 @@ pub enum RefreshPolicy {
 /// The node that is queried for the slot map.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "AskWhom")]
 pub enum SlotMapRefreshTarget {
     /// A random known node, then the others in turn until one answers.
     Any,
@@ -185,7 +179,6 @@ pub enum SlotMapRefreshTarget {
 /// The response to a `MOVED` that points to the node that sent it.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "OwnAddress")]
 pub enum SelfRedirectAction {
     /// Resends the command to that node.
     Resend,

@@ -214,7 +214,6 @@ pub enum RedirectAction {
 /// A library's handling of the epoch in a redirect.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "Epochs")]
 pub enum RedirectEpochPolicy {
     /// Ignores a redirect that is older than the last one it followed: waits between 1 and 500 ms,
     /// then resends to the same node. After ignoring 32 in a row, it follows the next one.
@@ -227,7 +226,6 @@ pub enum RedirectEpochPolicy {
 /// The part of a client that follows a redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "Scope")]
 pub enum RedirectScope {
     /// Only the redirected command. The client keeps its current primary.
     Command,
@@ -238,7 +236,6 @@ pub enum RedirectScope {
 /// The connection that is used to reach a redirect's target.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "Reach")]
 pub enum RedirectConnectionMode {
     /// A connection that is kept open to each node.
     Warm,
@@ -251,7 +248,6 @@ pub enum RedirectConnectionMode {
 /// The connection that a library uses for its own queries.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "AskOver")]
 pub enum InternalQueryConnMode {
     /// The connection that carries the application's commands.
     #[default]
@@ -267,7 +263,6 @@ pub enum InternalQueryConnMode {
 /// The part of a pipeline that is resent after a redirect.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "Batch")]
 pub enum PipelineResendScope {
     /// The redirected commands.
     Each,
@@ -343,7 +338,6 @@ pub enum DisconnectAction {
 /// The application's response to a redirect that surfaces as an error.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[serde(rename = "Application")]
 pub enum SurfacedRedirectHandling {
     /// Gives up.
     GiveUp,

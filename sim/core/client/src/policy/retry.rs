@@ -9,7 +9,6 @@ use rebound_engine::Duration;
 /// rediscovery apply to all commands.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "RetriedCommands")]
 pub enum RetryableCommands {
     /// Every command.
     #[default]
@@ -37,7 +36,6 @@ pub struct RetryBudget {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::make_fields_optional)]
-#[serde(rename = "DialRound")]
 pub struct ConnectAttemptPolicy {
     /// The number of attempts. Under a `retry_budget`, a lost connection counts as one.
     pub dials: u32,
@@ -52,7 +50,6 @@ pub struct ConnectAttemptPolicy {
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::make_fields_optional)]
-#[serde(rename = "DialBreaker")]
 pub struct ConnectCircuitBreaker {
     /// The number of failed rounds, since the last successful probe, that opens the breaker.
     pub failures: u32,
@@ -63,7 +60,6 @@ pub struct ConnectCircuitBreaker {
 /// The owner of the backoff between connection attempts.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "DialSchedule")]
 pub enum ConnectBackoffScope {
     /// Each command dials at once, and starts its own backoff.
     #[default]

@@ -9,7 +9,6 @@ use rebound_engine::Duration;
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 #[schemars(transform = super::make_fields_optional)]
-#[serde(rename = "SentinelPolicy")]
 pub struct SentinelClientPolicy {
     /// The query that it sends.
     pub ask: PrimaryAddressQuery,
@@ -44,7 +43,6 @@ pub struct SentinelClientPolicy {
 /// The query for the primary's address.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "SentinelQuestion")]
 pub enum PrimaryAddressQuery {
     /// `SENTINEL GET-MASTER-ADDR-BY-NAME`
     Address,
@@ -57,7 +55,6 @@ pub enum PrimaryAddressQuery {
 /// The Sentinels that one attempt queries. A Sentinel that does not answer is always skipped.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "SentinelOrder")]
 pub enum SentinelQueryOrder {
     /// The one that answered last, then the others until one gives an acceptable address.
     #[default]

@@ -13,7 +13,7 @@ use rebound_engine::{Duration, Time};
 
 /// The kind of Sentinel failover.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Way", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum FailoverMode {
     /// Sentinel promotes a replica with `REPLICAOF NO ONE`, and demotes the old primary later.
     #[default]

@@ -5,7 +5,6 @@ use serde::Deserialize;
 
 /// A release of Sentinel.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
-#[serde(rename = "Release")]
 pub enum Release {
     /// Valkey up to 8.1 and every Redis, without support for `FAILOVER`.
     #[serde(

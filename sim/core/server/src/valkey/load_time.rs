@@ -16,7 +16,6 @@ pub(super) struct LoadTimeSchema;
 /// The size of the data and the transfer rate.
 #[derive(Deserialize, JsonSchema)]
 #[serde(
-    rename = "Amount",
     deny_unknown_fields,
     expecting = "an object with \"size\" and \"rate\""
 )]

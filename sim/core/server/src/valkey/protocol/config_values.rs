@@ -282,7 +282,6 @@ impl fmt::Display for OutputBufferLimits {
     untagged,
     expecting = "expected a string as in valkey.conf, or a list of them"
 )]
-#[serde(rename = "DirectiveArguments")]
 enum ConfigDirectiveArgs {
     One(String),
     Lines(Vec<String>),

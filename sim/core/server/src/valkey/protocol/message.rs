@@ -11,7 +11,7 @@ use crate::valkey::{
     StableInfoFieldsId,
 };
 use rebound_engine::hashed;
-use strum::VariantArray;
+use strum::{IntoStaticStr, VariantArray};
 
 /// The ID of an application's write, unique within a run, by which checks trace it across nodes.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -441,7 +441,8 @@ pub struct BusMessage {
 hashed!(struct BusMessage { kind, packet, sum });
 
 /// The type of a cluster bus message (`CLUSTERMSG_TYPE_…`, 8.0.1, cluster_legacy.h).
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, IntoStaticStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum BusKind {
     /// A heartbeat with gossip.
     Ping,
@@ -458,12 +459,14 @@ pub enum BusKind {
     /// Tells a node that another owns its slots with a higher epoch.
     Update,
     /// A replica asks its primary to begin a manual failover.
+    #[strum(serialize = "MFSTART")]
     MfStart,
     /// A `PING` that makes the receiver add the unknown sender to its node table.
     Meet,
     /// A published message, sent to every node.
     Publish,
     /// A message of a shard channel, sent to the nodes of the shard.
+    #[strum(serialize = "PUBLISHSHARD")]
     PublishShard,
 }
 
@@ -485,20 +488,8 @@ hashed!(
 
 impl BusKind {
     /// Returns the name in the cluster specification.
-    pub const fn name(self) -> &'static str {
-        match self {
-            BusKind::Ping => "PING",
-            BusKind::Pong => "PONG",
-            BusKind::Fail => "FAIL",
-            BusKind::FailoverAuthRequest => "FAILOVER_AUTH_REQUEST",
-            BusKind::FailoverAuthAck => "FAILOVER_AUTH_ACK",
-            BusKind::FailoverAuthNack => "FAILOVER_AUTH_NACK",
-            BusKind::Update => "UPDATE",
-            BusKind::MfStart => "MFSTART",
-            BusKind::Meet => "MEET",
-            BusKind::Publish => "PUBLISH",
-            BusKind::PublishShard => "PUBLISHSHARD",
-        }
+    pub fn name(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -103,6 +103,11 @@ impl Base {
         self.is_after_7_0() && !matches!(self, Base::V7_2_7) && !self.is_redis_after_fork()
     }
 
+    /// Returns whether this is Valkey 8.0.1 or later.
+    pub(crate) const fn is_stable_valkey_after_fork(self) -> bool {
+        self.is_valkey_after_fork() && !matches!(self, Base::V8_0_0Rc1)
+    }
+
     /// Returns the releases that lead to this version and follow it, oldest first. After the fork
     /// they are Valkey's, unless this version is Redis.
     pub fn lineage(self) -> impl Iterator<Item = Base> {

@@ -45,33 +45,13 @@ const fn built_in(base: Base, axis: RemedyTargetRule) -> Option<Remedy> {
             Some(Remedy::ExpireDownReports)
         }
         // These versions have no `CLIENT CAPA redirect` or, like 8.0.0-rc1, predate its fixes.
-        (
-            Base::V6_2_7
-            | Base::V6_2
-            | Base::V7_0
-            | Base::V7_2_7
-            | Base::V8_0_0Rc1
-            | Base::Redis7_4
-            | Base::Redis8_0
-            | Base::Redis8_6
-            | Base::Redis8_8,
-            _,
-        ) => None,
+        _ if !base.is_stable_valkey_after_fork() => None,
         // `Merged` is the fix for issue 821 that Valkey merged into 8.0.0-rc2 (PR 871).
         (_, RemedyTargetRule::WhileInProgress) => Some(Remedy::Merged),
         (Base::V9_0 | Base::V9_1 | Base::V9_2, RemedyTargetRule::BlockedClients) => {
             Some(Remedy::RedirectAtCompletion)
         }
-        (
-            Base::V8_0_1
-            | Base::V8_0_9
-            | Base::V8_1_1
-            | Base::V8_1
-            | Base::V9_0
-            | Base::V9_1
-            | Base::V9_2,
-            _,
-        ) => None,
+        (_, _) => None,
     }
 }
 

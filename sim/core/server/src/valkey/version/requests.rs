@@ -7,24 +7,7 @@ impl Base {
     /// that `EXEC` has no keys and no flags (PR 961; `flagTransaction`, 8.0.1, multi.c:113, and
     /// `touchWatchedKey`, multi.c:403).
     pub(crate) const fn frees_failed_transaction(self) -> bool {
-        match self {
-            Base::V6_2_7
-            | Base::V6_2
-            | Base::V7_0
-            | Base::V7_2_7
-            | Base::V8_0_0Rc1
-            | Base::Redis7_4
-            | Base::Redis8_0
-            | Base::Redis8_6
-            | Base::Redis8_8 => false,
-            Base::V8_0_1
-            | Base::V8_0_9
-            | Base::V8_1_1
-            | Base::V8_1
-            | Base::V9_0
-            | Base::V9_1
-            | Base::V9_2 => true,
-        }
+        self.is_stable_valkey_after_fork()
     }
 
     /// Returns whether a transaction still queues commands after a watched key has changed

@@ -63,24 +63,11 @@ impl Base {
 
     /// Returns the default of `repl-backlog-size` (7.2.7, config.c:3207; 8.0.1, config.c:3230).
     pub(crate) const fn default_backlog_size(self) -> u64 {
-        match self {
-            // PR 911 came after the first release candidate.
-            Base::V6_2_7
-            | Base::V6_2
-            | Base::V7_0
-            | Base::V7_2_7
-            | Base::V8_0_0Rc1
-            | Base::Redis7_4
-            | Base::Redis8_0
-            | Base::Redis8_6
-            | Base::Redis8_8 => 1 << 20,
-            Base::V8_0_1
-            | Base::V8_0_9
-            | Base::V8_1_1
-            | Base::V8_1
-            | Base::V9_0
-            | Base::V9_1
-            | Base::V9_2 => 10 << 20,
+        // PR 911 came after the first release candidate.
+        if self.is_stable_valkey_after_fork() {
+            10 << 20
+        } else {
+            1 << 20
         }
     }
 }
