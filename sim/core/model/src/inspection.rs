@@ -41,17 +41,6 @@ pub struct OpaqueWrite {
     pub description: String,
 }
 
-impl OpaqueWrite {
-    /// Creates a write.
-    pub fn new(at: Time, id: WriteId, description: String) -> OpaqueWrite {
-        OpaqueWrite {
-            at,
-            id,
-            description,
-        }
-    }
-}
-
 /// The comparison of a replica's keys with those of its primary.
 #[derive(Clone, Debug)]
 pub struct ReplicaDataDiff {
@@ -182,11 +171,4 @@ pub struct RawCommandReply {
     pub command: u32,
     /// The error, without its `-`.
     pub error: Option<String>,
-}
-
-impl RawCommandReply {
-    /// Creates a reply.
-    pub fn new(at: Time, command: u32, error: Option<String>) -> RawCommandReply {
-        RawCommandReply { at, command, error }
-    }
 }

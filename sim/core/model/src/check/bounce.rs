@@ -16,8 +16,8 @@ use rebound_scenario::results::{
 use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::wire_evidence::HopRoute;
 
+#[derive(Default)]
 pub(super) struct BounceCheck {
-    plan: Arc<Plan>,
     max_hops: u32,
     /// Indexed by client. It ends at the last bounced one, so a clean run allocates nothing.
     clients: Vec<ClientBounceTally>,
@@ -44,9 +44,8 @@ impl ClientBounceTally {
 impl Check for BounceCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> BounceCheck {
+    fn new(plan: &Plan) -> BounceCheck {
         BounceCheck {
-            plan: plan.clone(),
             max_hops: plan.checks.bounce.max_hops,
             clients: Vec::new(),
         }
@@ -95,12 +94,12 @@ impl BounceCheck {
     }
 
     /// Returns every client that has a finding, in the scenario's order.
-    pub(super) fn bounced_clients(&self) -> Vec<BouncedClient> {
+    pub(super) fn bounced_clients(&self, plan: &Plan) -> Vec<BouncedClient> {
         (0..)
             .zip(&self.clients)
             .filter(|(_, tally)| tally.commands > 0)
             .map(|(client, tally)| BouncedClient {
-                client: self.plan.client_name(ClientId(client)),
+                client: plan.client_name(ClientId(client)),
                 commands: tally.commands,
                 max_chain: tally.max_chain as u64,
                 since_ns: tally.since.nanos(),
@@ -140,7 +139,6 @@ impl BounceCheck {
         self.count(client, &chain.hops);
 
         let redirects = RedirectChainAnalysis {
-            plan: &self.plan,
             state,
             hops: &chain.hops,
             issued_at: issued,
@@ -149,7 +147,7 @@ impl BounceCheck {
         let cause = reason.cause();
         findings.mark_affected(cause, client);
         let owner = state.owner_of_bounce(client, chain, &reason, at);
-        let observed = self.plan.observed_hops(client, chain.command);
+        let observed = state.plan.observed_hops(client, chain.command);
 
         findings.add_with_fate(cause, owner, Some(fate), || {
             let mut path = chain.hops.clone();
@@ -159,11 +157,11 @@ impl BounceCheck {
                 }
             }
 
-            let wording = Wording(&self.plan);
+            let wording = Wording(&state.plan);
             let obstacle = redirects.target_obstacle(client);
 
             // The servers' state explains no chain that a real client's own state has begun.
-            let recording = self.plan.visit.as_ref();
+            let recording = state.plan.visit.as_ref();
             let first_redirect = recording
                 .and_then(|clients| clients.first_explained_redirect(client, chain.command));
             let mut why = match first_redirect {
@@ -182,38 +180,38 @@ impl BounceCheck {
             }
             let mut found =
                 RawFinding::of_command(cause, at, (client, chain.command, chain.kind), why);
-            found.chain = self.describe(&path);
+            found.chain = describe(&state.plan, &path);
             let first = &chain.hops[0];
             state.with_deciding_fact(found.about_node(first.from).during(first.at, at))
         });
     }
+}
 
-    /// Converts a chain for the report. Hops that differ only in time share one `RedirectEndpoints`.
-    fn describe(&self, hops: &[TrackedRedirect]) -> Vec<RedirectChainHop> {
-        let mut different: Vec<(&TrackedRedirect, Arc<RedirectEndpoints>)> = Vec::new();
-        let described = hops.iter().map(|hop| {
-            let alike = different
-                .iter()
-                .position(|(other, _)| hop.same_except_time(other));
-            let place = alike.unwrap_or_else(|| {
-                different.push((hop, Arc::new(self.redirect_endpoints(hop))));
-                different.len() - 1
-            });
-            RedirectChainHop {
-                at_ns: hop.at.0,
-                what: Arc::clone(&different[place].1),
-            }
+/// Converts a chain for the report. Hops that differ only in time share one `RedirectEndpoints`.
+fn describe(plan: &Plan, hops: &[TrackedRedirect]) -> Vec<RedirectChainHop> {
+    let mut different: Vec<(&TrackedRedirect, Arc<RedirectEndpoints>)> = Vec::new();
+    let described = hops.iter().map(|hop| {
+        let alike = different
+            .iter()
+            .position(|(other, _)| hop.same_except_time(other));
+        let place = alike.unwrap_or_else(|| {
+            different.push((hop, Arc::new(redirect_endpoints(plan, hop))));
+            different.len() - 1
         });
-        described.collect()
-    }
-
-    fn redirect_endpoints(&self, hop: &TrackedRedirect) -> RedirectEndpoints {
-        RedirectEndpoints {
-            node: self.plan.node_name(hop.from).to_owned(),
-            to: self.plan.addresses.text(hop.to),
-            via: hop.via.slot().map(|_| hop.via.to_string()),
-            bounce: hop.bounce,
-            belief: hop.status.to_string(),
+        RedirectChainHop {
+            at_ns: hop.at.0,
+            what: Arc::clone(&different[place].1),
         }
+    });
+    described.collect()
+}
+
+fn redirect_endpoints(plan: &Plan, hop: &TrackedRedirect) -> RedirectEndpoints {
+    RedirectEndpoints {
+        node: plan.node_name(hop.from).to_owned(),
+        to: plan.addresses.text(hop.to),
+        via: hop.via.slot().map(|_| hop.via.to_string()),
+        bounce: hop.bounce,
+        belief: hop.status.to_string(),
     }
 }

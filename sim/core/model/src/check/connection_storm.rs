@@ -1,7 +1,6 @@
 //! The `connection-storm` check: one client or node opens too many connections in an interval.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::rate_window::RateWindow;
@@ -16,8 +15,8 @@ use rebound_server::text::grouped;
 /// storm.
 const MAX_NODES_COUNTED_TOGETHER: usize = 16;
 
+#[derive(Default)]
 pub(super) struct ConnectionStormCheck {
-    plan: Arc<Plan>,
     hosts: Vec<RateWindow>,
     /// The windows by initiator and destination, if there are many nodes.
     paths: BTreeMap<(HostId, HostId), RateWindow>,
@@ -28,41 +27,39 @@ pub(super) struct ConnectionStormCheck {
 impl Check for ConnectionStormCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Dialled]);
 
-    fn new(plan: &Arc<Plan>) -> ConnectionStormCheck {
+    fn new(plan: &Plan) -> ConnectionStormCheck {
         let hosts = plan.hosts() as usize;
         ConnectionStormCheck {
-            plan: plan.clone(),
             hosts: vec![RateWindow::default(); hosts],
-            paths: BTreeMap::new(),
-            reported: BTreeSet::new(),
+            ..ConnectionStormCheck::default()
         }
     }
 
-    fn reset(&mut self, _plan: &Arc<Plan>) {
+    fn reset(&mut self, _plan: &Plan) {
         self.hosts.iter_mut().for_each(RateWindow::reset);
         self.paths.clear();
         self.reported.clear();
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Net(TcpEvent::Dialled { from: host, to, .. }) = *event else {
             return;
         };
 
-        let config = &self.plan.checks.connection_storm;
-        let per_destination = self.plan.nodes.len() > MAX_NODES_COUNTED_TOGETHER;
+        let config = &state.plan.checks.connection_storm;
+        let per_destination = state.plan.nodes.len() > MAX_NODES_COUNTED_TOGETHER;
         let window = if !per_destination {
             &mut self.hosts[host.0 as usize]
-        } else if self.plan.selects(HostSelector::Bus, host) {
+        } else if state.plan.selects(HostSelector::Bus, host) {
             // `clusterCron` dials each peer at most ten times a second.
             return;
         } else {
             self.paths.entry((host, to)).or_default()
         };
 
-        let client = self.plan.client_at(host);
+        let client = state.plan.client_at(host);
         // An application may open a connection for each request.
-        let ordinary = self
+        let ordinary = state
             .plan
             .visit
             .as_ref()
@@ -89,10 +86,10 @@ impl Check for ConnectionStormCheck {
         findings.add(cause, || {
             let initiator = match client {
                 Some(_) => "The client".to_owned(),
-                None => self.plan.names().quoted().host(host),
+                None => state.plan.names().quoted().host(host),
             };
             let destination = if per_destination {
-                format!(" to {}", self.plan.names().quoted().host(to))
+                format!(" to {}", state.plan.names().quoted().host(to))
             } else {
                 String::new()
             };

@@ -1,12 +1,8 @@
 //! The `diverged-replica` check: a replica's data differ from its primary's, although it is at the
 //! same replication offset or has long since received more of the stream.
 
-use std::sync::Arc;
-
-use super::event_kind::EventKinds;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::real::waivers::WaivableGuarantee;
-use crate::trace::Event;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, FindingDetail};
 use rebound_scenario::scenario::Plan;
@@ -15,18 +11,10 @@ use rebound_server::valkey::Command;
 /// The time that a replica has to apply what it has received, once all faults have healed.
 const APPLY_WITHIN: Duration = Duration::secs(2);
 
-pub(super) struct DivergedReplicaCheck {
-    plan: Arc<Plan>,
-}
+#[derive(Default)]
+pub(super) struct DivergedReplicaCheck;
 
 impl Check for DivergedReplicaCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
-
-    fn new(plan: &Arc<Plan>) -> DivergedReplicaCheck {
-        let plan = Arc::clone(plan);
-        DivergedReplicaCheck { plan }
-    }
-
     /// A writable replica diverges by design, and passes its data on when it is promoted.
     fn applies_to(plan: &Plan) -> bool {
         let makes_writable = |command: &Command| {
@@ -41,12 +29,10 @@ impl Check for DivergedReplicaCheck {
             && !WaivableGuarantee::ReplicaFollowsPrimary.is_waived_in(plan)
     }
 
-    fn observe(&mut self, _: Time, _: &Event, _: &CheckState, _: &mut Findings) {}
-
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for (node, inspection) in state.inspections() {
             if let Some(primary) = inspection.primary_with_other_id {
-                let [replica, primary] = [node, primary].map(|node| self.plan.quoted_node(node));
+                let [replica, primary] = [node, primary].map(|node| state.plan.quoted_node(node));
                 let why = format!(
                     "{replica} has its link to {primary} up, but has another replication ID."
                 );
@@ -67,7 +53,7 @@ impl Check for DivergedReplicaCheck {
                 continue;
             }
 
-            let [replica, primary] = [node, data.primary].map(|node| self.plan.quoted_node(node));
+            let [replica, primary] = [node, data.primary].map(|node| state.plan.quoted_node(node));
             let [at_primary, at_replica] = [&first.at_primary, &first.at_replica]
                 .map(|value| value.as_deref().unwrap_or("missing"));
             let more = match others.len() {

@@ -5,7 +5,6 @@
 //! example by a full resync.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
@@ -39,8 +38,8 @@ fn in_order(
     all.into_iter().map(|(_, one)| one).collect()
 }
 
+#[derive(Default)]
 pub(super) struct DuplicateWriteCheck {
-    plan: Arc<Plan>,
     /// The repetitions of open commands.
     repeated: BTreeMap<DuplicateWriteKey, RepeatedExecution>,
     /// The number of repetitions so far.
@@ -50,20 +49,12 @@ pub(super) struct DuplicateWriteCheck {
 impl Check for DuplicateWriteCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Repeated, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> DuplicateWriteCheck {
-        DuplicateWriteCheck {
-            plan: plan.clone(),
-            repeated: BTreeMap::new(),
-            count: 0,
-        }
-    }
-
     fn memory(&self) -> u64 {
         memory::of_list::<(DuplicateWriteKey, RepeatedExecution)>(self.repeated.len())
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         if let Event::Node(
             by,
             ServerEvent::Repeated {
@@ -72,9 +63,9 @@ impl Check for DuplicateWriteCheck {
                 changed,
             },
         ) = *event
-            && let Some(client) = self.plan.client_at(peer)
+            && let Some(client) = state.plan.client_at(peer)
             // The observer of real clients has judged their requests already.
-            && !self.plan.is_observed(client)
+            && !state.plan.is_observed(client)
         {
             self.count += 1;
             self.repeated.insert(
@@ -101,19 +92,19 @@ impl Check for DuplicateWriteCheck {
         ) = *event
             && !self.repeated.is_empty()
         {
-            self.judge((client, command, kind), writes, findings);
+            self.judge(&state.plan, (client, command, kind), writes, findings);
         }
     }
 
     /// Reports the repetitions of commands that never ended, or that had ended before a server read
     /// their last attempts.
-    fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
+    fn end(&mut self, _ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for repeated in &in_order(std::mem::take(&mut self.repeated).into_iter()) {
             let cause = classify_cause(&[*repeated]);
             findings.mark_affected(cause, repeated.client);
             findings.add(cause, || RawFinding {
                 client: Some(repeated.client),
-                ..RawFinding::of_nodes(cause, repeated.at, self.describe_retry(repeated))
+                ..RawFinding::of_nodes(cause, repeated.at, describe_retry(&state.plan, repeated))
                     .about_node(repeated.node)
             });
         }
@@ -133,6 +124,7 @@ impl DuplicateWriteCheck {
     #[cold]
     fn judge(
         &mut self,
+        plan: &Plan,
         command: (ClientId, u32, CommandKind),
         writes: WriteRange,
         findings: &mut Findings,
@@ -155,42 +147,42 @@ impl DuplicateWriteCheck {
                 owner_of_cause(cause)
             };
             findings.add_owned(cause, owner, || {
-                RawFinding::of_command(cause, first.at, command, self.describe(kind, &all))
+                RawFinding::of_command(cause, first.at, command, describe(plan, kind, &all))
                     .about_node(first.node)
             });
         }
     }
+}
 
-    fn describe_retry(&self, repeated: &RepeatedExecution) -> String {
-        let name = self.plan.quoted_node(repeated.node);
-        format!(
-            "The command was sent again, and {name} executed it although its dataset already contained it."
-        )
-    }
+/// Describes the repetitions and their effect on the dataset.
+fn describe(plan: &Plan, kind: CommandKind, all: &[RepeatedExecution]) -> String {
+    let effect = if !all.iter().any(|one| one.changed) {
+        "The repetition left the dataset unchanged."
+    } else if kind == CommandKind::Incr {
+        "The counter was incremented once per execution."
+    } else if matches!(kind, CommandKind::LPush | CommandKind::RPush) {
+        "The element was added to the list once per execution."
+    } else if kind.is_blocking_pop() {
+        "One element was popped per execution, but the application received at most one."
+    } else if plan.is_external(all[0].client) {
+        // A real client's transaction or script can do anything.
+        "Each execution changed the dataset."
+    } else {
+        "It undid other writes that had been made to its keys in between."
+    };
+    let times = all.iter().filter(|one| one.write == all[0].write).count();
+    let more = match times {
+        1 => String::new(),
+        times => format!(" That happened {times} times."),
+    };
+    format!("{}{more} {effect}", describe_retry(plan, &all[0]))
+}
 
-    /// Describes the repetitions and their effect on the dataset.
-    fn describe(&self, kind: CommandKind, all: &[RepeatedExecution]) -> String {
-        let effect = if !all.iter().any(|one| one.changed) {
-            "The repetition left the dataset unchanged."
-        } else if kind == CommandKind::Incr {
-            "The counter was incremented once per execution."
-        } else if matches!(kind, CommandKind::LPush | CommandKind::RPush) {
-            "The element was added to the list once per execution."
-        } else if kind.is_blocking_pop() {
-            "One element was popped per execution, but the application received at most one."
-        } else if self.plan.is_external(all[0].client) {
-            // A real client's transaction or script can do anything.
-            "Each execution changed the dataset."
-        } else {
-            "It undid other writes that had been made to its keys in between."
-        };
-        let times = all.iter().filter(|one| one.write == all[0].write).count();
-        let more = match times {
-            1 => String::new(),
-            times => format!(" That happened {times} times."),
-        };
-        format!("{}{more} {effect}", self.describe_retry(&all[0]))
-    }
+fn describe_retry(plan: &Plan, repeated: &RepeatedExecution) -> String {
+    let name = plan.quoted_node(repeated.node);
+    format!(
+        "The command was sent again, and {name} executed it although its dataset already contained it."
+    )
 }
 
 #[cfg(test)]

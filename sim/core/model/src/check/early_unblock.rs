@@ -1,13 +1,10 @@
 //! The `early-unblock` check: a blocked command got `-UNBLOCKED` before there was a new primary.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_engine::Time;
 use rebound_net::{HostId, TcpEvent};
-use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ErrorKind, Message, NodeId, Reply};
 
 /// A period during which a node was a primary.
@@ -19,21 +16,14 @@ struct PrimaryTerm {
     until: Option<Time>,
 }
 
+#[derive(Default)]
 pub(super) struct EarlyUnblockCheck {
-    plan: Arc<Plan>,
     /// All terms of the run. A reply is judged by its send time, so past terms are needed too.
     terms: Vec<PrimaryTerm>,
 }
 
 impl Check for EarlyUnblockCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Delivered, EventKind::Nodes]);
-
-    fn new(plan: &Arc<Plan>) -> EarlyUnblockCheck {
-        EarlyUnblockCheck {
-            plan: plan.clone(),
-            terms: Vec::new(),
-        }
-    }
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
@@ -104,16 +94,16 @@ impl EarlyUnblockCheck {
             return;
         }
 
-        if let Some(client) = self.plan.client_at(to) {
+        if let Some(client) = state.plan.client_at(to) {
             findings.mark_affected(Cause::NoPrimaryYet, client);
         }
         findings.add(Cause::NoPrimaryYet, || {
             let why = format!(
                 "{} unblocked the client's blocked command with an error at {sent_at}, when no other node was a primary: the client had no primary to retry on.",
-                self.plan.quoted_node(node)
+                state.plan.quoted_node(node)
             );
             let mut found = RawFinding::of_nodes(Cause::NoPrimaryYet, now, why).about_node(node);
-            found.client = self.plan.client_at(to);
+            found.client = state.plan.client_at(to);
             found
         });
     }

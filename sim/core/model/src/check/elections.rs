@@ -4,12 +4,10 @@ use super::CheckState;
 use super::role_log::RoleTransition;
 use rebound_diagnosis::diagnosis::findings::{Candidacy, ElectionResult};
 use rebound_engine::Time;
-use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, NodeId};
 
 /// The elections of one shard during a period without a primary.
 pub(super) struct ShardElections<'a> {
-    pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
     pub(super) shard: usize,
     pub(super) since: Time,
@@ -101,7 +99,7 @@ impl ShardElections<'_> {
         {
             return Candidacy::RestartedAsPrimary(last.at);
         }
-        if self.plan.nodes[usize::from(node.0)]
+        if self.state.plan.nodes[usize::from(node.0)]
             .config
             .cluster_replica_no_failover
         {

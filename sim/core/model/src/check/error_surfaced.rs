@@ -1,7 +1,6 @@
 //! The `error-surfaced` check: an error caused by the failover reached an application.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
@@ -71,8 +70,8 @@ impl ErrorCount {
     }
 }
 
+#[derive(Default)]
 pub(super) struct ErrorSurfacedCheck {
-    plan: Arc<Plan>,
     kinds: Vec<ErrorCount>,
     /// The time of each client's first failure since the deployment last changed.
     noticed: BTreeMap<Demand, Option<Time>>,
@@ -80,14 +79,6 @@ pub(super) struct ErrorSurfacedCheck {
 
 impl Check for ErrorSurfacedCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
-
-    fn new(plan: &Arc<Plan>) -> ErrorSurfacedCheck {
-        ErrorSurfacedCheck {
-            plan: Arc::clone(plan),
-            kinds: Vec::new(),
-            noticed: BTreeMap::new(),
-        }
-    }
 
     #[inline]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
@@ -102,7 +93,7 @@ impl Check for ErrorSurfacedCheck {
         ) = *event
             && outcome != CommandOutcome::Served
             && let Some(request) = state.failed_request(now, event)
-            && ObservedRun::of(&self.plan).is_none_or(|run| !run.commands.reports_calls(client))
+            && ObservedRun::of(&state.plan).is_none_or(|run| !run.commands.reports_calls(client))
         {
             let error = SurfacedError {
                 command: (client, command, kind),
@@ -127,9 +118,9 @@ impl Check for ErrorSurfacedCheck {
             let cause = Cause::Error(kind.code);
             findings.add_owned(cause, kind.owner, || {
                 let later = kind.error_without_recovery(&state.harmful_outages);
-                let later = later.map(|error| self.example(error, state));
+                let later = later.map(|error| example(error, state));
                 let example = later.as_ref().unwrap_or(&kind.first);
-                let why = self.summarize(kind, example, later.is_none());
+                let why = self.summarize(&state.plan, kind, example, later.is_none());
 
                 RawFinding::of_command(cause, example.at, example.command, why)
                     .without_command_if(example.is_stand_in)
@@ -143,10 +134,16 @@ impl Check for ErrorSurfacedCheck {
 
 impl ErrorSurfacedCheck {
     /// Returns the sentence that counts the errors of `kind` and describes one of them.
-    fn summarize(&self, kind: &ErrorCount, example: &ErrorExample, is_first: bool) -> String {
+    fn summarize(
+        &self,
+        plan: &Plan,
+        kind: &ErrorCount,
+        example: &ErrorExample,
+        is_first: bool,
+    ) -> String {
         // A cluster sends no error of that name, but `MOVED` and `ASK`.
         let is_cluster_redirect =
-            self.plan.cluster.is_some() && CommandOutcome::Redirect.code() == Some(kind.code);
+            plan.cluster.is_some() && CommandOutcome::Redirect.code() == Some(kind.code);
         let noun = match kind.code {
             Cause::FAILED_CALL => "failed call".to_owned(),
             _ if is_cluster_redirect => "redirect error".to_owned(),
@@ -180,7 +177,7 @@ impl ErrorSurfacedCheck {
 
         if !example.is_stand_in {
             let (client, number, _) = example.command;
-            summary += &Wording(&self.plan).observed_hops(self.plan.observed_hops(client, number));
+            summary += &Wording(plan).observed_hops(plan.observed_hops(client, number));
         }
 
         // The summary has already quoted a refusal that the application got. The one at `maxclients`
@@ -190,7 +187,7 @@ impl ErrorSurfacedCheck {
                 if error != ErrorKind::MaxClients && error.code() == kind.code)
         };
         match example.fact.as_ref().filter(is_news) {
-            Some(fact) => format!("{summary} {}", Wording(&self.plan).deciding_fact(fact)),
+            Some(fact) => format!("{summary} {}", Wording(plan).deciding_fact(fact)),
             None => summary,
         }
     }
@@ -212,19 +209,19 @@ impl ErrorSurfacedCheck {
                 ErrorKind::WrongType | ErrorKind::NotHyperLogLog
             ))
         );
-        let ignore = &self.plan.checks.error_surfaced.ignore;
+        let ignore = &state.plan.checks.error_surfaced.ignore;
         if is_application_error || ignore.iter().any(|ignored| ignored == code) {
             return;
         }
         findings.mark_affected(Cause::Error(code), error.command.0);
 
-        let wait = self.wait_of(error);
+        let wait = wait_of(&state.plan, error);
         let noticed = self.noticed.entry(request.demand).or_default();
         let of_error = state.service.owner_of_error(&wait, noticed);
         let of_bounce = state.owner_if_bouncing(error.command.1, request);
         let owner = of_bounce.unwrap_or(of_error);
 
-        let wire_code = recorded_reply(&self.plan, error)
+        let wire_code = recorded_reply(&state.plan, error)
             .and_then(|reply| reply.split(' ').next())
             .unwrap_or(code);
 
@@ -248,87 +245,87 @@ impl ErrorSurfacedCheck {
             wire_code: Some(wire_code.to_owned()),
             owner,
             count: 1,
-            first: self.example(error, state),
+            first: example(error, state),
             last_at: at,
             last_of_client: BTreeMap::new(),
         });
     }
+}
 
-    /// Returns the request of `error`, with the period for which its caller waited.
-    fn wait_of(&self, error: &SurfacedError) -> UnservedRequest {
-        let (client, number, _) = error.command;
-        let mut wait = error.request.clone();
-        // A call that a program has reported (it has a `message`) shows how long its caller really
-        // waited. For any other request, the wait ends once the client is served again.
-        if error.message.is_none() {
-            wait.period.end = waited_until(&self.plan, client, number, wait.period.end);
+fn example(error: &SurfacedError, state: &CheckState) -> ErrorExample {
+    let request = &error.request;
+    let node = if request.kind == FailureKind::Unanswered {
+        None
+    } else {
+        request.node
+    };
+    let host = state.plan.client_host(error.command.0);
+    let wait = wait_of(&state.plan, error).period;
+
+    ErrorExample {
+        at: request.period.end,
+        command: error.command,
+        description: describe(&state.plan, error, node),
+        node,
+        fact: state.service.deciding_fact(Some(host), &wait),
+        is_stand_in: error.is_stand_in,
+    }
+}
+
+/// Returns the request of `error`, with the period for which its caller waited.
+fn wait_of(plan: &Plan, error: &SurfacedError) -> UnservedRequest {
+    let (client, number, _) = error.command;
+    let mut wait = error.request.clone();
+    // A call that a program has reported (it has a `message`) shows how long its caller really
+    // waited. For any other request, the wait ends once the client is served again.
+    if error.message.is_none() {
+        wait.period.end = waited_until(plan, client, number, wait.period.end);
+    }
+    wait
+}
+
+/// Says what the application got, as the end of a sentence.
+fn describe(plan: &Plan, error: &SurfacedError, node: Option<NodeId>) -> String {
+    let (client, number, _) = error.command;
+    let hops = plan.observed_hops(client, number);
+    let what = match (&error.message, error.outcome) {
+        (Some(message), _) => return format!("the caller got \"{message}\""),
+        (None, Some(CommandOutcome::Error(kind))) => {
+            let reply = recorded_reply(plan, error);
+            &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))
         }
-        wait
+        (None, Some(CommandOutcome::Redirect)) if !hops.is_empty() => "another redirect",
+        (None, Some(CommandOutcome::Redirect)) => "an unfollowed redirect",
+        (None, Some(CommandOutcome::TimedOut)) => "no reply in time",
+        (None, Some(CommandOutcome::Disconnected)) => "a connection error",
+        (None, Some(CommandOutcome::Unreachable)) => "no connection",
+        (None, Some(CommandOutcome::Served) | None) => "an error",
+    };
+
+    let from = node.map_or(String::new(), |node| {
+        format!(" from {}", plan.quoted_node(node))
+    });
+    if !plan.is_external(client) {
+        return format!("the application got {what}{from}");
     }
 
-    fn example(&self, error: &SurfacedError, state: &CheckState) -> ErrorExample {
-        let request = &error.request;
-        let node = if request.kind == FailureKind::Unanswered {
-            None
-        } else {
-            request.node
-        };
-        let host = self.plan.client_host(error.command.0);
-        let wait = self.wait_of(error).period;
-
-        ErrorExample {
-            at: request.period.end,
-            command: error.command,
-            description: self.describe(error, node),
-            node,
-            fact: state.service.deciding_fact(Some(host), &wait),
-            is_stand_in: error.is_stand_in,
-        }
-    }
-
-    /// Says what the application got, as the end of a sentence.
-    fn describe(&self, error: &SurfacedError, node: Option<NodeId>) -> String {
-        let (client, number, _) = error.command;
-        let hops = self.plan.observed_hops(client, number);
-        let what = match (&error.message, error.outcome) {
-            (Some(message), _) => return format!("the caller got \"{message}\""),
-            (None, Some(CommandOutcome::Error(kind))) => {
-                let reply = recorded_reply(&self.plan, error);
-                &format!("\"{}\"", reply.unwrap_or(&kind.text()[1..]))
-            }
-            (None, Some(CommandOutcome::Redirect)) if !hops.is_empty() => "another redirect",
-            (None, Some(CommandOutcome::Redirect)) => "an unfollowed redirect",
-            (None, Some(CommandOutcome::TimedOut)) => "no reply in time",
-            (None, Some(CommandOutcome::Disconnected)) => "a connection error",
-            (None, Some(CommandOutcome::Unreachable)) => "no connection",
-            (None, Some(CommandOutcome::Served) | None) => "an error",
-        };
-
-        let from = node.map_or(String::new(), |node| {
-            format!(" from {}", self.plan.quoted_node(node))
-        });
-        if !self.plan.is_external(client) {
-            return format!("the application got {what}{from}");
-        }
-
-        // The wire does not show what a real library has told its caller.
-        let clients = self.plan.visit.as_ref();
-        if clients.is_some_and(|clients| clients.is_broadcast_part(client, number)) {
-            format!("the client got {what}{from}, and did not send the request to that shard again")
-        } else if hops.is_empty()
-            && clients.is_some_and(|clients| clients.is_followed_by_identical(client, number))
-        {
-            format!(
-                "the client got {what}{from}. Its next identical request may be a resend or a new command"
-            )
-        } else if hops.is_empty() {
-            format!("the client got {what}{from}, and did not send the request again")
-        } else {
-            let redirects = count(hops.len() as u64, "redirect");
-            format!(
-                "the client resent the request after {redirects}, then got {what}{from}, and gave up"
-            )
-        }
+    // The wire does not show what a real library has told its caller.
+    let clients = plan.visit.as_ref();
+    if clients.is_some_and(|clients| clients.is_broadcast_part(client, number)) {
+        format!("the client got {what}{from}, and did not send the request to that shard again")
+    } else if hops.is_empty()
+        && clients.is_some_and(|clients| clients.is_followed_by_identical(client, number))
+    {
+        format!(
+            "the client got {what}{from}. Its next identical request may be a resend or a new command"
+        )
+    } else if hops.is_empty() {
+        format!("the client got {what}{from}, and did not send the request again")
+    } else {
+        let redirects = count(hops.len() as u64, "redirect");
+        format!(
+            "the client resent the request after {redirects}, then got {what}{from}, and gave up"
+        )
     }
 }
 

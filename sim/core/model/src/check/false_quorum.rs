@@ -4,7 +4,6 @@
 //! The check uses only events that real Sentinels log.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
@@ -19,8 +18,8 @@ use rebound_server::valkey::NodeId;
 /// The time for which Sentinel means to count a peer's report: five times `sentinel_ask_period`.
 const REPORT_LIFETIME: Duration = Duration::secs(5);
 
+#[derive(Default)]
 pub(super) struct FalseQuorumCheck {
-    plan: Arc<Plan>,
     quorum: usize,
     /// The nodes that are subjectively down, each with a Sentinel that considers it so.
     sdown_views: BTreeSet<(NodeId, SentinelId)>,
@@ -37,15 +36,10 @@ pub(super) struct FalseQuorumCheck {
 impl Check for FalseQuorumCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Control]);
 
-    fn new(plan: &Arc<Plan>) -> FalseQuorumCheck {
+    fn new(plan: &Plan) -> FalseQuorumCheck {
         FalseQuorumCheck {
-            plan: plan.clone(),
             quorum: plan.lowest_quorum() as usize,
-            sdown_views: BTreeSet::new(),
-            last_quorum: BTreeMap::new(),
-            objectively_down: BTreeMap::new(),
-            ever_objectively_down: BTreeSet::new(),
-            failovers: BTreeMap::new(),
+            ..FalseQuorumCheck::default()
         }
     }
 
@@ -143,8 +137,8 @@ impl FalseQuorumCheck {
             let mut why = format!(
                 "{} marked {} objectively down at {declared_at} and replaced it while it was \
                  running, although a quorum of {} Sentinels {history}.",
-                self.plan.names().sentinel(leader),
-                self.plan.quoted_node(primary),
+                state.plan.names().sentinel(leader),
+                state.plan.quoted_node(primary),
                 self.quorum
             );
 
@@ -154,7 +148,7 @@ impl FalseQuorumCheck {
                 .iter()
                 .find(|(by, node)| *by == leader && *node != primary);
             if let Some((_, other)) = earlier {
-                let other = self.plan.quoted_node(*other);
+                let other = state.plan.quoted_node(*other);
                 why += &format!(" It had earlier marked {other} objectively down.");
             }
 
@@ -168,6 +162,8 @@ impl FalseQuorumCheck {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use crate::check::{CheckId, Checks};
     use SentinelEvent::{Down, ObjectivelyDown, Promoted, SwitchPrimary, TryFailover, Up};

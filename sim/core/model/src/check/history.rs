@@ -117,7 +117,7 @@ impl HistoryEvent {
 }
 
 /// The readers and keys that a history check covers.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct HistoryCheckScope {
     /// Indexed by client: `true` if its reads count.
     readers: Vec<bool>,

@@ -2,7 +2,6 @@
 //! do not report it to clients, or have two primaries in one shard.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
@@ -15,21 +14,14 @@ use rebound_server::valkey::{
     ClusterEvent, CommandKind, HASH_SLOTS, HashSlot, NodeId, ServerEvent, SlotRange,
 };
 
+#[derive(Default)]
 pub(super) struct InconsistentSlotsCheck {
-    plan: Arc<Plan>,
     /// The time of the last fault, operator command, or change of a node's table.
     last_change: Time,
 }
 
 impl Check for InconsistentSlotsCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Control]);
-
-    fn new(plan: &Arc<Plan>) -> InconsistentSlotsCheck {
-        InconsistentSlotsCheck {
-            plan: Arc::clone(plan),
-            last_change: Time::ZERO,
-        }
-    }
 
     fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some()
@@ -63,20 +55,20 @@ impl Check for InconsistentSlotsCheck {
             .map(|reply| reply.at)
             .fold(self.last_change, Time::max);
         // A node hears from every other one within `cluster-node-timeout`.
-        let timeouts = self
+        let timeouts = state
             .plan
             .nodes
             .iter()
             .map(|node| node.config.cluster_node_timeout);
         let allowed =
-            timeouts.max().unwrap_or_default() + self.plan.checks.inconsistent_slots.allowed_for;
+            timeouts.max().unwrap_or_default() + state.plan.checks.inconsistent_slots.allowed_for;
         if ending.at < ending.healed_at || ending.at.since(since) <= allowed {
             return;
         }
 
         let views = state.inspections();
         let views = views.filter_map(|(node, inspection)| Some((node, inspection.slots.as_ref()?)));
-        let cluster = FinalClusterViews::new(&self.plan, views.collect());
+        let cluster = FinalClusterViews::new(&state.plan, views.collect());
         let mut contradictions = Vec::new();
         for (node, view) in &cluster.views {
             findings.judged_causes.extend(&view.judged_causes);

@@ -4,28 +4,23 @@
 //! Most long outages have a finding that says more, such as a missing primary or an error. This
 //! check has the rest, as when a frozen primary keeps every command waiting.
 
-use std::sync::Arc;
-
 use rebound_diagnosis::diagnosis::owners::{FailureKind, UnservedRequest};
 use rebound_diagnosis::state::service::{Demand, Route};
 use rebound_diagnosis::words::short_span;
-use rebound_engine::{Duration, Time};
+use rebound_engine::Duration;
 use rebound_scenario::results::{Harm, HarmfulOutage, Owner, ReadOrWrite, RunHarm};
 use rebound_scenario::scenario::Plan;
 
-use super::event_kind::EventKinds;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
-use crate::trace::Event;
 
+#[derive(Default)]
 pub(super) struct LongOutageCheck {
     allowed: Duration,
 }
 
 impl Check for LongOutageCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
-
     /// A scenario that allows a longer time without a primary has accepted an outage of that length.
-    fn new(plan: &Arc<Plan>) -> LongOutageCheck {
+    fn new(plan: &Plan) -> LongOutageCheck {
         LongOutageCheck {
             allowed: RunHarm::LONG_OUTAGE.max(plan.checks.no_primary.allowed_for),
         }
@@ -34,8 +29,6 @@ impl Check for LongOutageCheck {
     fn applies_to(plan: &Plan) -> bool {
         plan.checks.no_primary.enabled
     }
-
-    fn observe(&mut self, _: Time, _: &Event, _: &CheckState, _: &mut Findings) {}
 
     fn end(&mut self, _ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         if findings.flags_run() {

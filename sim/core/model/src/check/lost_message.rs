@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
@@ -43,8 +42,8 @@ struct TrackedSubscription {
     received_messages: Vec<u32>,
 }
 
+#[derive(Default)]
 pub(super) struct LostMessageCheck {
-    plan: Arc<Plan>,
     within: Duration,
     /// By channel, in the order in which nodes accepted them.
     published: BTreeMap<u32, Vec<PublishedMessage>>,
@@ -61,15 +60,10 @@ pub(super) struct LostMessageCheck {
 impl Check for LostMessageCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::PubSub, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> LostMessageCheck {
+    fn new(plan: &Plan) -> LostMessageCheck {
         LostMessageCheck {
-            plan: plan.clone(),
             within: plan.checks.lost_message.within,
-            published: BTreeMap::new(),
-            indices: BTreeMap::new(),
-            received_count: 0,
-            active_subscriptions: BTreeMap::new(),
-            lost_subscriptions: Vec::new(),
+            ..LostMessageCheck::default()
         }
     }
 
@@ -85,7 +79,7 @@ impl Check for LostMessageCheck {
             + memory::of_list::<u32>(self.received_count)
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, _findings: &mut Findings) {
         if let Event::Node(
             by,
             ServerEvent::Published {
@@ -115,7 +109,7 @@ impl Check for LostMessageCheck {
             },
         ) = *event
             // The observer of real clients has judged their subscriptions already.
-            && !self.plan.is_observed(client)
+            && !state.plan.is_observed(client)
         {
             if outcome == CommandOutcome::Served {
                 self.on_subscribed(now, (client, channel), command, from);
@@ -170,11 +164,11 @@ impl Check for LostMessageCheck {
                     demand: state.demand_of(command, None),
                     period: first.at..last.at,
                     kind: FailureKind::Unanswered,
-                    node: server.and_then(|address| self.plan.addresses.node(address)),
+                    node: server.and_then(|address| state.plan.addresses.node(address)),
                 };
                 let owner = state.service.owner_of_missed_messages(&gap, None);
                 findings.add_owned(cause, owner, || {
-                    let why = self.describe(subscriber, (missed.len(), all), first);
+                    let why = describe(&state.plan, subscriber, (missed.len(), all), first);
                     RawFinding::of_command(cause, first.at, command, why)
                 });
             }
@@ -219,42 +213,42 @@ impl LostMessageCheck {
             self.lost_subscriptions.push(subscriber);
         }
     }
+}
 
-    /// Says how many of `all` messages a subscriber missed, and where it was for the `first`.
-    fn describe(
-        &self,
-        subscriber: &TrackedSubscription,
-        (missed, all): (usize, usize),
-        first: &PublishedMessage,
-    ) -> String {
-        let host = |at: Addr| &self.plan.addresses.entry(at).host;
-        // A node ends a subscription to a shard channel without closing the connection.
-        let lost = match shard_channel_key(subscriber.channel) {
-            Some(_) => "subscription",
-            None => "connection",
-        };
-        let then = match subscriber.server_at(first.at) {
-            Some((_, Some(at))) => format!("the client was subscribed at {}", host(*at)),
-            Some((since, None)) => {
-                format!("the client had lost its {lost} at {since} and had not subscribed again")
-            }
-            None => "the client was not subscribed anywhere".to_owned(),
-        };
+/// Says how many of `all` messages a subscriber missed, and where it was for the `first`.
+fn describe(
+    plan: &Plan,
+    subscriber: &TrackedSubscription,
+    (missed, all): (usize, usize),
+    first: &PublishedMessage,
+) -> String {
+    let host = |at: Addr| &plan.addresses.entry(at).host;
+    // A node ends a subscription to a shard channel without closing the connection.
+    let lost = match shard_channel_key(subscriber.channel) {
+        Some(_) => "subscription",
+        None => "connection",
+    };
+    let then = match subscriber.server_at(first.at) {
+        Some((_, Some(at))) => format!("the client was subscribed at {}", host(*at)),
+        Some((since, None)) => {
+            format!("the client had lost its {lost} at {since} and had not subscribed again")
+        }
+        None => "the client was not subscribed anywhere".to_owned(),
+    };
 
-        let until = match subscriber.until {
-            Some(until) => format!("until {until}"),
-            None => "to the end".to_owned(),
-        };
-        format!(
-            "The client believed it was subscribed to channel {} from {} {until}, and missed {} of \
-             {} messages. When {} accepted the first of them, {then}.",
-            self.plan.names().channel(subscriber.channel),
-            subscriber.since,
-            grouped(missed as u64),
-            grouped(all as u64),
-            self.plan.quoted_node(first.node)
-        )
-    }
+    let until = match subscriber.until {
+        Some(until) => format!("until {until}"),
+        None => "to the end".to_owned(),
+    };
+    format!(
+        "The client believed it was subscribed to channel {} from {} {until}, and missed {} of \
+         {} messages. When {} accepted the first of them, {then}.",
+        plan.names().channel(subscriber.channel),
+        subscriber.since,
+        grouped(missed as u64),
+        grouped(all as u64),
+        plan.quoted_node(first.node)
+    )
 }
 
 impl TrackedSubscription {
@@ -274,6 +268,8 @@ impl TrackedSubscription {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use super::*;
     use crate::check::testing::served;
     use crate::check::{CheckId, Checks};

@@ -5,7 +5,6 @@
 //! and is counted as [at risk](super::writes_at_risk).
 
 use std::iter::once;
-use std::sync::Arc;
 
 use super::event_kind::{EventKind, EventKinds};
 use super::observed::ObservedRun;
@@ -61,8 +60,8 @@ impl AcknowledgedCommand {
 /// The number of commands that are kept unpacked.
 const RECENT_COMMANDS: usize = 1 << 17;
 
+#[derive(Default)]
 pub(super) struct LostWriteCheck {
-    plan: Arc<Plan>,
     /// The commands before `recent`, in about seven bytes each. None can be dropped, because a
     /// restart can lose a write of any age.
     older: PackedRows<7>,
@@ -72,25 +71,17 @@ pub(super) struct LostWriteCheck {
 impl Check for LostWriteCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> LostWriteCheck {
-        LostWriteCheck {
-            plan: plan.clone(),
-            older: PackedRows::default(),
-            recent: Vec::new(),
-        }
-    }
-
     fn memory(&self) -> u64 {
         self.older.memory() + memory::of_list::<AcknowledgedCommand>(self.recent.len())
     }
 
-    fn reset(&mut self, _plan: &Arc<Plan>) {
+    fn reset(&mut self, _plan: &Plan) {
         self.older = PackedRows::default();
         self.recent.clear();
     }
 
     #[inline(always)]
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, _findings: &mut Findings) {
         if let Event::Client(
             client,
             ClientEvent::Ended {
@@ -105,7 +96,7 @@ impl Check for LostWriteCheck {
         ) = *event
             && writes.count > 0
             // A modelled pop has a write ID even if it found nothing.
-            && (kind != CommandKind::BlPop || self.plan.is_external(client))
+            && (kind != CommandKind::BlPop || state.plan.is_external(client))
             // A DEL of a key that was not there has written nothing.
             && (kind != CommandKind::Del || saw != ReadResult::Value(StoredValue::Number(0)))
         {
@@ -141,28 +132,23 @@ impl Check for LostWriteCheck {
             let writes = (first.0..first.0 + u32::from(count)).map(WriteId);
 
             // The servers know the writes of real clients by other IDs.
-            let stored = writes.filter_map(|write| match &self.plan.visit {
+            let stored = writes.filter_map(|write| match &state.plan.visit {
                 Some(recording) => recording.stored(write),
                 None => Some(write),
             });
             let mut lost = stored.clone().filter(|&write| {
-                is_gone(write) && !self.was_flushed(write, acknowledged.at, ending)
+                is_gone(write) && !was_flushed(&state.plan, write, acknowledged.at, ending)
             });
 
             if let Some(write) = lost.next() {
                 let provenance = LostWriteAnalysis {
-                    plan: &self.plan,
                     state,
                     ending,
-                    acknowledged_by: state.node_at(
-                        &self.plan,
-                        acknowledged.acknowledged_by,
-                        acknowledged.at,
-                    ),
+                    acknowledged_by: state.node_at(acknowledged.acknowledged_by, acknowledged.at),
                     at: acknowledged.at,
                     write,
                 };
-                self.report_command(&acknowledged, 1 + lost.count(), &provenance, findings);
+                report_command(&acknowledged, 1 + lost.count(), &provenance, findings);
             } else if let Some(risks) = &risks {
                 risks.add(stored, acknowledged.at, &mut findings.writes_at_risk);
             }
@@ -179,14 +165,13 @@ impl Check for LostWriteCheck {
                 }
 
                 let provenance = LostWriteAnalysis {
-                    plan: &self.plan,
                     state,
                     ending,
                     acknowledged_by: Some(node),
                     at: write.at,
                     write: write.id,
                 };
-                self.report_opaque_write(node, write, &provenance, findings);
+                report_opaque_write(node, write, &provenance, findings);
             }
         }
     }
@@ -214,137 +199,140 @@ fn surviving_nodes<'a>(ending: &'a RunEnd<'_>, state: &CheckState) -> Vec<&'a No
 }
 
 impl LostWriteCheck {
-    /// Counts and reports a command of which `lost` writes are gone. `provenance` concerns the first.
-    fn report_command(
-        &self,
-        acknowledged: &AcknowledgedCommand,
-        lost: usize,
-        provenance: &LostWriteAnalysis<'_>,
-        findings: &mut Findings,
-    ) {
-        let (client, number, _) = acknowledged.command;
-        let recording = self.plan.visit.as_ref();
-        let emptied_by = provenance.state.transactions.emptied_by(client, number);
-        let emptied_by = emptied_by.filter(|_| provenance.was_never_stored());
-        let cause =
-            match recording.and_then(|recording| recording.is_confirmed_by_wait(client, number)) {
-                Some(true) => Cause::ConfirmedByWait,
-                Some(false) => Cause::UnconfirmedByWait,
-                None if emptied_by.is_some() => Cause::RedirectInMulti,
-                None => provenance.cause(),
-            };
-
-        findings.mark_affected(cause, client);
-        findings.lost_writes.add(acknowledged.at, 1);
-        let (group, _) = self.plan.group_of(client.0);
-        *findings.lost_writes_by_group.entry(group).or_default() += 1;
-
-        let owner = provenance.owner(cause, Some(client));
-        findings.add_owned(cause, owner, || match emptied_by {
-            Some(node) => self.emptied_transaction(acknowledged, node),
-            None => self.build_finding(cause, acknowledged, lost, provenance),
-        });
-    }
-
-    /// Builds the finding for a transaction that `node` has acknowledged without its commands.
-    fn emptied_transaction(&self, acknowledged: &AcknowledgedCommand, node: NodeId) -> RawFinding {
-        let at = acknowledged.at;
-        let why = format!(
-            "{} acknowledged the command, and the reply reached the client at {at}. {}",
-            self.plan.quoted_node(node),
-            transactions::describe(&self.plan, node)
-        );
-        RawFinding::of_command(Cause::RedirectInMulti, at, acknowledged.command, why)
-            .about_node(node)
-            .with_details([FindingDetail::RedirectInMulti])
-    }
-
-    /// Counts and reports a write that `node` acknowledged, and that belongs to no client's command.
-    fn report_opaque_write(
-        &self,
-        node: NodeId,
-        write: &OpaqueWrite,
-        provenance: &LostWriteAnalysis<'_>,
-        findings: &mut Findings,
-    ) {
-        let cause = provenance.cause();
-        findings.lost_writes.add(write.at, 1);
-
-        let owner = provenance.owner(cause, None);
-        findings.add_owned(cause, owner, || {
-            let why = format!(
-                "{} acknowledged {} at {}.{}",
-                self.plan.quoted_node(node),
-                write.description,
-                write.at,
-                provenance.describe()
-            );
-            let (since, until) = provenance.period();
-            let found = RawFinding::of_nodes(cause, write.at, why);
-            found.about_node(node).during(since, until)
-        });
-    }
-
-    /// Returns whether a write survived until `RESET` deleted it, so that no later test has lost it.
-    /// All nodes were in sync then, so any node that has had it since proves that.
-    fn was_flushed(&self, write: WriteId, at: Time, ending: &RunEnd<'_>) -> bool {
-        let Some(log) = ObservedRun::of(&self.plan).and_then(|run| run.control_log.as_ref()) else {
-            return false;
-        };
-        let Some(&flushed_at) = log.flushes.iter().find(|flush| at <= **flush) else {
-            return false;
-        };
-
-        let mut dropped = ending.nodes.iter().flat_map(|node| node.dropped);
-        dropped.any(|writes| writes.at > flushed_at && writes.has(write))
-    }
-
     #[cold]
     fn pack(&mut self) {
         for acknowledged in self.recent.drain(..) {
             self.older.push(acknowledged.to_row());
         }
     }
+}
 
-    /// Builds the finding for a command of which `lost` writes are gone.
-    fn build_finding(
-        &self,
-        cause: Cause,
-        acknowledged: &AcknowledgedCommand,
-        lost: usize,
-        provenance: &LostWriteAnalysis<'_>,
-    ) -> RawFinding {
-        let AcknowledgedCommand {
-            at,
-            command,
-            writes,
-            acknowledged_by,
-        } = *acknowledged;
+/// Counts and reports a command of which `lost` writes are gone. `provenance` concerns the first.
+fn report_command(
+    acknowledged: &AcknowledgedCommand,
+    lost: usize,
+    provenance: &LostWriteAnalysis<'_>,
+    findings: &mut Findings,
+) {
+    let (client, number, _) = acknowledged.command;
+    let plan = &provenance.state.plan;
+    let recording = plan.visit.as_ref();
+    let emptied_by = provenance.state.transactions.emptied_by(client, number);
+    let emptied_by = emptied_by.filter(|_| provenance.was_never_stored());
+    let cause = match recording.and_then(|recording| recording.is_confirmed_by_wait(client, number))
+    {
+        Some(true) => Cause::ConfirmedByWait,
+        Some(false) => Cause::UnconfirmedByWait,
+        None if emptied_by.is_some() => Cause::RedirectInMulti,
+        None => provenance.cause(),
+    };
 
-        let share = match writes.count {
-            1 => String::new(),
-            all => format!("{lost} of its {all} writes are gone. "),
-        };
-        let wait = if cause == Cause::ConfirmedByWait {
-            " WAIT then confirmed it."
-        } else if cause == Cause::UnconfirmedByWait {
-            " The WAIT that followed did not confirm it."
-        } else {
-            ""
-        };
+    findings.mark_affected(cause, client);
+    findings.lost_writes.add(acknowledged.at, 1);
+    let (group, _) = plan.group_of(client.0);
+    *findings.lost_writes_by_group.entry(group).or_default() += 1;
 
-        // A reply can be delayed until after the node has discarded the write.
+    let owner = provenance.owner(cause, Some(client));
+    findings.add_owned(cause, owner, || match emptied_by {
+        Some(node) => emptied_transaction(plan, acknowledged, node),
+        None => build_finding(plan, cause, acknowledged, lost, provenance),
+    });
+}
+
+/// Builds the finding for a transaction that `node` has acknowledged without its commands.
+fn emptied_transaction(
+    plan: &Plan,
+    acknowledged: &AcknowledgedCommand,
+    node: NodeId,
+) -> RawFinding {
+    let at = acknowledged.at;
+    let why = format!(
+        "{} acknowledged the command, and the reply reached the client at {at}. {}",
+        plan.quoted_node(node),
+        transactions::describe(plan, node)
+    );
+    RawFinding::of_command(Cause::RedirectInMulti, at, acknowledged.command, why)
+        .about_node(node)
+        .with_details([FindingDetail::RedirectInMulti])
+}
+
+/// Counts and reports a write that `node` acknowledged, and that belongs to no client's command.
+fn report_opaque_write(
+    node: NodeId,
+    write: &OpaqueWrite,
+    provenance: &LostWriteAnalysis<'_>,
+    findings: &mut Findings,
+) {
+    let cause = provenance.cause();
+    findings.lost_writes.add(write.at, 1);
+
+    let owner = provenance.owner(cause, None);
+    findings.add_owned(cause, owner, || {
         let why = format!(
-            "{share}{} acknowledged the command, and the reply reached the client at {at}.{wait}{}",
-            self.plan.names().quoted().listener(acknowledged_by),
+            "{} acknowledged {} at {}.{}",
+            provenance.state.plan.quoted_node(node),
+            write.description,
+            write.at,
             provenance.describe()
         );
-
         let (since, until) = provenance.period();
-        RawFinding::of_command(cause, at, command, why)
-            .about_node(provenance.acknowledged_by)
-            .during(since, until)
-    }
+        let found = RawFinding::of_nodes(cause, write.at, why);
+        found.about_node(node).during(since, until)
+    });
+}
+
+/// Returns whether a write survived until `RESET` deleted it, so that no later test has lost it.
+/// All nodes were in sync then, so any node that has had it since proves that.
+fn was_flushed(plan: &Plan, write: WriteId, at: Time, ending: &RunEnd<'_>) -> bool {
+    let Some(log) = ObservedRun::of(plan).and_then(|run| run.control_log.as_ref()) else {
+        return false;
+    };
+    let Some(&flushed_at) = log.flushes.iter().find(|flush| at <= **flush) else {
+        return false;
+    };
+
+    let mut dropped = ending.nodes.iter().flat_map(|node| node.dropped);
+    dropped.any(|writes| writes.at > flushed_at && writes.has(write))
+}
+
+/// Builds the finding for a command of which `lost` writes are gone.
+fn build_finding(
+    plan: &Plan,
+    cause: Cause,
+    acknowledged: &AcknowledgedCommand,
+    lost: usize,
+    provenance: &LostWriteAnalysis<'_>,
+) -> RawFinding {
+    let AcknowledgedCommand {
+        at,
+        command,
+        writes,
+        acknowledged_by,
+    } = *acknowledged;
+
+    let share = match writes.count {
+        1 => String::new(),
+        all => format!("{lost} of its {all} writes are gone. "),
+    };
+    let wait = if cause == Cause::ConfirmedByWait {
+        " WAIT then confirmed it."
+    } else if cause == Cause::UnconfirmedByWait {
+        " The WAIT that followed did not confirm it."
+    } else {
+        ""
+    };
+
+    // A reply can be delayed until after the node has discarded the write.
+    let why = format!(
+        "{share}{} acknowledged the command, and the reply reached the client at {at}.{wait}{}",
+        plan.names().quoted().listener(acknowledged_by),
+        provenance.describe()
+    );
+
+    let (since, until) = provenance.period();
+    RawFinding::of_command(cause, at, command, why)
+        .about_node(provenance.acknowledged_by)
+        .during(since, until)
 }
 
 #[cfg(test)]

@@ -4,8 +4,6 @@
 //! `processCommand` redirects before it tests `replica-read-only` (8.0.1, server.c:3928 and 4056),
 //! so only a command without keys, or a write from inside a script, can get that error.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
 use crate::trace::Event;
@@ -19,24 +17,18 @@ use rebound_server::valkey::{
 /// The error of `processCommand`. A script that fails with it appends its own position.
 const READONLY: &str = "READONLY You can't write against a read only replica.";
 
-pub(super) struct MissingRedirectCheck {
-    plan: Arc<Plan>,
-}
+#[derive(Default)]
+pub(super) struct MissingRedirectCheck;
 
 impl Check for MissingRedirectCheck {
     const SUBSCRIPTIONS: EventKinds =
         EventKinds::of(&[EventKind::ReadOnlyGate, EventKind::Control]);
 
-    fn new(plan: &Arc<Plan>) -> MissingRedirectCheck {
-        let plan = Arc::clone(plan);
-        MissingRedirectCheck { plan }
-    }
-
     fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some()
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let (Event::Node(
             node,
             ServerEvent::Gate {
@@ -57,38 +49,50 @@ impl Check for MissingRedirectCheck {
             return;
         };
         if command.flags().any(Flags::WRITE) && command != CommandKind::FlushAll {
-            self.report(now, node, command.name(), command.name(), findings);
+            report(
+                &state.plan,
+                now,
+                node,
+                command.name(),
+                command.name(),
+                findings,
+            );
         }
     }
 
     fn end(&mut self, _: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for (node, inspection) in state.inspections() {
             for reply in &inspection.replies {
-                let command = &self.plan.real.commands[reply.command as usize];
+                let command = &state.plan.real.commands[reply.command as usize];
                 if reply.error.as_deref() == Some(READONLY) && has_keys(command) {
                     let name = command.argument(0).unwrap_or_default();
-                    self.report(reply.at, node, name, &format!("\"{command}\""), findings);
+                    report(
+                        &state.plan,
+                        reply.at,
+                        node,
+                        name,
+                        &format!("\"{command}\""),
+                        findings,
+                    );
                 }
             }
         }
     }
 }
 
-impl MissingRedirectCheck {
-    #[cold]
-    fn report(&self, at: Time, node: NodeId, name: &str, command: &str, findings: &mut Findings) {
-        findings.add(Cause::ReadonlyError, || {
-            let why = format!(
-                "The replica {} answered {command} with READONLY. A cluster client expects MOVED.",
-                self.plan.quoted_node(node)
-            );
-            RawFinding::of_nodes(Cause::ReadonlyError, at, why)
-                .about_node(node)
-                .with_details([FindingDetail::FailedCommand(
-                    name.to_ascii_lowercase().into(),
-                )])
-        });
-    }
+#[cold]
+fn report(plan: &Plan, at: Time, node: NodeId, name: &str, command: &str, findings: &mut Findings) {
+    findings.add(Cause::ReadonlyError, || {
+        let why = format!(
+            "The replica {} answered {command} with READONLY. A cluster client expects MOVED.",
+            plan.quoted_node(node)
+        );
+        RawFinding::of_nodes(Cause::ReadonlyError, at, why)
+            .about_node(node)
+            .with_details([FindingDetail::FailedCommand(
+                name.to_ascii_lowercase().into(),
+            )])
+    });
 }
 
 /// Returns whether a command that can write names a key.
@@ -133,7 +137,11 @@ mod tests {
             ("HSET k f v", "MOVED 7629 b:6379", 0),
         ] {
             let mut checks = checks(run);
-            let reply = RawCommandReply::new(Time(1), 0, Some(error.to_owned()));
+            let reply = RawCommandReply {
+                at: Time(1),
+                command: 0,
+                error: Some(error.to_owned()),
+            };
             checks.inspected_state_mut(NodeId(3)).replies.push(reply);
             assert_eq!(
                 findings_at(checks, Time(2)).len(),

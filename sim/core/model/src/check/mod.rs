@@ -358,8 +358,9 @@ impl Findings {
         self.of_check(check).map(|by_cause| by_cause.total).sum()
     }
 
-    /// Returns the number of distinct clients that a check's findings affect.
-    fn affected_client_count(&self, check: CheckId) -> u64 {
+    /// Returns the number of distinct clients that a check's findings affect. It is zero for checks
+    /// of nodes.
+    pub(crate) fn affected_client_count(&self, check: CheckId) -> u64 {
         let mut all: Vec<u64> = Vec::new();
         for by_cause in self.of_check(check) {
             all.resize(all.len().max(by_cause.affected_clients.len()), 0);
@@ -369,7 +370,8 @@ impl Findings {
         count_set_bits(&all)
     }
 
-    fn counts_by_cause(&self) -> Causes<CauseCount> {
+    /// Returns the number of findings and of affected clients for each cause.
+    pub(crate) fn counts_by_cause(&self) -> Causes<CauseCount> {
         let mut causes = Causes::new();
         for by_cause in &self.by_cause {
             let check = by_cause.cause.check().name().to_owned();
@@ -438,11 +440,13 @@ pub struct RunEnd<'a> {
 }
 
 /// A check. One value is reused for all runs of a plan.
-trait Check: Sized {
+trait Check: Default {
     /// The events that `observe` receives.
-    const SUBSCRIPTIONS: EventKinds;
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
 
-    fn new(plan: &Arc<Plan>) -> Self;
+    fn new(_plan: &Plan) -> Self {
+        Self::default()
+    }
 
     /// Returns whether the check can find anything in runs of `plan`.
     fn applies_to(_plan: &Plan) -> bool {
@@ -450,13 +454,13 @@ trait Check: Sized {
     }
 
     /// Processes an event. `state` has seen it already.
-    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings);
+    fn observe(&mut self, _now: Time, _event: &Event, _state: &CheckState, _: &mut Findings) {}
 
     /// Judges the final state of the run.
     fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, _findings: &mut Findings) {}
 
     /// Prepares for a new run. A check with large buffers overrides this to reuse them.
-    fn reset(&mut self, plan: &Arc<Plan>) {
+    fn reset(&mut self, plan: &Plan) {
         *self = Self::new(plan);
     }
 
@@ -516,14 +520,14 @@ impl CheckState {
     }
 
     /// Returns the last node to have had `address` by the time `at`.
-    fn node_at(&self, plan: &Plan, address: Addr, at: Time) -> Option<NodeId> {
+    fn node_at(&self, address: Addr, at: Time) -> Option<NodeId> {
         let latest = self
             .moves
             .iter()
             .rfind(|(since, to, _)| *to == address && *since <= at);
         latest
             .map(|(.., node)| *node)
-            .or(plan.addresses.node(address))
+            .or(self.plan.addresses.node(address))
     }
 
     fn inspections(&self) -> impl Iterator<Item = (NodeId, &InspectedNodeState)> {
@@ -769,15 +773,6 @@ impl Checks {
         self.findings.max_kept = findings;
     }
 
-    /// Replaces all findings with the statement that the model does not simulate `what`. They are
-    /// about a different deployment than the scenario's.
-    pub(crate) fn report_unsimulated(&mut self, cause: Cause, what: &str) {
-        let why = format!(
-            "{what}, which the model does not simulate. Run the scenario with --server PATH."
-        );
-        self.replace_findings(cause, why);
-    }
-
     /// Replaces all findings with one that says `why` the run cannot be judged.
     pub(crate) fn replace_findings(&mut self, cause: Cause, why: String) {
         if self.findings.is_disabled(cause) {
@@ -791,17 +786,6 @@ impl Checks {
     /// Returns the number of findings of `check`.
     pub fn total(&self, check: CheckId) -> u64 {
         self.findings.total_count(check)
-    }
-
-    /// Returns the number of clients that the findings of `check` affect. It is zero for checks of
-    /// nodes.
-    pub fn clients(&self, check: CheckId) -> u64 {
-        self.findings.affected_client_count(check)
-    }
-
-    /// Returns the number of findings and of affected clients for each cause.
-    pub(crate) fn causes(&self) -> Causes<CauseCount> {
-        self.findings.counts_by_cause()
     }
 
     /// Removes and returns the first few findings of each cause, the most severe check first.
@@ -834,6 +818,6 @@ impl Checks {
 
     /// Returns the clients that the `bounce` check has flagged, or `None` if it is off.
     pub(crate) fn bounced_clients(&self) -> Option<Vec<BouncedClient>> {
-        self.bounce.as_ref().map(BounceCheck::bounced_clients)
+        Some(self.bounce.as_ref()?.bounced_clients(&self.state.plan))
     }
 }

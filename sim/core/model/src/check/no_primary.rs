@@ -2,7 +2,6 @@
 //! long.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use super::elections::ShardElections;
 use super::event_kind::{EventKind, EventKinds};
@@ -31,8 +30,8 @@ struct PrimaryOutage {
     is_self_inflicted: bool,
 }
 
+#[derive(Default)]
 pub(super) struct NoPrimaryCheck {
-    plan: Arc<Plan>,
     allowed_duration: Duration,
     /// Indexed by shard (the numbers have gaps): the start of its current outage.
     since: Vec<Option<Time>>,
@@ -45,7 +44,7 @@ pub(super) struct NoPrimaryCheck {
 impl Check for NoPrimaryCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> NoPrimaryCheck {
+    fn new(plan: &Plan) -> NoPrimaryCheck {
         let mut since = vec![None; plan.nodes.len()];
         // A node that starts alone has no slots, so its shard needs no primary yet.
         let is_alone = |node| plan.cluster.as_ref().is_some_and(|all| all.is_alone(node));
@@ -54,11 +53,9 @@ impl Check for NoPrimaryCheck {
             since[plan.shard_of(node)] = Some(Time::ZERO);
         }
         NoPrimaryCheck {
-            plan: plan.clone(),
             allowed_duration: plan.checks.no_primary.allowed_for,
             since,
-            outages: Vec::new(),
-            is_self_inflicted: false,
+            ..NoPrimaryCheck::default()
         }
     }
 
@@ -95,7 +92,7 @@ impl Check for NoPrimaryCheck {
         let source =
             |idle: &PrimaryOutage| leaderless.iter().position(|outage| outage.overlaps(idle));
         for (position, outage) in leaderless.iter().enumerate() {
-            let cause = self.classify_outage(outage, state);
+            let cause = classify_outage(outage, state);
             findings.add_owned(cause, outage.owner(state), || {
                 let is_affected = |idle: &&PrimaryOutage| source(idle) == Some(position);
                 let affected: Vec<&PrimaryOutage> =
@@ -114,7 +111,7 @@ impl Check for NoPrimaryCheck {
                 .fold(first.owner(state), Owner::min);
             findings.add_owned(Cause::ClusterDown, owner, || {
                 let all: Vec<&PrimaryOutage> = std::iter::once(first).chain(unattributed).collect();
-                self.all_idle(&all)
+                self.all_idle(&state.plan, &all)
             });
         }
     }
@@ -162,19 +159,6 @@ impl NoPrimaryCheck {
         }
     }
 
-    /// Classifies an outage by how it began.
-    fn classify_outage(&self, outage: &PrimaryOutage, state: &CheckState) -> Cause {
-        let resigned = state.primary_lost_at(outage.since, outage.shard);
-        match resigned.map(|entry| entry.became) {
-            Some(RoleTransition::Dead) => Cause::PrimaryDied,
-            Some(RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced) => {
-                Cause::PrimaryDemoted
-            }
-            None if outage.since > Time::ZERO && self.plan.cluster.is_some() => Cause::ClusterDown,
-            None => Cause::NeverOne,
-        }
-    }
-
     /// Builds the finding for a shard without a primary. `affected` lists the other shards that
     /// answered `CLUSTERDOWN` meanwhile.
     fn shard_finding(
@@ -190,31 +174,30 @@ impl NoPrimaryCheck {
             until,
             ..
         } = *outage;
-        let span = self.describe_period(outage, state);
-        let origin = match self.plan.cluster {
+        let span = describe_period(outage, state);
+        let origin = match state.plan.cluster {
             Some(_) => format!(
                 "The shard of {} had no primary",
                 // A shard has the number of its first primary.
-                self.plan.quoted_node(NodeId(shard as u16))
+                state.plan.quoted_node(NodeId(shard as u16))
             ),
             None => "There was no primary".to_owned(),
         };
         let allowed = self.allowed_duration;
         let mut why = format!("{origin} {span}; {allowed} is allowed.");
 
-        if self.plan.cluster.is_some() {
+        if state.plan.cluster.is_some() {
             let elections = ShardElections {
-                plan: &self.plan,
                 state,
                 shard,
                 since,
                 until,
             };
-            why += &Wording(&self.plan).elections(&elections.diagnose());
+            why += &Wording(&state.plan).elections(&elections.diagnose());
         }
 
         if !affected.is_empty() {
-            let (names, pronoun) = self.idle_nodes(affected);
+            let (names, pronoun) = idle_nodes(&state.plan, affected);
             why += &format!(
                 " Meanwhile {names} also served no commands, because {pronoun} considered the cluster down."
             );
@@ -229,9 +212,9 @@ impl NoPrimaryCheck {
 
     /// Builds the finding for primaries that considered the cluster down although every shard had
     /// one.
-    fn all_idle(&self, outages: &[&PrimaryOutage]) -> RawFinding {
+    fn all_idle(&self, plan: &Plan, outages: &[&PrimaryOutage]) -> RawFinding {
         let since = outages[0].since;
-        let (names, pronoun) = self.idle_nodes(outages);
+        let (names, pronoun) = idle_nodes(plan, outages);
         let lengths = outages
             .iter()
             .map(|outage| outage.until.since(outage.since));
@@ -247,44 +230,57 @@ impl NoPrimaryCheck {
             .about_node(outages[0].idle_primary)
             .during(since, until)
     }
+}
 
-    /// Returns the names of the idle primaries, and the pronoun for them.
-    fn idle_nodes(&self, outages: &[&PrimaryOutage]) -> (String, &'static str) {
-        let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
-        let mut names: Vec<_> = nodes
-            .map(|node| self.plan.quoted_node(node).to_string())
-            .collect();
-        let mut seen = BTreeSet::new();
-        names.retain(|name| seen.insert(name.clone()));
-        let pronoun = if names.len() == 1 { "it" } else { "they" };
-        (join_nodes(&names), pronoun)
-    }
-
-    /// Describes the length of an outage and the events at its two ends.
-    fn describe_period(&self, outage: &PrimaryOutage, state: &CheckState) -> String {
-        let PrimaryOutage { since, until, .. } = *outage;
-        let lost = state.primary_lost_at(since, outage.shard);
-        let from = lost.map(|entry| {
-            let name = self.plan.quoted_node(entry.node);
-            match entry.became {
-                RoleTransition::Dead => format!(", when {name} died"),
-                RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced => {
-                    format!(", when {name} became a replica")
-                }
-            }
-        });
-        let from = from.unwrap_or_default();
-        let lasted = until.since(since);
-        if outage.lasts_until_end {
-            return format!("for {lasted}: from {since}{from}, until the end of the run");
+/// Classifies an outage by how it began.
+fn classify_outage(outage: &PrimaryOutage, state: &CheckState) -> Cause {
+    let resigned = state.primary_lost_at(outage.since, outage.shard);
+    match resigned.map(|entry| entry.became) {
+        Some(RoleTransition::Dead) => Cause::PrimaryDied,
+        Some(RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced) => {
+            Cause::PrimaryDemoted
         }
-        let to = state.role_log.promotion_at(until).map(|entry| {
-            let name = self.plan.quoted_node(entry.node);
-            format!(", when {name} became one")
-        });
-        let to = to.unwrap_or_default();
-        format!("for {lasted}: from {since}{from}, until {until}{to}")
+        None if outage.since > Time::ZERO && state.plan.cluster.is_some() => Cause::ClusterDown,
+        None => Cause::NeverOne,
     }
+}
+
+/// Returns the names of the idle primaries, and the pronoun for them.
+fn idle_nodes(plan: &Plan, outages: &[&PrimaryOutage]) -> (String, &'static str) {
+    let nodes = outages.iter().filter_map(|outage| outage.idle_primary);
+    let mut names: Vec<_> = nodes
+        .map(|node| plan.quoted_node(node).to_string())
+        .collect();
+    let mut seen = BTreeSet::new();
+    names.retain(|name| seen.insert(name.clone()));
+    let pronoun = if names.len() == 1 { "it" } else { "they" };
+    (join_nodes(&names), pronoun)
+}
+
+/// Describes the length of an outage and the events at its two ends.
+fn describe_period(outage: &PrimaryOutage, state: &CheckState) -> String {
+    let PrimaryOutage { since, until, .. } = *outage;
+    let lost = state.primary_lost_at(since, outage.shard);
+    let from = lost.map(|entry| {
+        let name = state.plan.quoted_node(entry.node);
+        match entry.became {
+            RoleTransition::Dead => format!(", when {name} died"),
+            RoleTransition::Replica | RoleTransition::Primary | RoleTransition::Forced => {
+                format!(", when {name} became a replica")
+            }
+        }
+    });
+    let from = from.unwrap_or_default();
+    let lasted = until.since(since);
+    if outage.lasts_until_end {
+        return format!("for {lasted}: from {since}{from}, until the end of the run");
+    }
+    let to = state.role_log.promotion_at(until).map(|entry| {
+        let name = state.plan.quoted_node(entry.node);
+        format!(", when {name} became one")
+    });
+    let to = to.unwrap_or_default();
+    format!("for {lasted}: from {since}{from}, until {until}{to}")
 }
 
 #[cfg(test)]
@@ -294,7 +290,7 @@ mod tests {
 
     #[test]
     fn the_pronoun_agrees_with_the_number_of_idle_primaries() {
-        let check = NoPrimaryCheck::new(&plan("{}"));
+        let plan = plan("{}");
         let outage = |node| PrimaryOutage {
             is_self_inflicted: false,
             shard: usize::from(node),
@@ -305,11 +301,11 @@ mod tests {
         };
         let (first, second) = (outage(0), outage(1));
         assert_eq!(
-            check.idle_nodes(&[&first, &first]),
+            idle_nodes(&plan, &[&first, &first]),
             ("`old`".to_owned(), "it")
         );
         assert_eq!(
-            check.idle_nodes(&[&first, &second, &first]),
+            idle_nodes(&plan, &[&first, &second, &first]),
             ("`old` and `new`".to_owned(), "they")
         );
     }

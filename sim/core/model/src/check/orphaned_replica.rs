@@ -1,8 +1,6 @@
 //! The `orphaned-replica` check: a replica does not replicate at the end of the run, although its
 //! shard has a primary.
 
-use std::sync::Arc;
-
 use rebound_engine::{Duration, Time};
 
 use crate::check::event_kind::{EventKind, EventKinds};
@@ -31,8 +29,8 @@ struct UpstreamLink {
     rejected_rdb_version: Option<u8>,
 }
 
+#[derive(Default)]
 pub(super) struct OrphanedReplicaCheck {
-    plan: Arc<Plan>,
     /// By node. Primaries and dead nodes have none.
     links: Vec<Option<UpstreamLink>>,
     /// The time at which the last fault began or ended.
@@ -46,9 +44,8 @@ pub(super) struct OrphanedReplicaCheck {
 impl Check for OrphanedReplicaCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Resync]);
 
-    fn new(plan: &Arc<Plan>) -> OrphanedReplicaCheck {
+    fn new(plan: &Plan) -> OrphanedReplicaCheck {
         OrphanedReplicaCheck {
-            plan: Arc::clone(plan),
             links: vec![None; plan.nodes.len()],
             last_fault: Time::ZERO,
             moves: vec![None; plan.nodes.len()],
@@ -56,9 +53,9 @@ impl Check for OrphanedReplicaCheck {
         }
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, _findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, _findings: &mut Findings) {
         if let Event::Node(_, ServerEvent::Resync { peer, .. }) = *event
-            && let Some(replica) = self.plan.node_at(peer)
+            && let Some(replica) = state.plan.node_at(peer)
         {
             self.last_grants[usize::from(replica.0)] = Some(now);
         }
@@ -112,7 +109,7 @@ impl Check for OrphanedReplicaCheck {
                 && let Some(found) = self.judge(node, *link, ending.at, state)
             {
                 // Without Sentinel or a cluster, only the operator can repoint a replica.
-                let is_manual = self.plan.sentinel.is_none() && self.plan.cluster.is_none();
+                let is_manual = state.plan.sentinel.is_none() && state.plan.cluster.is_none();
                 let owner = if is_manual && found.cause == Cause::DeadPrimary {
                     Owner::Scenario
                 } else {
@@ -137,21 +134,21 @@ impl OrphanedReplicaCheck {
         // `no-primary` reports a shard without a primary.
         let primary = state.primaries.in_shard_of(replica).next()?;
         let primary_since = last_change(primary)?;
-        let allowed = self.plan.checks.orphaned_replica.allowed_for;
-        let names = self.plan.names().quoted();
+        let allowed = state.plan.checks.orphaned_replica.allowed_for;
+        let names = state.plan.names().quoted();
         let name = names.quoted_node(replica);
         let followed = names.listener(link.primary);
 
-        let upstream = state.node_at(&self.plan, link.primary, end);
+        let upstream = state.node_at(link.primary, end);
         // A cluster replica follows a node, wherever it is. Any other follows an address.
         let moved = upstream.and_then(|node| self.moves[usize::from(node.0)]);
-        let vacated = moved.filter(|(to, _)| *to != link.primary && self.plan.cluster.is_none());
+        let vacated = moved.filter(|(to, _)| *to != link.primary && state.plan.cluster.is_none());
         let dead_since = match upstream {
             _ if vacated.is_some() => vacated.map(|(_, at)| at),
             Some(node) if state.primaries.status_of(node) == NodeRoleOrDown::Gone => {
                 last_change(node)
             }
-            None if self.plan.dns_name_at(link.primary).is_none() => Some(link.since),
+            None if state.plan.dns_name_at(link.primary).is_none() => Some(link.since),
             Some(_) | None => None,
         };
 
@@ -175,7 +172,7 @@ impl OrphanedReplicaCheck {
         } else {
             let since = link.down_since?;
             let stable_since = primary_since.max(self.last_fault);
-            let full_resync = self.full_resync(replica, upstream.unwrap_or(primary));
+            let full_resync = full_resync(&state.plan, replica, upstream.unwrap_or(primary));
             // Repeated resyncs, or a snapshot that cannot be loaded, need no time limit.
             // `resyncs[0]` is the start of the oldest of the last `RESYNC_LOOP` resyncs.
             let is_looping = link.resyncs[0].is_some_and(|first| first >= stable_since);
@@ -206,11 +203,11 @@ impl OrphanedReplicaCheck {
                 .during(since, end),
         )
     }
+}
 
-    /// Returns how long a full resync takes when nothing goes wrong.
-    fn full_resync(&self, replica: NodeId, primary: NodeId) -> Duration {
-        let config = |node: NodeId| &self.plan.nodes[usize::from(node.0)].config;
-        let primary = config(primary);
-        primary.repl_diskless_sync_delay + primary.snapshot_save + config(replica).snapshot_load
-    }
+/// Returns how long a full resync takes when nothing goes wrong.
+fn full_resync(plan: &Plan, replica: NodeId, primary: NodeId) -> Duration {
+    let config = |node: NodeId| &plan.nodes[usize::from(node.0)].config;
+    let primary = config(primary);
+    primary.repl_diskless_sync_delay + primary.snapshot_save + config(replica).snapshot_load
 }

@@ -1,7 +1,5 @@
 //! The `overstated-wait` check: `WAIT` counted more replicas than had the connection's last write.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeRoleOrDown;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
@@ -13,21 +11,14 @@ use rebound_scenario::results::Cause;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{CommandKind, NodeId};
 
+#[derive(Default)]
 pub(super) struct OverstatedWaitCheck {
-    plan: Arc<Plan>,
     /// The times at which nodes died, or changed their role or link.
     changes: Vec<(Time, NodeId)>,
 }
 
 impl Check for OverstatedWaitCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
-
-    fn new(plan: &Arc<Plan>) -> OverstatedWaitCheck {
-        OverstatedWaitCheck {
-            plan: Arc::clone(plan),
-            changes: Vec::new(),
-        }
-    }
 
     fn applies_to(plan: &Plan) -> bool {
         !plan.real.commands.is_empty()
@@ -80,7 +71,7 @@ impl OverstatedWaitCheck {
 
         let lacking: Vec<String> = lacking
             .iter()
-            .map(|node| self.plan.quoted_node(*node).to_string())
+            .map(|node| state.plan.quoted_node(*node).to_string())
             .collect();
         let (command, write) = match &wait.by_offset {
             Some((command, offset)) => (command.as_str(), format!("write up to offset {offset}")),
@@ -89,7 +80,7 @@ impl OverstatedWaitCheck {
         let why = format!(
             "{} answered {command} with {} at {}, but at most {} of its replicas had the {write} \
              that it had acknowledged at {}: {} did not.",
-            self.plan.quoted_node(primary),
+            state.plan.quoted_node(primary),
             wait.replicas,
             wait.at,
             others.len(),
@@ -103,6 +94,8 @@ impl OverstatedWaitCheck {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use rebound_scenario::results::CheckId;
     use rebound_scenario::scenario::parse;
 

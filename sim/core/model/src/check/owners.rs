@@ -99,7 +99,6 @@ impl CheckState {
         }
 
         let analysis = RedirectChainAnalysis {
-            plan: &self.plan,
             state: self,
             hops: &chain.hops,
             issued_at: (!is_open).then_some(start),
@@ -169,7 +168,7 @@ impl CheckState {
             kind: FailureKind::of(outcome, text)?,
             demand: self.demand_of((client, command, kind), Some(key)),
             period: Time(now.0 - took.0)..now,
-            node: self.node_at(&self.plan, from, now),
+            node: self.node_at(from, now),
         })
     }
 

@@ -9,7 +9,6 @@ use rebound_diagnosis::state::SlotAssignment;
 use rebound_diagnosis::state::service::TargetObstacle;
 use rebound_diagnosis::state::setslot_waits::SetSlotWait;
 use rebound_engine::{Duration, Time};
-use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, FailoverState, HashSlot, NodeId, RedirectKind, Role};
 
 /// A real server's log can report a migration this long before its slot map is seen to change.
@@ -17,7 +16,6 @@ const REPORT_DELAY: Duration = Duration::millis(1);
 
 /// A command's redirect chain, with the state needed to explain it.
 pub(super) struct RedirectChainAnalysis<'a> {
-    pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
     pub(super) hops: &'a [TrackedRedirect],
     /// The time at which the command was issued, or `None` if it is unfinished.
@@ -45,7 +43,7 @@ impl<'a> RedirectChainAnalysis<'a> {
 
     /// Returns the nodes to which the name in `hop` led, and since when, if it has a name.
     fn targets_of_name(&self, hop: &TrackedRedirect) -> Option<(Time, Vec<NodeId>)> {
-        let initial = &self.plan.names[self.plan.dns_name_at(hop.to)?];
+        let initial = &self.state.plan.names[self.state.plan.dns_name_at(hop.to)?];
         let changed = self.state.role_log.name_targets(hop.to, hop.at);
         Some(changed.unwrap_or_else(|| (Time::ZERO, initial.to_vec())))
     }
@@ -86,10 +84,8 @@ impl<'a> RedirectChainAnalysis<'a> {
         let mut sent_at = self.issued_at.unwrap_or(self.hops[0].at);
         self.hops.iter().find_map(|hop| {
             let at = std::mem::replace(&mut sent_at, hop.at);
-            let wait = self
-                .state
-                .service
-                .unapplied_setslot(hop.from, hop.via.slot()?, at)?;
+            let waits = &self.state.service.setslot_waits;
+            let wait = waits.unapplied(hop.from, hop.via.slot()?, at)?;
             Some((wait, at))
         })
     }
@@ -124,14 +120,14 @@ impl<'a> RedirectChainAnalysis<'a> {
     }
 
     fn target(&self, hop: &TrackedRedirect) -> Option<NodeId> {
-        self.plan.addresses.node(hop.to)
+        self.state.plan.addresses.node(hop.to)
     }
 
     /// Finds a redirect to a name that led the client back to the same node.
     fn redirect_to_own_name(&self) -> Option<&'a TrackedRedirect> {
         let mut pairs = self.hops.windows(2);
         let pair = pairs.find(|pair| {
-            pair[0].from == pair[1].from && self.plan.dns_name_at(pair[0].to).is_some()
+            pair[0].from == pair[1].from && self.state.plan.dns_name_at(pair[0].to).is_some()
         });
         pair.map(|pair| &pair[0])
     }
@@ -211,7 +207,7 @@ impl<'a> RedirectChainAnalysis<'a> {
     fn leads_to(&self, hop: &TrackedRedirect, node: NodeId) -> bool {
         match self.targets_of_name(hop) {
             Some((_, targets)) => targets.contains(&node),
-            None => self.state.node_at(self.plan, hop.to, hop.at) == Some(node),
+            None => self.state.node_at(hop.to, hop.at) == Some(node),
         }
     }
 
@@ -321,7 +317,7 @@ impl<'a> RedirectChainAnalysis<'a> {
     /// Returns the successive owners of `slot`. A failover moves all slots of a shard, and a
     /// migration moves some to another shard.
     fn successive_owners(&self, slot: HashSlot) -> Vec<SlotOwner> {
-        let cluster = self.plan.cluster.as_ref();
+        let cluster = self.state.plan.cluster.as_ref();
         let Some(initial_owner) = cluster.and_then(|cluster| cluster.initial_owner(slot)) else {
             return Vec::new();
         };

@@ -1,30 +1,18 @@
 //! The `sentinel-disagreement` check: the Sentinels do not agree on a running primary at the end of
 //! the run, although there is one.
 
-use std::sync::Arc;
-
 use rebound_diagnosis::diagnosis::owners::ELECTION_TIME;
 use rebound_engine::Time;
 use rebound_scenario::results::Cause;
-use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{Addr, NodeId};
 
-use super::event_kind::EventKinds;
 use super::primaries::NodeRoleOrDown;
 use super::{Check, CheckState, Findings, RawFinding, RunEnd};
-use crate::trace::Event;
 
+#[derive(Default)]
 pub(super) struct SentinelDisagreementCheck;
 
 impl Check for SentinelDisagreementCheck {
-    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
-
-    fn new(_plan: &Arc<Plan>) -> SentinelDisagreementCheck {
-        SentinelDisagreementCheck
-    }
-
-    fn observe(&mut self, _now: Time, _event: &Event, _state: &CheckState, _: &mut Findings) {}
-
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let plan = &state.plan;
         let end = ending.at;
@@ -36,7 +24,7 @@ impl Check for SentinelDisagreementCheck {
         }
 
         // Sentinel identifies a node that has moved by the index of its new address.
-        let node_of = |named: NodeId| state.node_at(plan, Addr(named.0), end);
+        let node_of = |named: NodeId| state.node_at(Addr(named.0), end);
         let supporters = |primary: &NodeId| {
             let answers = state.service.sentinel_answers();
             answers

@@ -1,7 +1,5 @@
 //! The `stale-read` check: a read returned a value that had been overwritten before it was issued.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::stale_values::{DetectedStaleRead, StaleReadDetector};
 use super::transactions;
@@ -14,8 +12,8 @@ use rebound_server::valkey::{
     CommandKind, GateVerdict, NodeId, ReplicationStatus, Role, ServerEvent, StoredValue,
 };
 
+#[derive(Default)]
 pub(super) struct StaleReadCheck {
-    plan: Arc<Plan>,
     detector: StaleReadDetector,
     /// Indexed by client: the node that admitted its last read, and that node's replication status.
     served_by: Vec<Option<(NodeId, ReplicationStatus)>>,
@@ -29,9 +27,8 @@ impl Check for StaleReadCheck {
         EventKind::Ended,
     ]);
 
-    fn new(plan: &Arc<Plan>) -> StaleReadCheck {
+    fn new(plan: &Plan) -> StaleReadCheck {
         StaleReadCheck {
-            plan: plan.clone(),
             detector: StaleReadDetector::new(plan),
             served_by: vec![None; plan.clients() as usize],
         }
@@ -41,7 +38,7 @@ impl Check for StaleReadCheck {
         self.detector.memory()
     }
 
-    fn reset(&mut self, _plan: &Arc<Plan>) {
+    fn reset(&mut self, _plan: &Plan) {
         self.detector.reset();
         self.served_by.fill(None);
     }
@@ -51,14 +48,14 @@ impl Check for StaleReadCheck {
         if let Event::Client(..) = event {
             self.feed_detector(now, event, state, findings)
         } else {
-            self.on_gate_event(event)
+            self.on_gate_event(&state.plan, event)
         }
     }
 }
 
 impl StaleReadCheck {
     /// Remembers the node that admits a read.
-    fn on_gate_event(&mut self, event: &Event) {
+    fn on_gate_event(&mut self, plan: &Plan, event: &Event) {
         if let &Event::Node(
             node,
             ServerEvent::Gate {
@@ -69,7 +66,7 @@ impl StaleReadCheck {
                 ..
             },
         ) = event
-            && let Some(client) = self.plan.client_at(peer)
+            && let Some(client) = plan.client_at(peer)
         {
             self.served_by[client.0 as usize] = Some((node, status));
         }
@@ -84,7 +81,10 @@ impl StaleReadCheck {
         findings: &mut Findings,
     ) {
         if let Some(stale) = self.detector.observe(now, event) {
-            let cause = match self.server_status(&stale).map(|status| status.role) {
+            let cause = match self
+                .server_status(&state.plan, &stale)
+                .map(|status| status.role)
+            {
                 Some(Role::Replica) => Cause::FromReplica,
                 Some(Role::Primary) => Cause::FromPrimary,
                 None => Cause::FromNode,
@@ -102,30 +102,30 @@ impl StaleReadCheck {
                 });
             match emptied_by {
                 Some(node) => findings.add_owned(cause, Owner::Servers, || {
-                    let reason = transactions::describe(&self.plan, node);
-                    found(format!("{} {reason}", self.describe(&stale)))
+                    let reason = transactions::describe(&state.plan, node);
+                    found(format!("{} {reason}", self.describe(&state.plan, &stale)))
                         .with_details([FindingDetail::RedirectInMulti])
                 }),
-                None => findings.add(cause, || found(self.describe(&stale))),
+                None => findings.add(cause, || found(self.describe(&state.plan, &stale))),
             }
         }
     }
 
     /// Returns the replication status of the node that replied. A node admits and answers a read in
     /// the same turn, so the status at the gate applies.
-    fn server_status(&self, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
+    fn server_status(&self, plan: &Plan, stale: &DetectedStaleRead) -> Option<ReplicationStatus> {
         let (served_by, status) = self.served_by[stale.command.0.0 as usize]?;
-        (Some(served_by) == self.plan.addresses.node(stale.from)).then_some(status)
+        (Some(served_by) == plan.addresses.node(stale.from)).then_some(status)
     }
 
-    fn describe(&self, stale: &DetectedStaleRead) -> String {
+    fn describe(&self, plan: &Plan, stale: &DetectedStaleRead) -> String {
         let names = |write| {
             let (client, number, kind) = self.detector.write_record(write)?.command;
-            let client = self.plan.client_name(client);
+            let client = plan.client_name(client);
             Some(format!("{} #{number} of {client}", kind.name()))
         };
-        let server = self.plan.names().quoted().listener(stale.from);
-        let status = self.server_status(stale);
+        let server = plan.names().quoted().listener(stale.from);
+        let status = self.server_status(plan, stale);
         let status = status.map_or(String::new(), |status| format!(" ({status})"));
         let value = match stale.value {
             StoredValue::Text(write) => names(write).map(|write| format!("the value of {write}")),
@@ -135,7 +135,7 @@ impl StaleReadCheck {
             | StoredValue::Stream(_) => None,
         };
         let value = value.unwrap_or_else(|| "no value".to_owned());
-        let key = self.plan.names().key(stale.key);
+        let key = plan.names().key(stale.key);
         let by = names(stale.overwritten_by).unwrap_or_default();
         let acknowledged = self
             .detector

@@ -1,33 +1,20 @@
 //! The `stale-redirect` check: a client followed a redirect to a node that was not a primary.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeRoleOrDown;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
 use rebound_client::ClientEvent;
 use rebound_engine::Time;
-use rebound_scenario::scenario::Plan;
 
+#[derive(Default)]
 pub(super) struct StaleRedirectCheck {
-    plan: Arc<Plan>,
-    most: u64,
     /// The number of stale redirects so far.
     stale_count: u64,
 }
 
 impl Check for StaleRedirectCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Hop]);
-
-    fn new(plan: &Arc<Plan>) -> StaleRedirectCheck {
-        let config = &plan.checks.stale_redirect;
-        StaleRedirectCheck {
-            plan: plan.clone(),
-            most: config.most,
-            stale_count: 0,
-        }
-    }
 
     #[cold]
     fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
@@ -49,14 +36,14 @@ impl Check for StaleRedirectCheck {
             return;
         };
         // A real client's hop leads to the node that it went to, which may not be the named one.
-        let observed = self.plan.observed_hops(client, command);
+        let observed = state.plan.observed_hops(client, command);
         let to = observed.get(hops as usize - 1).map_or(to, |hop| hop.named);
 
         // The event does not say to which node a DNS name resolves.
-        if self.plan.dns_name_at(to).is_some() {
+        if state.plan.dns_name_at(to).is_some() {
             return;
         }
-        let target = state.node_at(&self.plan, to, now);
+        let target = state.node_at(to, now);
         let (cause, was) = match target.map(|node| primaries.status_of(node)) {
             Some(NodeRoleOrDown::Primary) => return,
             Some(NodeRoleOrDown::Replica) => (Cause::ToReplica, "which was a replica"),
@@ -65,7 +52,7 @@ impl Check for StaleRedirectCheck {
         };
 
         self.stale_count += 1;
-        if self.stale_count <= self.most {
+        if self.stale_count <= state.plan.checks.stale_redirect.most {
             return;
         }
 
@@ -73,18 +60,18 @@ impl Check for StaleRedirectCheck {
         findings.add(cause, || {
             let names: Vec<_> = primaries
                 .in_shard_of(target.unwrap_or(from))
-                .map(|primary| self.plan.quoted_node(primary).to_string())
+                .map(|primary| state.plan.quoted_node(primary).to_string())
                 .collect();
             let others = if names.is_empty() {
                 "there was no primary".to_owned()
             } else {
                 format!("the primary was {}", names.join(" and "))
             };
-            let to = self.plan.names().quoted().listener(to);
+            let to = state.plan.names().quoted().listener(to);
             let why = format!(
                 "{from} ({belief}) redirected the client to {to}{by}, {was} when the client \
                  followed; {others}.",
-                from = self.plan.quoted_node(from),
+                from = state.plan.quoted_node(from),
                 by = via.slot().map_or(String::new(), |_| format!(" by {via}")),
             );
             RawFinding::of_command(cause, now, (client, command, kind), why).about_node(from)

@@ -72,7 +72,7 @@ pub struct DetectedStaleRead {
 }
 
 /// Finds stale reads in a stream of trace events.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct StaleReadDetector {
     scope: HistoryCheckScope,
     writes: Vec<WriteRecord>,
@@ -88,9 +88,7 @@ impl StaleReadDetector {
     pub fn new(plan: &Plan) -> StaleReadDetector {
         StaleReadDetector {
             scope: HistoryCheckScope::new(plan, plan.checks.stale_read.readonly_clients),
-            writes: Vec::new(),
-            keys: Vec::new(),
-            acknowledged: Vec::new(),
+            ..StaleReadDetector::default()
         }
     }
 

@@ -1,7 +1,5 @@
 //! The `stuck-client` check: a command is unfinished long after the last fault healed.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::role_log::RoleTransition;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd, UnfinishedCommand};
@@ -15,8 +13,8 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::CommandKind;
 use rebound_server::valkey::NodeId;
 
+#[derive(Default)]
 pub(super) struct StuckClientCheck {
-    plan: Arc<Plan>,
     within: Duration,
     healed_at: Time,
 }
@@ -34,7 +32,7 @@ impl StuckClientCheck {
     ) {
         let issued_at = Time(now.0 - took.0);
         // A real client's wait ends earlier if a later request of its own has overtaken this one.
-        let until = waited_until(&self.plan, command.0, command.1, now);
+        let until = waited_until(&state.plan, command.0, command.1, now);
         let waited = until.since(issued_at.max(self.healed_at));
         if waited <= self.within {
             return;
@@ -72,10 +70,9 @@ impl StuckClientCheck {
 impl Check for StuckClientCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> StuckClientCheck {
+    fn new(plan: &Plan) -> StuckClientCheck {
         let config = &plan.checks.stuck_client;
         StuckClientCheck {
-            plan: plan.clone(),
             within: config.within,
             healed_at: plan.limits.heal_at,
         }
@@ -93,7 +90,7 @@ impl Check for StuckClientCheck {
     }
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        self.judge_stalls(ending, state, findings);
+        judge_stalls(ending, state, findings);
         for unfinished in &ending.unfinished {
             let waited = ending.at.since(unfinished.issued_at.max(ending.healed_at));
             let after = if unfinished.issued_at < ending.healed_at {
@@ -103,12 +100,12 @@ impl Check for StuckClientCheck {
             };
             let cause = classify_cause(unfinished.waits);
             findings.mark_affected(cause, unfinished.command.0);
-            findings.add_owned(cause, self.owner_of_unfinished(unfinished, ending.at, state), || {
+            findings.add_owned(cause, owner_of_unfinished(unfinished, ending.at, state), || {
                 let why = format!(
                     "The command was issued at {} and is unfinished at the end, {waited} after {after}: it {}.{}",
                     unfinished.issued_at,
                     unfinished.reason,
-                    self.describe_dead_nodes(state)
+                    describe_dead_nodes(state)
                 );
                 let found = RawFinding::of_command(cause, ending.at, unfinished.command, why);
                 state.with_deciding_fact(found.during(unfinished.issued_at, ending.at))
@@ -130,87 +127,80 @@ fn classify_cause(waits: Option<WaitReason>) -> Cause {
     }
 }
 
-impl StuckClientCheck {
-    fn owner_of_unfinished(
-        &self,
-        command: &UnfinishedCommand,
-        end: Time,
-        state: &CheckState,
-    ) -> Owner {
-        let node = match command.waits {
-            Some(
-                WaitReason::Reply(to) | WaitReason::Element(to) | WaitReason::Retry { to, .. },
-            ) => state.node_at(&self.plan, to, end),
-            _ => None,
-        };
-        let wait = UnservedRequest {
-            demand: state.demand_of(command.command, None),
-            period: command.issued_at..end,
-            kind: FailureKind::Unanswered,
-            node,
-        };
-        let of_bounce = state.owner_if_bouncing(command.command.1, &wait);
-        of_bounce.unwrap_or_else(|| state.service.owner_of_wait(&wait, command.waits.is_none()))
-    }
-
-    /// Reports the external clients that were stuck without an open command, once each.
-    fn judge_stalls(&self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
-        let stalls = self.plan.visit.iter().flat_map(|clients| clients.stalls());
-        let mut reported = Vec::new();
-        for stall in stalls.filter(|stall| stall.is_stuck(&self.plan)) {
-            let client = stall.command.0;
-            // A client with an unfinished command is reported for that command.
-            if reported.contains(&client)
-                || ending
-                    .unfinished
-                    .iter()
-                    .any(|open| open.command.0 == client)
-            {
-                continue;
-            }
-
-            reported.push(client);
-            findings.mark_affected(stall.cause.into(), stall.command.0);
-
-            let (_, number, _) = stall.command;
-            let failure =
-                ObservedRun::of(&self.plan).and_then(|run| run.commands.failure(client, number));
-            let mut demand = state.demand_of(stall.command, None);
-            if stall.is_unsent {
-                demand = demand.of_unsent_command();
-            }
-            let wait = UnservedRequest {
-                demand,
-                period: stall.since..stall.until,
-                kind: failure.unwrap_or(FailureKind::Unanswered),
-                node: None,
-            };
-
-            findings.add_owned(
-                stall.cause.into(),
-                state.service.owner_of_wait(&wait, stall.has_ended),
-                || {
-                    let why = format!("{}{}", stall.description, self.describe_dead_nodes(state));
-                    let found =
-                        RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
-                            .without_command_if(stall.is_stand_in)
-                            .during(stall.since, stall.until);
-                    state.with_deciding_fact(found)
-                },
-            );
+fn owner_of_unfinished(command: &UnfinishedCommand, end: Time, state: &CheckState) -> Owner {
+    let node = match command.waits {
+        Some(WaitReason::Reply(to) | WaitReason::Element(to) | WaitReason::Retry { to, .. }) => {
+            state.node_at(to, end)
         }
-    }
+        _ => None,
+    };
+    let wait = UnservedRequest {
+        demand: state.demand_of(command.command, None),
+        period: command.issued_at..end,
+        kind: FailureKind::Unanswered,
+        node,
+    };
+    let of_bounce = state.owner_if_bouncing(command.command.1, &wait);
+    of_bounce.unwrap_or_else(|| state.service.owner_of_wait(&wait, command.waits.is_none()))
+}
 
-    /// Describes the nodes that died and have not restarted.
-    fn describe_dead_nodes(&self, state: &CheckState) -> String {
-        let nodes = (0..self.plan.nodes.len() as u16).map(NodeId);
-        nodes
-            .filter_map(|node| {
-                let last = state.role_log.changes_of(node).next_back()?;
-                let name = self.plan.quoted_node(node);
-                (last.became == RoleTransition::Dead)
-                    .then(|| format!(" {name} died at {}, and is still down.", last.at))
-            })
-            .collect()
+/// Reports the external clients that were stuck without an open command, once each.
+fn judge_stalls(ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
+    let stalls = state.plan.visit.iter().flat_map(|clients| clients.stalls());
+    let mut reported = Vec::new();
+    for stall in stalls.filter(|stall| stall.is_stuck(&state.plan)) {
+        let client = stall.command.0;
+        // A client with an unfinished command is reported for that command.
+        if reported.contains(&client)
+            || ending
+                .unfinished
+                .iter()
+                .any(|open| open.command.0 == client)
+        {
+            continue;
+        }
+
+        reported.push(client);
+        findings.mark_affected(stall.cause.into(), stall.command.0);
+
+        let (_, number, _) = stall.command;
+        let failure =
+            ObservedRun::of(&state.plan).and_then(|run| run.commands.failure(client, number));
+        let mut demand = state.demand_of(stall.command, None);
+        if stall.is_unsent {
+            demand = demand.of_unsent_command();
+        }
+        let wait = UnservedRequest {
+            demand,
+            period: stall.since..stall.until,
+            kind: failure.unwrap_or(FailureKind::Unanswered),
+            node: None,
+        };
+
+        findings.add_owned(
+            stall.cause.into(),
+            state.service.owner_of_wait(&wait, stall.has_ended),
+            || {
+                let why = format!("{}{}", stall.description, describe_dead_nodes(state));
+                let found =
+                    RawFinding::of_command(stall.cause.into(), stall.since, stall.command, why)
+                        .without_command_if(stall.is_stand_in)
+                        .during(stall.since, stall.until);
+                state.with_deciding_fact(found)
+            },
+        );
     }
+}
+
+/// Describes the nodes that died and have not restarted.
+fn describe_dead_nodes(state: &CheckState) -> String {
+    let nodes = (0..state.plan.nodes.len() as u16).map(NodeId);
+    nodes
+        .filter_map(|node| {
+            let last = state.role_log.changes_of(node).next_back()?;
+            let name = state.plan.quoted_node(node);
+            (last.became == RoleTransition::Dead)
+                .then(|| format!(" {name} died at {}, and is still down.", last.at))
+        })
+        .collect()
 }

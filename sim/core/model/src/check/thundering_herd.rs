@@ -1,7 +1,5 @@
 //! The `thundering-herd` check: too many requests reach one node in an interval.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::rate_window::RateWindow;
 use super::{Cause, Check, CheckState, Findings, RawFinding};
@@ -11,8 +9,8 @@ use rebound_scenario::scenario::Plan;
 use rebound_server::text::grouped;
 use rebound_server::valkey::ServerEvent;
 
+#[derive(Default)]
 pub(super) struct ThunderingHerdCheck {
-    plan: Arc<Plan>,
     nodes: Vec<RateWindow>,
 }
 
@@ -24,22 +22,21 @@ impl Check for ThunderingHerdCheck {
         EventKind::ReadOnlyGate,
     ]);
 
-    fn new(plan: &Arc<Plan>) -> ThunderingHerdCheck {
+    fn new(plan: &Plan) -> ThunderingHerdCheck {
         ThunderingHerdCheck {
-            plan: plan.clone(),
             nodes: vec![RateWindow::default(); plan.nodes.len()],
         }
     }
 
-    fn reset(&mut self, _plan: &Arc<Plan>) {
+    fn reset(&mut self, _plan: &Plan) {
         self.nodes.iter_mut().for_each(RateWindow::reset);
     }
 
-    fn observe(&mut self, now: Time, event: &Event, _state: &CheckState, findings: &mut Findings) {
+    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings) {
         let Event::Node(node, ServerEvent::Gate { .. }) = *event else {
             return;
         };
-        let config = &self.plan.checks.thundering_herd;
+        let config = &state.plan.checks.thundering_herd;
         let window = &mut self.nodes[usize::from(node.0)];
         let Some(took) = window.record(now, config.max_requests, config.within) else {
             return;
@@ -51,7 +48,7 @@ impl Check for ThunderingHerdCheck {
             };
             let why = format!(
                 "{} handled {} requests {took}; {} in {} are allowed.",
-                self.plan.quoted_node(node),
+                state.plan.quoted_node(node),
                 grouped(u64::from(config.max_requests) + 1),
                 grouped(config.max_requests.into()),
                 config.within

@@ -1,8 +1,6 @@
 //! The `two-in-one-epoch` check: two nodes have the same config epoch, so it cannot settle their
 //! slot claims.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
@@ -28,20 +26,13 @@ struct EpochClaim {
     source: ConfigEpochSource,
 }
 
+#[derive(Default)]
 pub(super) struct DuplicateConfigEpochCheck {
-    plan: Arc<Plan>,
     claims: Vec<EpochClaim>,
 }
 
 impl Check for DuplicateConfigEpochCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
-
-    fn new(plan: &Arc<Plan>) -> DuplicateConfigEpochCheck {
-        DuplicateConfigEpochCheck {
-            plan: plan.clone(),
-            claims: Vec::new(),
-        }
-    }
 
     fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some()
@@ -75,7 +66,7 @@ impl Check for DuplicateConfigEpochCheck {
                 (ConfigEpochSource::Taken, ConfigEpochSource::Taken) => Cause::BothTaken,
             };
             findings.add(cause, || {
-                let why = self.describe(first, &claim, state);
+                let why = describe(first, &claim, state);
                 RawFinding::of_nodes(cause, claim.at, why).about_node(claim.node)
             });
         }
@@ -83,34 +74,32 @@ impl Check for DuplicateConfigEpochCheck {
     }
 }
 
-impl DuplicateConfigEpochCheck {
-    fn describe(&self, first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
-        let name = |claim: &EpochClaim| self.plan.quoted_node(claim.node);
-        let votes = |claim: &EpochClaim| match state.role_log.vote_count(claim.node, claim.epoch) {
-            0 => "nobody".to_owned(),
-            1 => "1 node".to_owned(),
-            votes => format!("{votes} nodes"),
-        };
-        let epoch = first.epoch;
-        let had = match first.source {
-            ConfigEpochSource::Won => "had won it",
-            ConfigEpochSource::Taken => "had bumped to that epoch",
-        };
-        let now = match second.source {
-            ConfigEpochSource::Won => format!("won the election of epoch {epoch}"),
-            ConfigEpochSource::Taken => format!("bumped its config epoch to {epoch}"),
-        };
-        format!(
-            "{} {now}, though {} {had} at {}. In that epoch {} had voted for {}, and {} for {}.",
-            name(second),
-            name(first),
-            first.at,
-            votes(first),
-            name(first),
-            votes(second),
-            name(second),
-        )
-    }
+fn describe(first: &EpochClaim, second: &EpochClaim, state: &CheckState) -> String {
+    let name = |claim: &EpochClaim| state.plan.quoted_node(claim.node);
+    let votes = |claim: &EpochClaim| match state.role_log.vote_count(claim.node, claim.epoch) {
+        0 => "nobody".to_owned(),
+        1 => "1 node".to_owned(),
+        votes => format!("{votes} nodes"),
+    };
+    let epoch = first.epoch;
+    let had = match first.source {
+        ConfigEpochSource::Won => "had won it",
+        ConfigEpochSource::Taken => "had bumped to that epoch",
+    };
+    let now = match second.source {
+        ConfigEpochSource::Won => format!("won the election of epoch {epoch}"),
+        ConfigEpochSource::Taken => format!("bumped its config epoch to {epoch}"),
+    };
+    format!(
+        "{} {now}, though {} {had} at {}. In that epoch {} had voted for {}, and {} for {}.",
+        name(second),
+        name(first),
+        first.at,
+        votes(first),
+        name(first),
+        votes(second),
+        name(second),
+    )
 }
 
 #[cfg(test)]

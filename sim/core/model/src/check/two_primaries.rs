@@ -1,8 +1,6 @@
 //! The `two-primaries` check: two nodes, in a cluster two of one shard, accept writes at the same
 //! time.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::primaries::NodeRoleOrDown;
 use super::{Cause, Check, CheckState, Findings, RawFinding, RunEnd};
@@ -30,8 +28,8 @@ struct PrimaryOverlap {
     newcomer: Option<NodeId>,
 }
 
+#[derive(Default)]
 pub(super) struct TwoPrimariesCheck {
-    plan: Arc<Plan>,
     allowed_duration: Duration,
     /// Indexed by shard. There are no more shards than nodes.
     overlap: Vec<Option<PrimaryOverlap>>,
@@ -44,9 +42,8 @@ pub(super) struct TwoPrimariesCheck {
 impl Check for TwoPrimariesCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> TwoPrimariesCheck {
+    fn new(plan: &Plan) -> TwoPrimariesCheck {
         TwoPrimariesCheck {
-            plan: plan.clone(),
             allowed_duration: plan.checks.two_primaries.allowed_for,
             overlap: vec![None; plan.nodes.len()],
             any: false,
@@ -67,7 +64,7 @@ impl Check for TwoPrimariesCheck {
 
     fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         for overlap in self.overlap.iter().flatten() {
-            let repair_time = self
+            let repair_time = state
                 .plan
                 .sentinel
                 .as_ref()
@@ -76,7 +73,14 @@ impl Check for TwoPrimariesCheck {
             let owner = state
                 .service
                 .owner_of_final_state(None, period, repair_time);
-            self.judge(ending.at, overlap, "the end of the run", owner, findings);
+            self.judge(
+                &state.plan,
+                ending.at,
+                overlap,
+                "the end of the run",
+                owner,
+                findings,
+            );
         }
     }
 }
@@ -94,7 +98,7 @@ impl TwoPrimariesCheck {
                 ..
             },
         ) = event
-            && let Some(node) = state.node_at(&self.plan, *from, now)
+            && let Some(node) = state.node_at(*from, now)
         {
             self.acknowledged_writes[usize::from(node.0)] += u64::from(writes.count);
         }
@@ -120,7 +124,7 @@ impl TwoPrimariesCheck {
         self.any = self.overlap.iter().any(Option::is_some);
         let gone = overlap.now.iter().find(|node| !primaries.contains(node));
         let until = gone.map_or(String::new(), |node| {
-            let name = self.plan.quoted_node(*node);
+            let name = state.plan.quoted_node(*node);
             match state.primaries.status_of(*node) {
                 NodeRoleOrDown::Replica => format!("{name} became a replica"),
                 NodeRoleOrDown::Gone => format!("{name} was down"),
@@ -128,7 +132,7 @@ impl TwoPrimariesCheck {
             }
         });
         let owner = state.service.owner_of_state(overlap.since..now);
-        self.judge(now, &overlap, &until, owner, findings);
+        self.judge(&state.plan, now, &overlap, &until, owner, findings);
     }
 
     /// Records that `shard` has several `primaries`.
@@ -162,6 +166,7 @@ impl TwoPrimariesCheck {
     /// Reports an overlap that lasted too long. Its cause is how many of the primaries took writes.
     fn judge(
         &self,
+        plan: &Plan,
         now: Time,
         overlap: &PrimaryOverlap,
         until: &str,
@@ -188,7 +193,7 @@ impl TwoPrimariesCheck {
         findings.add_owned(cause, owner, || {
             let names: Vec<String> = all_primaries
                 .iter()
-                .map(|node| self.plan.quoted_node(*node).to_string())
+                .map(|node| plan.quoted_node(*node).to_string())
                 .collect();
             let how = if overlap.max_simultaneous == all_primaries.len() {
                 "were primaries at the same time".to_owned()
@@ -198,7 +203,7 @@ impl TwoPrimariesCheck {
             let why = format!(
                 "{} {how} for {lasted}, until {until}. {}",
                 join_nodes(&names),
-                self.describe_writes(all_primaries)
+                self.describe_writes(plan, all_primaries)
             );
             RawFinding::of_nodes(cause, *since, why)
                 .about_node(overlap.newcomer.unwrap_or(all_primaries[0]))
@@ -207,13 +212,13 @@ impl TwoPrimariesCheck {
     }
 
     /// Describes how many writes each of `nodes` acknowledged during the overlap.
-    fn describe_writes(&self, nodes: &[NodeId]) -> String {
+    fn describe_writes(&self, plan: &Plan, nodes: &[NodeId]) -> String {
         let writes = |node: &NodeId| self.acknowledged_writes[usize::from(node.0)];
         if nodes.iter().all(|node| writes(node) == 0) {
             return "No client had a write acknowledged in that time.".to_owned();
         }
         let by = |node: &NodeId| {
-            let name = self.plan.quoted_node(*node);
+            let name = plan.quoted_node(*node);
             match writes(node) {
                 0 => format!("none by {name}"),
                 writes => format!("{} by {name}", grouped(writes)),

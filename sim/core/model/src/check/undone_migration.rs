@@ -1,7 +1,5 @@
 //! The `undone-migration` check: a node that missed a slot migration takes the slots back.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
@@ -20,20 +18,13 @@ struct CompletedMigration {
     slots: SlotRange,
 }
 
+#[derive(Default)]
 pub(super) struct UndoneMigrationCheck {
-    plan: Arc<Plan>,
     migrations: Vec<CompletedMigration>,
 }
 
 impl Check for UndoneMigrationCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
-
-    fn new(plan: &Arc<Plan>) -> UndoneMigrationCheck {
-        UndoneMigrationCheck {
-            plan: plan.clone(),
-            migrations: Vec::new(),
-        }
-    }
 
     fn applies_to(plan: &Plan) -> bool {
         plan.cluster.is_some() && plan.moves_slots()
@@ -57,7 +48,7 @@ impl Check for UndoneMigrationCheck {
                 slots,
             });
         } else if step == MigrationStep::Undone
-            && !self.is_moved_by_hand(slots, peer)
+            && !is_moved_by_hand(&state.plan, slots, peer)
             && let Some(migration) = self
                 .migrations
                 .iter()
@@ -70,7 +61,7 @@ impl Check for UndoneMigrationCheck {
                 Cause::ToAnotherShard
             };
             findings.add(cause, || {
-                let name = |node| self.plan.quoted_node(node);
+                let name = |node| state.plan.quoted_node(node);
                 let why = format!(
                     "{} had taken slots {slots} from {} at {}, and lost them to {}, although no migration had moved them there.",
                     name(node),
@@ -84,18 +75,16 @@ impl Check for UndoneMigrationCheck {
     }
 }
 
-impl UndoneMigrationCheck {
-    /// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
-    fn is_moved_by_hand(&self, slots: SlotRange, to: NodeId) -> bool {
-        let is_resharded = self.plan.reshardings().any(|resharding| {
-            resharding.target == to && resharding.each_slot().any(|slot| slots.contains(slot))
-        });
-        is_resharded
-            || self.plan.operators_commands().any(|command| {
-                matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))
-                if node == to && slots.contains(slot))
-            })
-    }
+/// Returns whether the operator assigns one of `slots` to `to` with `CLUSTER SETSLOT`.
+fn is_moved_by_hand(plan: &Plan, slots: SlotRange, to: NodeId) -> bool {
+    let is_resharded = plan.reshardings().any(|resharding| {
+        resharding.target == to && resharding.each_slot().any(|slot| slots.contains(slot))
+    });
+    is_resharded
+        || plan.operators_commands().any(|command| {
+            matches!(*command, Command::ClusterSetSlot(slot, SetSlot::Node(node))
+            if node == to && slots.contains(slot))
+        })
 }
 
 #[cfg(test)]

@@ -1,7 +1,5 @@
 //! The `unvoted-election` check: a cluster node wins an election without the votes of a majority.
 
-use std::sync::Arc;
-
 use super::event_kind::{EventKind, EventKinds};
 use super::{Cause, Check, CheckState, Findings, RawFinding};
 use crate::trace::Event;
@@ -10,8 +8,8 @@ use rebound_engine::Time;
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{ClusterEvent, ServerEvent};
 
+#[derive(Default)]
 pub(super) struct UnvotedElectionCheck {
-    plan: Arc<Plan>,
     /// The number of voting shards. It is unknown if the scenario moves slots.
     shards: Option<usize>,
 }
@@ -19,9 +17,8 @@ pub(super) struct UnvotedElectionCheck {
 impl Check for UnvotedElectionCheck {
     const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[EventKind::Nodes]);
 
-    fn new(plan: &Arc<Plan>) -> UnvotedElectionCheck {
+    fn new(plan: &Plan) -> UnvotedElectionCheck {
         UnvotedElectionCheck {
-            plan: plan.clone(),
             shards: voting_shards(plan),
         }
     }
@@ -57,7 +54,7 @@ impl Check for UnvotedElectionCheck {
             };
             let mut why = format!(
                 "{} won the election of epoch {epoch} with {} of that epoch{majority}.",
-                self.plan.quoted_node(node),
+                state.plan.quoted_node(node),
                 count_votes(votes)
             );
             if let Some(earlier_epoch) = earlier_epoch {

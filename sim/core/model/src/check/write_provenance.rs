@@ -6,12 +6,11 @@ use super::{Cause, CheckState, NodeAtEnd, RunEnd};
 use rebound_client::ClientId;
 use rebound_engine::Time;
 use rebound_scenario::results::Owner;
-use rebound_scenario::scenario::{Plan, QuotedName};
+use rebound_scenario::scenario::QuotedName;
 use rebound_server::valkey::{DroppedWrites, NodeId, WriteId, WriteLossCause};
 
 /// A lost write, with the state needed to trace it through the nodes of its shard.
 pub(super) struct LostWriteAnalysis<'a> {
-    pub(super) plan: &'a Plan,
     pub(super) state: &'a CheckState,
     pub(super) ending: &'a RunEnd<'a>,
     /// The node that acknowledged it, if the address belongs to one.
@@ -130,8 +129,12 @@ impl LostWriteAnalysis<'_> {
     pub(super) fn describe(&self) -> String {
         let mut facts: Vec<_> = self.facts().collect();
         facts.sort_by_key(|(at, _, _)| *at);
-        let moved = (self.migration_target())
-            .map(|target| format!(" Its key then moved to {}.", self.plan.quoted_node(target)));
+        let moved = (self.migration_target()).map(|target| {
+            format!(
+                " Its key then moved to {}.",
+                self.state.plan.quoted_node(target)
+            )
+        });
         let sentences = facts
             .iter()
             .map(|(at, node, fact)| format!(" {}.", self.describe_one(*at, *node, fact)));
@@ -161,7 +164,7 @@ impl LostWriteAnalysis<'_> {
     }
 
     fn describe_one(&self, at: Time, node: NodeId, fact: &WriteFateOnNode<'_>) -> String {
-        let name = self.plan.quoted_node(node);
+        let name = self.state.plan.quoted_node(node);
         match fact {
             WriteFateOnNode::Dropped(dropped) => self.describe_drop(name, dropped),
             WriteFateOnNode::Died => {
@@ -175,7 +178,10 @@ impl LostWriteAnalysis<'_> {
             WriteFateOnNode::NeverHad => format!("{name}, a primary since {at}, never had it"),
             WriteFateOnNode::Promoted { by_force } => {
                 let forced = by_force.map_or(String::new(), |by| {
-                    format!(": {} had forced the failover", self.plan.quoted_node(by))
+                    format!(
+                        ": {} had forced the failover",
+                        self.state.plan.quoted_node(by)
+                    )
                 });
                 let missed = self.downtime_sentence(node);
                 format!("{name} became a primary at {at} without it{forced}{missed}")
@@ -190,7 +196,7 @@ impl LostWriteAnalysis<'_> {
         let Some(died) = then.filter(|entry| entry.became == RoleTransition::Dead) else {
             return String::new();
         };
-        let name = self.plan.quoted_node(node);
+        let name = self.state.plan.quoted_node(node);
         format!(
             ". {name} had been down since {} when the write was made",
             died.at
@@ -207,7 +213,7 @@ impl LostWriteAnalysis<'_> {
         } = dropped;
         let how = match how {
             WriteLossCause::BySnapshot { of } => {
-                let of = self.plan.names().quoted().listener(*of);
+                let of = self.state.plan.names().quoted().listener(*of);
                 format!("in a full resync from {of}")
             }
             WriteLossCause::ByRestart => "when it restarted".to_owned(),

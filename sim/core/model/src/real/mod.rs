@@ -302,8 +302,6 @@ pub enum Effect {
     },
     /// Run the steps that wait for this trigger.
     Trigger(Trigger),
-    /// Report a `server-crash` finding with this explanation.
-    Crashed(String),
     /// The process has ended: by `SHUTDOWN` if `true`, otherwise by a failure.
     Exited(bool),
     /// Turn TCP keepalive on or off.

@@ -3,7 +3,7 @@
 mod hash;
 mod tape;
 
-use rebound_client::{Client, ClientId, ConnSlot, PendingCommandInfo};
+use rebound_client::{Client, ClientId, PendingCommandInfo};
 use rebound_engine::Time;
 use rebound_net::HostId;
 
@@ -19,14 +19,15 @@ pub(crate) use tape::TraceTape;
 
 /// A sink with its cached [`TraceLevel`]. It is a trait object so that the world is compiled once.
 pub(crate) struct SinkWithTraceLevel<'a> {
-    sink: &'a mut dyn Sink,
+    /// The sink itself, for the calls that it receives at every level.
+    pub(crate) inner: &'a mut dyn Sink,
     wants: TraceLevel,
 }
 
 impl<'a> SinkWithTraceLevel<'a> {
-    pub(crate) fn new(sink: &'a mut dyn Sink) -> SinkWithTraceLevel<'a> {
-        let wants = sink.wants();
-        SinkWithTraceLevel { sink, wants }
+    pub(crate) fn new(inner: &'a mut dyn Sink) -> SinkWithTraceLevel<'a> {
+        let wants = inner.wants();
+        SinkWithTraceLevel { inner, wants }
     }
 
     #[inline]
@@ -48,7 +49,7 @@ impl<'a> SinkWithTraceLevel<'a> {
 
     #[inline(never)]
     fn pass(&mut self, at: Time, event: &Event) {
-        self.sink.record(&Record { at, event: *event });
+        self.inner.record(&Record { at, event: *event });
     }
 
     #[inline]
@@ -60,7 +61,7 @@ impl<'a> SinkWithTraceLevel<'a> {
 
     #[inline(never)]
     fn pass_open_commands(&mut self, at: Time, id: ClientId, client: &Client) {
-        self.sink.open_commands(at, id, &mut client.unfinished());
+        self.inner.open_commands(at, id, &mut client.unfinished());
     }
 
     pub(crate) fn repeat_open_commands(
@@ -70,37 +71,13 @@ impl<'a> SinkWithTraceLevel<'a> {
         commands: &mut dyn Iterator<Item = PendingCommandInfo>,
     ) {
         if self.wants_records() {
-            self.sink.open_commands(at, id, commands);
+            self.inner.open_commands(at, id, commands);
         }
-    }
-
-    pub(crate) fn external_connection(&mut self, slot: ConnSlot) {
-        self.sink.external_connection(slot);
-    }
-
-    pub(crate) fn memory(&self) -> u64 {
-        self.sink.memory()
-    }
-
-    pub(crate) fn annotate(&mut self, at: Time, host: HostId, annotation: &Annotation) {
-        self.sink.annotate(at, host, annotation);
     }
 
     pub(crate) fn log(&mut self, at: Time, host: HostId, line: &str) {
         if self.wants_records() {
-            self.sink.log(at, host, line);
+            self.inner.log(at, host, line);
         }
-    }
-
-    pub(crate) fn step(&mut self, at: Time, index: usize) {
-        self.sink.step(at, index);
-    }
-
-    pub(crate) fn server_coverage(&mut self, coverage: &ServerCoverage) {
-        self.sink.server_coverage(coverage);
-    }
-
-    pub(crate) fn sent(&mut self, sending: &OutgoingMessage) {
-        self.sink.sent(sending);
     }
 }

@@ -124,7 +124,7 @@ impl ActiveRun<'_> {
                 .client_at(from)
                 .is_some_and(|client| self.state.plan.is_external(client))
         {
-            self.sink.external_connection(ConnSlot(end.cookie));
+            self.sink.inner.external_connection(ConnSlot(end.cookie));
         }
         self.emit_tcp(event, sched);
         with_owner!(self.state.owner_of(from), owner => {

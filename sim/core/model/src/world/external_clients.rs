@@ -199,7 +199,7 @@ impl ActiveRun<'_> {
         let conn = self.state.net.connect(sched, now, shared_host, to, slot.0);
         self.miss_if_vacated(conn, address, sched);
         self.state.net.attribute(conn, from);
-        self.sink.external_connection(slot);
+        self.sink.inner.external_connection(slot);
         self.emit_tcp(TcpEvent::Dialled { conn, from, to }, sched);
         Some(conn)
     }

@@ -170,7 +170,7 @@ fn transmit(
 ) {
     if sink.wants_sendings() && net.can_send(conn, side) {
         let (from, to, _) = net.receiver(conn, side.other());
-        sink.sent(&OutgoingMessage {
+        sink.inner.sent(&OutgoingMessage {
             at: at.max(sched.now()),
             conn,
             from,
@@ -367,6 +367,6 @@ impl rebound_engine::SimulatedSystem for ActiveRun<'_> {
     }
 
     fn memory(&self) -> u64 {
-        self.state.memory() + self.sink.memory()
+        self.state.memory() + self.sink.inner.memory()
     }
 }

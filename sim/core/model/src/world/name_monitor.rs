@@ -51,6 +51,7 @@ impl ActiveRun<'_> {
             .resolver
             .look_up(now, host, &state.plan.dns.records[record].name);
         self.sink
+            .inner
             .annotate(now, host, &Annotation::Lookup(name, answer.clone()));
         self.log_dns_notes(now);
 

@@ -74,6 +74,7 @@ impl ActiveRun<'_> {
             let name = &dns.records[record].name;
             let answer = resolver.look_up(at, from, name);
             self.sink
+                .inner
                 .annotate(at, from, &Annotation::Lookup(address, answer.clone()));
 
             is_answered = answer.is_some();

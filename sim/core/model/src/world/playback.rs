@@ -151,11 +151,12 @@ impl TracePlayback<'_> {
             self.attribute(|| self.owners.get(&loss.conn).copied(), ends);
         }
         self.sink
+            .inner
             .annotate(loss.logged_at, loss.from, &Annotation::PacketLost(loss));
     }
 
     fn pass_annotation(&mut self, at: Time, host: HostId, annotation: &Annotation) {
-        self.sink.annotate(at, host, annotation);
+        self.sink.inner.annotate(at, host, annotation);
         self.recorder.checks.annotate(at, host, annotation);
     }
 
@@ -205,7 +206,7 @@ impl Sink for TracePlayback<'_> {
             let mut sending = *sending;
             let ends = [&mut sending.from, &mut sending.to];
             self.attribute_message(sending.conn, ends, &mut sending.message);
-            self.sink.sent(&sending);
+            self.sink.inner.sent(&sending);
         }
     }
 
@@ -235,11 +236,11 @@ impl Sink for TracePlayback<'_> {
 
     fn step(&mut self, at: Time, index: usize) {
         self.advance(at, None);
-        self.sink.step(at, index);
+        self.sink.inner.step(at, index);
     }
 
     fn server_coverage(&mut self, coverage: &ServerCoverage) {
-        self.sink.server_coverage(coverage);
+        self.sink.inner.server_coverage(coverage);
     }
 
     fn open_commands(

@@ -211,9 +211,7 @@ impl SocketOwner for RealProcess {
 
 /// Returns the finding that an effect reports, if it reports one.
 fn to_finding(effect: Effect, now: Time) -> Option<RawFinding> {
-    if let Effect::Crashed(why) = effect {
-        Some(RawFinding::of_nodes(Cause::ServerCrashed, now, why))
-    } else if let Effect::Violation(cause, why) = effect {
+    if let Effect::Violation(cause, why) = effect {
         Some(RawFinding::of_nodes(cause, now, why))
     } else if let Effect::DetailedViolation(cause, why, details) = effect {
         Some(RawFinding::of_nodes(cause, now, why).with_details(details))
@@ -313,7 +311,7 @@ impl ActiveRun<'_> {
             return Err(error);
         }
         self.real_driver().final_states = finals;
-        self.sink.server_coverage(&coverage);
+        self.sink.inner.server_coverage(&coverage);
         for effect in effects {
             if let Effect::InspectionLog(process, _) = effect {
                 self.apply_real_effect(process, effect, sched.now(), sched);
@@ -534,7 +532,7 @@ impl ActiveRun<'_> {
             Effect::InspectionLog(author, text) => self.sink.log(now, self.host_of(author), &text),
             Effect::Annotate(annotation) => self.annotate(now, self.host_of(process), &annotation),
             Effect::Trigger(trigger) => self.fire_trigger(trigger, sched),
-            Effect::Crashed(_) | Effect::Violation(..) | Effect::DetailedViolation(..) => {
+            Effect::Violation(..) | Effect::DetailedViolation(..) => {
                 if let Some(found) = to_finding(effect, now) {
                     self.report_violation(found);
                 }

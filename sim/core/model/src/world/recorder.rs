@@ -186,6 +186,7 @@ impl ActiveRun<'_> {
             // Views expect a server at one end of each connection.
             if loss.from.min(loss.to).0 < self.state.plan.servers() {
                 self.sink
+                    .inner
                     .annotate(loss.logged_at, loss.from, &Annotation::PacketLost(loss));
             }
         }
@@ -193,7 +194,7 @@ impl ActiveRun<'_> {
 
     /// Passes an annotation to the sink. Its line, if it has one, goes to the log and the hash.
     pub(super) fn annotate(&mut self, now: Time, host: HostId, annotation: &Annotation) {
-        self.sink.annotate(now, host, annotation);
+        self.sink.inner.annotate(now, host, annotation);
         self.state.recorder.checks.annotate(now, host, annotation);
         if let Some(line) = Wording(&self.state.plan).annotation(annotation) {
             self.state.recorder.hash.absorb_log(now, host, &line);

@@ -247,25 +247,12 @@ impl ScenarioRunner {
         sink: &mut dyn Sink,
     ) {
         let plan = Arc::clone(&self.plan);
-        self.try_run_with_external(RunChoices::of(&plan, seed), external, sink)
+        self.prepare(RunChoices::of(&plan, seed))
             .unwrap_or_else(ServerError::unwind);
-    }
-
-    /// Like [`run_with_external`](Self::run_with_external), for any source of choices.
-    ///
-    /// # Errors
-    /// As [`try_run`](Self::try_run).
-    pub fn try_run_with_external(
-        &mut self,
-        choices: RunChoices<'_>,
-        external: &mut dyn ExternalClients,
-        sink: &mut dyn Sink,
-    ) -> Result<(), ServerError> {
-        self.prepare(choices)?;
         let clients = ExternalClientConnections::new(external);
-        self.simulate(choices.seed, Some(clients), sink)
-            .map(drop)
+        self.simulate(seed, Some(clients), sink)
             .inspect_err(|_| self.rebuild())
+            .unwrap_or_else(ServerError::unwind);
     }
 
     /// Executes a run with real clients, and keeps what is needed to judge it later.

@@ -121,7 +121,7 @@ impl ActiveRun<'_> {
 
     /// Tells the step tracker that a step is due.
     fn track_step(&mut self, step: usize, action: &Action, now: Time) {
-        self.sink.step(now, step);
+        self.sink.inner.step(now, step);
         let sentinel = if let Action::Sentinel(which, _) = action {
             self.resolve_sentinel(*which)
         } else {

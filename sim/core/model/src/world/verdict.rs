@@ -84,8 +84,10 @@ impl TraceRecorder {
         } else if version.binaries().is_none()
             && let Some(setting) = plan.unsimulated_setting()
         {
-            self.checks
-                .report_unsimulated(Cause::UnsimulatedSetting, &setting);
+            let why = format!(
+                "{setting}, which the model does not simulate. Run the scenario with --server PATH."
+            );
+            self.checks.replace_findings(Cause::UnsimulatedSetting, why);
         } else if let Some(commands) = visit.and_then(RecordedClients::unmodelled_commands) {
             let why = format!(
                 "The clients sent {commands}, which the model does not simulate. Run the scenario \
@@ -179,11 +181,11 @@ impl TraceRecorder {
                 .collect()
         };
         let findings_total = by_check(&|check| self.checks.total(check));
-        let findings_clients = by_check(&|check| self.checks.clients(check));
+        let findings_clients = by_check(&|check| self.checks.findings.affected_client_count(check));
 
         let steps = conclusion.steps;
         let verdict = self.verdict(&steps);
-        let causes = self.checks.causes();
+        let causes = self.checks.findings.counts_by_cause();
 
         let found = self.checks.take_findings();
         let findings: Vec<Finding> = found

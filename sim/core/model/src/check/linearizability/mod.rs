@@ -11,8 +11,6 @@ mod operations;
 #[cfg(test)]
 mod tests;
 
-use std::sync::Arc;
-
 use self::operation::ClientOperation;
 use self::operations::CheckedOperations;
 pub use self::operations::OperationHistorySink;
@@ -24,8 +22,8 @@ use rebound_history::single::{MAX_STEPS, is_linearizable, prepare};
 use rebound_history::{MAX_OPEN, SearchLimitReached};
 use rebound_scenario::scenario::Plan;
 
+#[derive(Default)]
 pub(super) struct LinearizabilityCheck {
-    plan: Arc<Plan>,
     operations: CheckedOperations,
 }
 
@@ -33,9 +31,8 @@ impl Check for LinearizabilityCheck {
     const SUBSCRIPTIONS: EventKinds =
         EventKinds::of(&[EventKind::Issued, EventKind::Element, EventKind::Ended]);
 
-    fn new(plan: &Arc<Plan>) -> LinearizabilityCheck {
+    fn new(plan: &Plan) -> LinearizabilityCheck {
         LinearizabilityCheck {
-            plan: plan.clone(),
             operations: CheckedOperations::new(plan),
         }
     }
@@ -44,7 +41,7 @@ impl Check for LinearizabilityCheck {
         self.operations.memory()
     }
 
-    fn reset(&mut self, _plan: &Arc<Plan>) {
+    fn reset(&mut self, _plan: &Plan) {
         self.operations.reset();
     }
 
@@ -53,19 +50,19 @@ impl Check for LinearizabilityCheck {
         self.operations.observe(now, event);
     }
 
-    fn end(&mut self, ending: &RunEnd<'_>, _state: &CheckState, findings: &mut Findings) {
+    fn end(&mut self, ending: &RunEnd<'_>, state: &CheckState, findings: &mut Findings) {
         let key = |position: &u32| self.operations.operations[*position as usize].key;
         let mut positions: Vec<u32> = (0..self.operations.operations.len() as u32).collect();
         positions.sort_by_key(key);
         for positions in positions.chunk_by(|one, other| key(one) == key(other)) {
-            self.judge_key(positions, ending.at, findings);
+            self.judge_key(&state.plan, positions, ending.at, findings);
         }
     }
 }
 
 impl LinearizabilityCheck {
     /// Checks the operations at `positions`, which are all those on one key.
-    fn judge_key(&self, positions: &[u32], end: Time, findings: &mut Findings) {
+    fn judge_key(&self, plan: &Plan, positions: &[u32], end: Time, findings: &mut Findings) {
         let all: Vec<ClientOperation> = positions
             .iter()
             .map(|position| self.operations.operations[*position as usize])
@@ -80,13 +77,13 @@ impl LinearizabilityCheck {
             .map(|(_, operation)| operation)
             .collect();
 
-        let key = &self.plan.names().key(all[0].key);
+        let key = &plan.names().key(all[0].key);
         match is_linearizable(&history) {
             Ok(true) => {}
             Ok(false) => findings.add(Cause::NoOrder, || {
                 let origin =
                     |position: usize| &self.operations.origin[positions[position] as usize];
-                let (last, why) = explain::describe(&self.plan, &all, origin);
+                let (last, why) = explain::describe(plan, &all, origin);
                 let at = all[last].returned_at;
                 let command = origin(last).command;
                 RawFinding::of_command(Cause::NoOrder, at, command, why)

@@ -20,6 +20,7 @@ pub(super) struct OperationCommandAndNode {
 }
 
 /// The operations that the check covers. Writes are appended when issued, reads when they return.
+#[derive(Default)]
 pub(super) struct CheckedOperations {
     scope: HistoryCheckScope,
     pub(super) operations: Vec<ClientOperation>,
@@ -33,9 +34,7 @@ impl CheckedOperations {
     pub(super) fn new(plan: &Plan) -> CheckedOperations {
         CheckedOperations {
             scope: HistoryCheckScope::new(plan, plan.checks.linearizability.readonly_clients),
-            operations: Vec::new(),
-            origin: Vec::new(),
-            writes: Vec::new(),
+            ..CheckedOperations::default()
         }
     }
 
