@@ -266,12 +266,16 @@ impl ScenarioOverride {
             .unwrap_or(OverrideField::RealServer)
     }
 
-    /// Returns a sentence with the nearest key that the model has, if only real servers can use this
-    /// setting.
-    pub fn why_not_modelled(&self) -> Option<String> {
+    /// Returns whether the model has this setting. Otherwise only real servers can use it.
+    pub fn is_modelled(&self) -> bool {
         // The model checks the logins of real clients against `server_config`.
         let is_account = self.is_user() || self.is_sentinel_password();
-        if is_account || !matches!(self.field(), OverrideField::RealServer) {
+        is_account || !matches!(self.field(), OverrideField::RealServer)
+    }
+
+    /// Returns a sentence with the nearest key that the model has, if it lacks this one.
+    pub fn why_not_modelled(&self) -> Option<String> {
+        if self.is_modelled() {
             return None;
         }
         let known = [
