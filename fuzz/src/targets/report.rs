@@ -1,9 +1,9 @@
 //! The `report` target: parses reports and regression seeds.
 
 use rebound_batch::baseline::{FindingsOfReport, follow};
-use rebound_batch::check::CheckReport;
+use rebound_batch::check::{CheckReport, RegressionFile};
 use rebound_batch::compare::CompareReport;
-use rebound_sim::results::{RegressionSeedFile, RunReport, SweepReport};
+use rebound_sim::results::{RunReport, SweepReport};
 use rebound_sim::scenario::reword_serde_error;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -31,7 +31,7 @@ fn body(text: &str) {
     }
     read::<CompareReport>(text);
     read::<CheckReport>(text);
-    read::<RegressionSeedFile>(text);
+    read::<RegressionFile>(text);
 }
 
 fn is_report(text: &str) -> bool {
