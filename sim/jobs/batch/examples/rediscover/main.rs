@@ -13,13 +13,16 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use rebound_batch::available_threads;
-use rebound_batch::swarm::FaultSearchStrategy;
+use rebound_generate::swarm::FaultTimingStrategy;
 use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::{Plan, load, version_named};
 use rebound_sim::valkey::InjectedDefect;
 use serde::{Deserialize, Serialize};
 
-use search::{BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, median, rediscover};
+use search::{
+    BenchmarkTargetBug, FaultSearchBenchmark, KnownFailureSignature, UnguidedTiming, median,
+    rediscover,
+};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
 
@@ -30,10 +33,10 @@ const STANDALONE: Ground = ("anything", 2_000);
 const CLUSTER: Ground = ("anything-cluster", 1_000);
 const SENTINEL: Ground = ("anything-sentinel", 1_000);
 
-const GUIDES: [FaultSearchStrategy; 3] = [
-    FaultSearchStrategy::Nothing,
-    FaultSearchStrategy::Moments,
-    FaultSearchStrategy::Coverage,
+const GUIDES: [UnguidedTiming; 3] = [
+    Some(FaultTimingStrategy::Anywhere),
+    Some(FaultTimingStrategy::Moments),
+    None,
 ];
 /// The searches for each target and strategy. A change of the model requires them all again.
 const STARTS: usize = 7;

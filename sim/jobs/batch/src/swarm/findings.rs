@@ -23,7 +23,7 @@ use crate::verify::check_trace;
 
 /// A kind of finding, with the ways to trigger it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Find", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct FaultSearchFinding {
     /// The finding's signature.
     pub same: FindingSignature,
@@ -38,7 +38,7 @@ pub struct FaultSearchFinding {
 
 /// A minimal set of injected faults and commands that triggers a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Way", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct MinimalFaultSet {
     /// The kinds of injection, such as `reset`. Removing any one injection makes the finding
     /// disappear for this seed, unless the search was stopped during minimisation. Empty if the
@@ -379,12 +379,11 @@ mod tests {
     use rebound_sim::results::CheckId;
 
     use super::*;
-    use crate::swarm::FaultSearchStrategy;
     use crate::swarm::tests::options;
 
     #[test]
     fn the_empty_trigger_set_hides_no_other() {
-        let plan = options("0..1", FaultSearchStrategy::Nothing).plan;
+        let plan = options("0..1").plan;
         let generator = FaultInjectionGenerator::new(&plan, 1);
         let trial = |added| FaultSearchTrial {
             injections: added,
@@ -414,7 +413,7 @@ mod tests {
 
     #[test]
     fn a_crash_does_not_hide_one_at_another_site() {
-        let options = options("0..1", FaultSearchStrategy::Nothing);
+        let options = options("0..1");
         let mut findings = FaultSearchFindings::default();
         for (seed, sites) in [(0, &["db.c"][..]), (1, &["aof.c", "db.c"])] {
             let trial = FaultSearchTrial {
@@ -427,7 +426,7 @@ mod tests {
                 .map(|site| (FindingIdentity::of_crash(site), Some(trial.clone())));
             findings.add(seed, FindingsWithMinimalTrial(examined.collect()));
         }
-        let fuzzer = Fuzzer::new(&options.plan, options.version, options.guide, 1, 0..2);
+        let fuzzer = Fuzzer::new(&options.plan, options.version, 1, 0..2);
         let [find] = &findings.report(&options, &fuzzer)[..] else {
             panic!("the crashes have one signature");
         };

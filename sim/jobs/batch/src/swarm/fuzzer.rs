@@ -21,17 +21,6 @@ use crate::error::Error;
 use crate::panics::catch_run_panic;
 use crate::run_spec::RunSpec;
 
-/// The strategy by which a search times and places its injections.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum FaultSearchStrategy {
-    /// Uniformly at random. This is the baseline for the other strategies.
-    Nothing,
-    /// On failover triggers, with a few kinds of injection per run.
-    Moments,
-    /// In the abstract states that earlier runs reached, favouring those that led to new coverage.
-    Coverage,
-}
-
 /// An executed trial.
 pub struct ExecutedFaultTrial {
     pub trial: FaultSearchTrial,
@@ -56,7 +45,6 @@ pub(super) fn finding_identities(report: &RunReport) -> BTreeSet<FindingIdentity
 pub struct Fuzzer {
     plan: Arc<Plan>,
     pub(super) version: &'static Behaviour,
-    strategy: FaultSearchStrategy,
     generator: FaultInjectionGenerator,
     /// `true` on real servers. In the model, an injected pause may outlast the fault phase.
     needs_quiet_period: bool,
@@ -74,14 +62,12 @@ impl Fuzzer {
     pub fn new(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
-        strategy: FaultSearchStrategy,
         budget: u32,
         seeds: Range<u64>,
     ) -> Fuzzer {
         Fuzzer {
             plan: Arc::clone(plan),
             version,
-            strategy,
             generator: match version.binaries() {
                 Some(_) => {
                     FaultInjectionGenerator::for_real_servers(plan.without_programs(), budget)
@@ -113,31 +99,22 @@ impl Fuzzer {
         self.seeds.next().map(|seed| self.trial_for_seed(seed))
     }
 
-    /// Draws the injections of a seed's run, by the search's strategy.
+    /// Draws the injections of a seed's run. Most are aimed at the abstract states that earlier runs
+    /// reached, favouring those that led to new coverage.
     fn trial_for_seed(&mut self, seed: u64) -> FaultSearchTrial {
         let draw = &mut Draw::of(seed, "swarm");
-        let injections = match self.strategy {
-            FaultSearchStrategy::Nothing => {
-                self.generator.blind(FaultTimingStrategy::Anywhere, draw)
-            }
-            FaultSearchStrategy::Moments => {
-                self.generator.blind(FaultTimingStrategy::Moments, draw)
-            }
+        let injections = if self.corpus.is_empty() || draw.once_in(16) {
             // Without fresh plain runs, every trial would start like the first seed.
-            FaultSearchStrategy::Coverage if self.corpus.is_empty() || draw.once_in(16) => {
-                Vec::new()
-            }
+            Vec::new()
+        } else if draw.once_in(8) {
             // Unguided runs cover the differences that abstract states ignore.
-            FaultSearchStrategy::Coverage if draw.once_in(8) => {
-                self.generator.blind(FaultTimingStrategy::Anywhere, draw)
-            }
-            FaultSearchStrategy::Coverage => {
-                match self.corpus.follow_up_trial(&self.generator, draw) {
-                    // An injection that waits for a trigger also hits under another seed.
-                    Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
-                    Some(trial) => return trial,
-                    None => Vec::new(),
-                }
+            self.generator.blind(FaultTimingStrategy::Anywhere, draw)
+        } else {
+            match self.corpus.follow_up_trial(&self.generator, draw) {
+                // An injection that waits for a trigger also hits under another seed.
+                Some(trial) if draw.once_in(5) => return FaultSearchTrial { seed, ..trial },
+                Some(trial) => return trial,
+                None => Vec::new(),
             }
         };
         FaultSearchTrial {
@@ -288,7 +265,7 @@ mod tests {
         let plan = Arc::new(parse(text, "late.json").expect("a scenario"));
         let fuzzer = |needs_quiet_period| Fuzzer {
             needs_quiet_period,
-            ..Fuzzer::new(&plan, plan.version, FaultSearchStrategy::Coverage, 1, 0..1)
+            ..Fuzzer::new(&plan, plan.version, 1, 0..1)
         };
         let (lenient, strict) = (fuzzer(false), fuzzer(true));
         // The promotion is expected at time zero, at least 1.5 s before it happens.

@@ -10,7 +10,6 @@ pub mod fuzzer;
 mod late_pause;
 mod trial;
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -24,15 +23,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 pub use findings::{FaultSearchFailure, FaultSearchFinding, MinimalFaultSet};
-pub use fuzzer::FaultSearchStrategy;
 pub use rebound_pool::sinks::coverage::{CoverageReport, UncoveredEvents};
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobResultCollector, Pool, ResultOrder, break_if};
+use crate::pool::{Pool, ResultOrder, break_if};
 use crate::seeds::Seeds;
 use crate::sweep::SweepProgress;
-use findings::{FaultSearchFindings, FindingsWithMinimalTrial};
+use findings::FaultSearchFindings;
 use fuzzer::{ExecutedFaultTrial, Fuzzer};
 
 /// The options of [`swarm`].
@@ -46,8 +44,6 @@ pub struct FaultSearchOptions {
     pub seeds: Seeds,
     /// The maximum number of injections per run.
     pub budget: u32,
-    /// The strategy for choosing injections.
-    pub guide: FaultSearchStrategy,
     /// Ends the search after this many consecutive seeds without anything new.
     pub until_covered: Option<u64>,
     /// The number of worker threads.
@@ -81,11 +77,6 @@ pub struct FaultSearchReport {
     pub owners: OwnerTally,
 }
 
-impl FaultSearchReport {
-    /// The value of [`FaultSearchReport::schema`].
-    pub const SCHEMA: &str = "rebound.swarm/2";
-}
-
 /// The result of [`swarm`].
 #[derive(Debug)]
 pub struct FaultSearchResult {
@@ -105,101 +96,89 @@ pub fn swarm(
     options: &FaultSearchOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> FaultSearchResult {
-    let mut fuzzer = Fuzzer::new(
-        &options.plan,
-        options.version,
-        options.guide,
-        options.budget,
-        options.seeds.0.clone(),
-    );
+    let seeds = options.seeds.0.clone();
+    let mut fuzzer = Fuzzer::new(&options.plan, options.version, options.budget, seeds);
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let mut collector = FaultSearchCollector {
-        tally: SweepTally::default(),
-        without_new: 0,
-        round: Vec::new(),
-        progress: SweepProgress::default(),
-        began: Instant::now(),
-        max_time: options.max_time,
-        observer,
-        stopped: false,
-    };
-
+    let mut tally = SweepTally::default();
     let mut finds = FaultSearchFindings::default();
     let mut failure = None;
-    while !collector.stopped
-        && !collector.is_covered(options)
+
+    // The number of seeds since the last one that found something new.
+    let mut without_new = 0;
+    let is_covered = |seeds| options.until_covered.is_some_and(|most| seeds >= most);
+
+    let began = Instant::now();
+    let mut progress = SweepProgress::default();
+    let mut stopped = false;
+    while !stopped
+        && !is_covered(without_new)
         && let Some(round) = fuzzer.next_round()
-        && collector.tick().is_continue()
     {
+        let mut results = Vec::new();
+        let mut collect = |done: Vec<(_, ExecutedFaultTrial)>| {
+            for (_, executed) in &done {
+                progress.seeds += 1;
+                progress.events += executed.report.events;
+                progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);
+            }
+            results.extend(done);
+
+            progress.elapsed = began.elapsed();
+            let is_late = options
+                .max_time
+                .is_some_and(|most| progress.elapsed >= most);
+            stopped |= is_late || observer.progress(&progress).is_break();
+            break_if(stopped)
+        };
+        if collect(Vec::new()).is_break() {
+            break;
+        }
+
         let run = |(seed, trial): &(u64, _), stop: &_| {
             let executed = fuzzer.run(trial)?;
             Ok::<_, Error>((finds.examine(&fuzzer, *seed, &executed, stop)?, executed))
         };
         let work = |(): &mut (), job, stop: &_| run(job, stop).into();
-        if let Err(error) = pool.run(&round, || (), work, &mut collector) {
+        if let Err(error) = pool.run(&round, || (), work, collect) {
             // The pool has delivered exactly the results before the first job that failed.
-            let (_, trial) = &round[collector.round.len()];
+            let (_, trial) = &round[results.len()];
             failure = Some(FaultSearchFailure::new(error, trial, options, &fuzzer));
-            collector.stopped = true;
+            stopped = true;
         }
 
         // Feedback is applied only now, in the order of the seeds.
-        for ((seed, _), (examined, executed)) in
-            round.iter().zip(std::mem::take(&mut collector.round))
-        {
+        for ((seed, _), (examined, executed)) in round.iter().zip(results) {
             // The rest of the round is dropped, so that the end does not depend on its size.
-            if !collector.is_covered(options) {
-                finds.add(*seed, examined);
-                collector.take(*seed, executed, &mut fuzzer);
+            if is_covered(without_new) {
+                break;
             }
+
+            finds.add(*seed, examined);
+            let is_new = fuzzer.add_run(&executed);
+            without_new = if is_new { 0 } else { without_new + 1 };
+            tally.add(*seed, &executed.report);
+            tally.merge(executed.tally);
         }
     }
 
     FaultSearchResult {
-        report: collector.report(options, &fuzzer, &finds),
-        progress: collector.progress,
-        complete: !collector.stopped,
+        report: FaultSearchReport::new(options, &tally, &fuzzer, &finds, without_new),
+        progress,
+        complete: !stopped,
         failure,
     }
 }
 
-/// The collector of a running search.
-struct FaultSearchCollector<'o, O> {
-    tally: SweepTally,
-    /// The number of seeds since the last one that found something new.
-    without_new: u64,
-    /// The results of the current round, in the order of seeds.
-    round: Vec<(FindingsWithMinimalTrial, ExecutedFaultTrial)>,
-    progress: SweepProgress,
-    began: Instant,
-    max_time: Option<Duration>,
-    observer: &'o mut O,
-    stopped: bool,
-}
+impl FaultSearchReport {
+    /// The value of [`FaultSearchReport::schema`].
+    pub const SCHEMA: &str = "rebound.swarm/2";
 
-impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
-    fn is_covered(&self, options: &FaultSearchOptions) -> bool {
-        options
-            .until_covered
-            .is_some_and(|most| self.without_new >= most)
-    }
-
-    /// Adds the run of a seed. Seeds must be added in ascending order.
-    fn take(&mut self, seed: u64, executed: ExecutedFaultTrial, fuzzer: &mut Fuzzer) {
-        self.without_new = if fuzzer.add_run(&executed) {
-            0
-        } else {
-            self.without_new + 1
-        };
-        self.tally.add(seed, &executed.report);
-        self.tally.merge(executed.tally);
-    }
-
-    fn report(
-        &self,
+    fn new(
         options: &FaultSearchOptions,
+        tally: &SweepTally,
         fuzzer: &Fuzzer,
         finds: &FaultSearchFindings,
+        without_new: u64,
     ) -> FaultSearchReport {
         let plan = &options.plan;
         let of = SweepIdentity {
@@ -216,42 +195,16 @@ impl<O: ProgressListener<SweepProgress>> FaultSearchCollector<'_, O> {
         let mut sweep = SweepReport {
             overrides: plan.override_texts(),
             notable_runs: NotableRuns::default(),
-            ..self.tally.report(of)
+            ..tally.report(of)
         };
         FaultSearchReport {
             schema: FaultSearchReport::SCHEMA.to_owned(),
             budget: options.budget,
             owners: std::mem::take(&mut sweep.owners),
             sweep,
-            coverage: fuzzer.coverage.report(&domain, self.without_new),
+            coverage: fuzzer.coverage.report(&domain, without_new),
             finds: finds.report(options, fuzzer),
         }
-    }
-}
-
-impl<O: ProgressListener<SweepProgress>>
-    JobResultCollector<(FindingsWithMinimalTrial, ExecutedFaultTrial)>
-    for FaultSearchCollector<'_, O>
-{
-    fn done(
-        &mut self,
-        _: usize,
-        (examined, executed): (FindingsWithMinimalTrial, ExecutedFaultTrial),
-    ) {
-        self.progress.seeds += 1;
-        self.progress.events += executed.report.events;
-        self.progress.flagged += u64::from(executed.report.verdict == Verdict::Flagged);
-        self.round.push((examined, executed));
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        self.progress.elapsed = self.began.elapsed();
-        let late = self
-            .max_time
-            .is_some_and(|most| self.progress.elapsed >= most);
-        let stops = late || self.observer.progress(&self.progress).is_break();
-        self.stopped |= stops;
-        break_if(stops)
     }
 }
 

@@ -3,13 +3,14 @@
 
 use std::sync::Arc;
 
+use rebound_sim::results::FindingIdentity;
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::NoTrace;
 use rebound_sim::world::ScenarioRunner;
 
 use super::*;
 
-pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> FaultSearchOptions {
+pub(crate) fn options(seeds: &str) -> FaultSearchOptions {
     let text = r#"{
         "name": "small",
         "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -25,7 +26,6 @@ pub(crate) fn options(seeds: &str, guide: FaultSearchStrategy) -> FaultSearchOpt
         plan: Arc::new(plan),
         seeds: seeds.parse().expect("seeds"),
         budget: 3,
-        guide,
         until_covered: None,
         threads: 1,
         max_time: None,
@@ -40,24 +40,17 @@ fn search(options: &FaultSearchOptions) -> FaultSearchResult {
 
 #[test]
 fn threads_change_nothing() {
-    for guide in [
-        FaultSearchStrategy::Nothing,
-        FaultSearchStrategy::Moments,
-        FaultSearchStrategy::Coverage,
-    ] {
-        let one = options("5..25", guide);
-        let three = FaultSearchOptions {
-            threads: 3,
-            ..one.clone()
-        };
-        let of = |options| search(options).report;
-        assert_eq!(of(&one), of(&three), "{guide:?}");
-    }
+    let one = options("5..25");
+    let three = FaultSearchOptions {
+        threads: 3,
+        ..one.clone()
+    };
+    assert_eq!(search(&one).report, search(&three).report);
 }
 
 #[test]
 fn each_trigger_set_reproduces_its_finding() {
-    let found = search(&options("0..60", FaultSearchStrategy::Coverage));
+    let found = search(&options("0..60"));
     let finds = found.report.finds;
     assert!(finds.len() > 3, "{finds:?}");
     assert!(finds.iter().any(|find| find.ways.len() > 1));
@@ -75,7 +68,8 @@ fn each_trigger_set_reproduces_its_finding() {
             let seed = way.run_seed.parse().expect("a seed");
             let version = plan.version;
             let report = ScenarioRunner::new(Arc::new(plan), version).run(seed, &mut NoTrace);
-            assert!(find.same.find(&report).is_some(), "{}", way.text());
+            let same = FindingIdentity::from(find.same.clone());
+            assert!(same.find(&report).is_some(), "{}", way.text());
             let within = |other: &&MinimalFaultSet| {
                 other.needs.is_empty() == way.needs.is_empty()
                     && other.needs.iter().all(|one| way.needs.contains(one))
@@ -90,7 +84,7 @@ fn each_trigger_set_reproduces_its_finding() {
 fn a_search_ends_when_nothing_is_new() {
     let options = FaultSearchOptions {
         until_covered: Some(15),
-        ..options("0..100000", FaultSearchStrategy::Coverage)
+        ..options("0..100000")
     };
     let found = search(&options);
     assert!(found.complete);
@@ -101,7 +95,7 @@ fn a_search_ends_when_nothing_is_new() {
 
 #[test]
 fn only_the_scenarios_own_steps_are_summed() {
-    let options = options("0..8", FaultSearchStrategy::Nothing);
+    let options = options("0..8");
     let steps = search(&options).report.sweep.steps;
     assert_eq!(steps.len(), options.plan.timeline.len());
 }

@@ -34,11 +34,18 @@ impl KnownFailureSignature {
         if document.config.is_some() || document.nodes.iter().any(|node| node.config.is_some()) {
             by.insert(CommandKind::ConfigSet.name());
         }
-        if document.network.states_latency() {
-            by.insert("spike");
-        }
-        if document.network.states_loss() {
-            by.insert("loss");
+
+        let network = &document.network;
+        let forward = network.paths.iter().map(|path| (&path.latency, path.loss));
+        let backward = network.paths.iter().flat_map(|path| &path.backward);
+        let of_paths = forward.chain(backward.map(|path| (&path.latency, path.loss)));
+        for (latency, loss) in of_paths.chain([(&network.latency, network.loss)]) {
+            if latency.is_some() {
+                by.insert("spike");
+            }
+            if loss.is_some() {
+                by.insert("loss");
+            }
         }
 
         KnownFailureSignature {

@@ -8,8 +8,10 @@ use std::sync::Arc;
 
 use rebound_batch::Error;
 use rebound_batch::pool::{Pool, ResultOrder};
+use rebound_batch::swarm::FaultSearchOptions;
 use rebound_batch::swarm::fuzzer::Fuzzer;
-use rebound_batch::swarm::{FaultSearchOptions, FaultSearchStrategy};
+use rebound_generate::Draw;
+use rebound_generate::swarm::{FaultInjectionGenerator, FaultTimingStrategy};
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 
@@ -17,6 +19,9 @@ pub use hazard::KnownFailureSignature;
 
 use distinguish::distinguishes_models;
 use hazard::FaultSubsetRerunCache;
+
+/// The timing of a search that ignores coverage, or `None` for the search of `sweep --swarm`.
+pub type UnguidedTiming = Option<FaultTimingStrategy>;
 
 /// A target that the search must find without being told about it.
 #[derive(Clone, Debug, PartialEq)]
@@ -50,7 +55,7 @@ const START_SPACING: u64 = 1_000_000;
 /// # Errors
 /// If an unmodified model panics.
 pub fn rediscover(
-    searches: &[(&FaultSearchBenchmark, FaultSearchStrategy)],
+    searches: &[(&FaultSearchBenchmark, UnguidedTiming)],
     starts: usize,
     threads: usize,
 ) -> Result<Vec<Vec<Vec<u64>>>, Error> {
@@ -79,21 +84,28 @@ impl FaultSearchBenchmark {
     /// list.
     fn search(
         &self,
-        guide: FaultSearchStrategy,
+        guide: UnguidedTiming,
         first: u64,
         mut open: Vec<(&BenchmarkTargetBug, &mut Vec<u64>)>,
     ) -> Result<(), Error> {
         // The budget limits the number of injections in a run.
         let budget = FaultSearchOptions::BUDGET;
         let seeds = first..first + self.most;
-        let mut fuzzer = Fuzzer::new(&self.plan, self.version, guide, budget, seeds);
+        let mut fuzzer = Fuzzer::new(&self.plan, self.version, budget, seeds);
+        let generator = FaultInjectionGenerator::new(&self.plan, budget);
 
         while !open.is_empty()
             && let Some(round) = fuzzer.next_round()
         {
-            for (seed, trial) in round {
+            for (seed, mut trial) in round {
+                // Without feedback, the fuzzer's own trials have no injections.
+                if let Some(timing) = guide {
+                    trial.injections = generator.blind(timing, &mut Draw::of(seed, "swarm"));
+                }
                 let executed = fuzzer.run(&trial)?;
-                fuzzer.add_run(&executed);
+                if guide.is_none() {
+                    fuzzer.add_run(&executed);
+                }
 
                 // A hazard counts only if it recurs without the injections that are not among its
                 // causes.

@@ -5,6 +5,8 @@ use rebound_sim::valkey::InjectedDefect;
 
 use super::*;
 
+const UNIFORM: UnguidedTiming = Some(FaultTimingStrategy::Anywhere);
+
 const SCENARIO: &str = r#"{
     "name": "small",
     "nodes": [{"name": "a"}, {"name": "b", "replica_of": "a"}],
@@ -29,7 +31,7 @@ fn benchmark(
 }
 
 /// The median of three starts.
-fn seeds(benchmark: &FaultSearchBenchmark, guide: FaultSearchStrategy) -> Option<u64> {
+fn seeds(benchmark: &FaultSearchBenchmark, guide: UnguidedTiming) -> Option<u64> {
     let found = rediscover(&[(benchmark, guide)], 3, 1).expect("searches");
     median(&found[0][0], 3)
 }
@@ -47,10 +49,10 @@ fn two_primaries(by: &'static str) -> FaultSearchBenchmark {
 #[ignore = "large: an unguided search must exhaust its seeds"]
 fn only_guided_search_finds_a_lost_reply() {
     let by_reset = two_primaries("reset");
-    assert!(seeds(&by_reset, FaultSearchStrategy::Coverage).is_some());
-    assert_eq!(seeds(&by_reset, FaultSearchStrategy::Nothing), None);
+    assert!(seeds(&by_reset, None).is_some());
+    assert_eq!(seeds(&by_reset, UNIFORM), None);
     // The same runs have the finding, but by other means.
-    assert!(seeds(&two_primaries("REPLICAOF"), FaultSearchStrategy::Nothing).is_some());
+    assert!(seeds(&two_primaries("REPLICAOF"), UNIFORM).is_some());
 }
 
 #[test]
@@ -58,7 +60,7 @@ fn a_defect_counts_if_it_changes_findings_and_not_only_luck() {
     let with = |defect| {
         let broken = |sound: &'static Behaviour| sound.broken_by(defect).expect("a defect");
         let benchmark = benchmark(|sound| BenchmarkTargetBug::Broken(broken(sound)), 60);
-        seeds(&benchmark, FaultSearchStrategy::Coverage)
+        seeds(&benchmark, None)
     };
     assert!(with(InjectedDefect::DemotedForGood).is_some());
     // It changes every trace from the first handshake on, and does no harm.

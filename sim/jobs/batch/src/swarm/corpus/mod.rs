@@ -119,7 +119,7 @@ impl Corpus {
         generator: &FaultInjectionGenerator,
         draw: &mut Draw,
     ) -> Option<FaultSearchTrial> {
-        let index = self.choose(generator.budget(), draw)?;
+        let index = self.choose(generator.budget, draw)?;
         let entry = &mut self.entries[index];
         entry.tries += 1;
         let path = Arc::clone(&entry.path);
@@ -134,9 +134,9 @@ impl Corpus {
             .cloned()
             .chain([injection])
             .chain(companions);
-        let mut added: Vec<FaultInjection> = added.take(generator.budget()).collect();
+        let mut added: Vec<FaultInjection> = added.take(generator.budget).collect();
 
-        while added.len() < generator.budget() {
+        while added.len() < generator.budget {
             let (other, scene) = self.pick_scene(&path, draw)?;
             added.push(generator.aimed(self.entries[*other].next(generator, draw)?, scene, draw));
         }
@@ -212,7 +212,7 @@ impl CorpusEntry {
         if self.untried_injections.is_empty() {
             let at_both =
                 |feature: &Feature| FaultTargetSelector::BOTH.map(|side| (*feature, side));
-            self.untried_injections = generator.features().iter().flat_map(at_both).collect();
+            self.untried_injections = generator.features.iter().flat_map(at_both).collect();
         }
         let last = self.untried_injections.len().checked_sub(1)?;
         let drawn = draw.between(0, last as u64);

@@ -6,15 +6,14 @@ use rebound_sim::scenario::{StepTiming, Trigger, TriggerMessage};
 use rebound_sim::valkey::NodeId;
 
 use super::*;
-use crate::swarm::FaultSearchStrategy;
 use crate::swarm::fuzzer::Fuzzer;
 use crate::swarm::tests::options;
 
 /// Returns a search of one failover, with the corpus of its plain run.
 fn begun(budget: u32) -> (Fuzzer, FaultInjectionGenerator, Corpus) {
-    let options = options("0..1", FaultSearchStrategy::Coverage);
+    let options = options("0..1");
     let plan = &options.plan;
-    let mut fuzzer = Fuzzer::new(plan, plan.version, options.guide, budget, 0..1);
+    let mut fuzzer = Fuzzer::new(plan, plan.version, budget, 0..1);
     let (_, plain) = fuzzer.next_round().expect("a round").remove(0);
     let mut corpus = Corpus::default();
     let route = fuzzer.run(&plain).expect("a run").coverage.route;
@@ -63,7 +62,7 @@ fn trials_return_to_states_that_need_injections() {
 fn no_injection_repeats_in_a_state_until_all_were_tried() {
     let (_, swarm, mut corpus) = begun(1);
     let draw = &mut Draw::of(0, "test");
-    let all = swarm.features().len() * FaultTargetSelector::BOTH.len();
+    let all = swarm.features.len() * FaultTargetSelector::BOTH.len();
     let tried = (0..all).map(|_| corpus.entries[0].next(&swarm, draw));
     assert_eq!(tried.collect::<BTreeSet<_>>().len(), all);
 }
