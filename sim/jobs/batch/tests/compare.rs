@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_batch::compare::{ComparisonAccumulator, MetricsSink, VersionResults};
+use rebound_batch::Seeds;
+use rebound_batch::compare::{CompareOptions, VersionResults, compare};
 use rebound_engine::Schedule;
 use rebound_sim::ScenarioRunner;
 use rebound_sim::scenario::{self, Plan};
@@ -55,25 +56,9 @@ fn seed_count() -> u64 {
 fn compared(name: &str, versions: &[&str]) -> BTreeMap<String, VersionResults> {
     let plan = plan(name);
     let versions: Vec<_> = versions.iter().copied().map(behaviour).collect();
-    let mut comparison = ComparisonAccumulator::new(&versions);
-    let mut runners: Vec<ScenarioRunner> = versions
-        .iter()
-        .map(|version| ScenarioRunner::new(plan.clone(), version))
-        .collect();
-    for seed in 0..seed_count() {
-        let runs: Vec<_> = runners
-            .iter_mut()
-            .map(|runner| {
-                let mut measures = MetricsSink::new(&plan);
-                let report = runner.run(seed, &mut measures);
-                let measures = measures.finish(&report, runner);
-                (report, measures)
-            })
-            .collect();
-        comparison.add(seed, &runs);
-    }
-    let report = comparison.report(&plan);
-    let columns = report.versions.into_iter();
+    let options = CompareOptions::new(vec![plan], versions, Seeds(0..seed_count()));
+    let mut report = compare(&options, &mut ()).expect("a comparison").report;
+    let columns = report.scenarios.remove(0).versions.into_iter();
     columns
         .map(|column| (column.version.clone(), column))
         .collect()

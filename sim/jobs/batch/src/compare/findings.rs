@@ -12,7 +12,6 @@ pub(super) struct FindingsTally(BTreeMap<String, CheckFindingTally>);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "CheckTally")]
 struct CheckFindingTally {
     runs: u64,
     findings: u64,
@@ -22,7 +21,7 @@ struct CheckFindingTally {
 
 /// The findings of one check under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "CheckFound", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct CheckFindingCounts {
     /// The number of runs with at least one finding.
     pub runs: u64,

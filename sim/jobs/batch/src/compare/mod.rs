@@ -18,9 +18,7 @@ mod work;
 
 pub use findings::CheckFindingCounts;
 pub use harms::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
-pub use rebound_pool::sinks::metrics::{
-    Metric, MetricUnit, MetricsSink, RedirectPostponeTimeSeries, RunMetrics, TimeSeriesAccumulator,
-};
+pub use rebound_pool::sinks::metrics::{Metric, MetricUnit, RedirectPostponeTimeSeries};
 pub use report::{
     CompareReport, ConfidenceMethod, DistributionSummary, MeanDifference, ScenarioComparison,
     VersionResults,
@@ -28,7 +26,6 @@ pub use report::{
 pub use run::{CompareOptions, CompareProgress, CompareResult, check_versions, compare};
 pub(crate) use state::CompareCheckpointState;
 pub use suggest::suggest;
-pub use table::{ComparisonAccumulator, ComparisonTallies};
 pub use variants::{
     DiscardedSuggestion, ExecutedTimelineStep, ScenarioVariant, SuggestedScenarioChange,
     SuggestionScreening, TimelineStepEdit, VariantComparison, VariantMetricStats,

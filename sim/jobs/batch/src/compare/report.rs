@@ -40,12 +40,32 @@ pub struct CompareReport {
 impl CompareReport {
     /// The value of [`CompareReport::schema`].
     pub const SCHEMA: &str = "rebound.compare/1";
+
+    /// Returns a report without variants and tables.
+    pub(super) fn new(
+        model: &str,
+        seeds: SweepSeedCoverage,
+        scenarios: Vec<ScenarioComparison>,
+    ) -> CompareReport {
+        CompareReport {
+            schema: CompareReport::SCHEMA.to_owned(),
+            model: model.to_owned(),
+            seeds,
+            intervals: ConfidenceMethod {
+                method: "paired t".to_owned(),
+                level_percent: 95,
+                resamples: 0,
+            },
+            scenarios,
+            variants: None,
+            tables: Vec::new(),
+        }
+    }
 }
 
 /// The method behind the confidence intervals.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "IntervalMethod")]
 pub struct ConfidenceMethod {
     /// `paired t`. Older reports have `paired percentile bootstrap`.
     pub method: String,
@@ -53,16 +73,6 @@ pub struct ConfidenceMethod {
     pub level_percent: u32,
     /// The number of resamples of a bootstrap, and otherwise zero.
     pub resamples: u64,
-}
-
-impl Default for ConfidenceMethod {
-    fn default() -> Self {
-        ConfidenceMethod {
-            method: "paired t".to_owned(),
-            level_percent: 95,
-            resamples: 0,
-        }
-    }
 }
 
 /// One scenario under each behaviour.
@@ -88,7 +98,6 @@ pub struct ScenarioComparison {
 /// The results under one behaviour.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "BehaviourColumn")]
 pub struct VersionResults {
     /// The behaviour's name.
     #[serde(rename = "behaviour")]
@@ -135,7 +144,6 @@ pub struct VersionResults {
 /// Summary statistics of a distribution.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Spread")]
 pub struct DistributionSummary {
     /// The mean.
     pub mean: f64,
@@ -187,7 +195,7 @@ impl DistributionSummary {
 
 /// The difference between a behaviour's mean and that of the first behaviour.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Difference", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct MeanDifference {
     /// The mean difference.
     pub mean: f64,

@@ -1,6 +1,5 @@
 //! Runs `rebound compare`: one scenario at a time, every seed under every server behaviour.
 
-use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,15 +7,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
+use rebound_sim::world::ScenarioRunner;
 
 use super::report::CompareReport;
 use super::state::{CompareCheckpointState, count_runs};
-use super::work::{ComparisonJobs, RunsOfOneSeed};
+use super::work::{VERIFY_EVERY, measure_run};
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, available_threads, break_if};
+use crate::pool::{Pool, ResultOrder, available_threads, break_if};
 use crate::seeds::Seeds;
 
 /// The options of [`compare`].
@@ -107,24 +107,12 @@ pub fn compare(
     check_versions(&options.versions)?;
     let of = count_runs(&options.seeds, options.versions.len() * options.plans.len())?;
 
-    let checkpointer = Checkpointer::open(
-        options.resume.as_deref(),
-        CompareCheckpointState::new(options),
-    )?;
-    let mut collector = CompareCollector {
-        ran: &AtomicU64::new(0),
-        resumed: checkpointer.state.runs(),
-        checkpointer,
-        scenario: 0,
-        next_seed: options.seeds.0.start,
-        stopped: false,
-        observer,
-    };
+    let state = CompareCheckpointState::new(options);
+    let mut checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
 
     // The checkpoint is saved even if a run has failed.
-    let result = run_scenarios(options, &mut collector);
-    collector.checkpointer.save(collector.observer);
-    let mut checkpointer = collector.checkpointer;
+    let result = run_scenarios(options, &mut checkpointer, observer);
+    checkpointer.save(observer);
     result?;
 
     let runs = checkpointer.state.runs();
@@ -143,18 +131,34 @@ pub fn compare(
 }
 
 /// Runs the seeds that each scenario still lacks, until the observer stops the comparison.
-fn run_scenarios<O: ProgressListener<CompareProgress>>(
+fn run_scenarios(
     options: &CompareOptions,
-    collector: &mut CompareCollector<'_, O>,
+    checkpointer: &mut Checkpointer<CompareCheckpointState>,
+    observer: &mut impl ProgressListener<CompareProgress>,
 ) -> Result<(), Error> {
-    let seeds = &options.seeds.0;
+    let resumed = checkpointer.state.runs();
+    let ran = AtomicU64::new(0);
+    // The stop is sticky, so that the remaining scenarios do not start.
+    let mut stopped = false;
     for (scenario, plan) in options.plans.iter().enumerate() {
-        collector.scenario = scenario;
-        collector.next_seed = seeds.start
-            + collector.checkpointer.state.scenarios[scenario]
-                .figures
-                .finished_seed_count();
-        if collector.tick().is_break() {
+        let figures = &checkpointer.state.scenarios[scenario].figures;
+        let seeds = options.seeds.0.start + figures.finished_seed_count()..options.seeds.0.end;
+        let mut collect = |finished: Vec<(u64, Vec<_>)>| {
+            let figures = &mut checkpointer.state.scenarios[scenario].figures;
+            for (seed, runs) in finished {
+                figures.add(seed, &runs);
+            }
+
+            let progress = CompareProgress {
+                scenario,
+                resumed,
+                runs: ran.load(Ordering::Relaxed),
+            };
+            stopped |= observer.progress(&progress).is_break();
+            checkpointer.save_if_due(observer);
+            break_if(stopped)
+        };
+        if collect(Vec::new()).is_break() {
             return Ok(());
         }
 
@@ -162,55 +166,39 @@ fn run_scenarios<O: ProgressListener<CompareProgress>>(
         // memory allows. The worlds that fit in memory then limit the threads.
         let worlds = memory_limit::max_worlds(plan);
         let versions = options.versions.len();
-        let work = ComparisonJobs {
-            plan,
-            versions: &options.versions,
-            keeps_worlds: versions <= worlds,
-            ran: collector.ran,
-        };
-        let worlds_per_thread = if work.keeps_worlds { versions } else { 1 };
+        let keeps_worlds = versions <= worlds;
+        let worlds_per_thread = if keeps_worlds { versions } else { 1 };
         let threads = options.threads.min(worlds / worlds_per_thread.max(1));
 
-        Pool::new(threads, ResultOrder::OfJobs).run(
-            collector.next_seed..seeds.end,
-            || work.runners(),
-            |runners, seed, _| JobOutcome::from(work.seed(runners, seed)),
-            collector,
+        let no_worlds = || options.versions.iter().map(|_| None).collect();
+        let run_seed = |worlds: &mut Vec<Option<ScenarioRunner>>, seed: u64| {
+            let mut runs = Vec::new();
+            for (world, version) in worlds.iter_mut().zip(&options.versions) {
+                let runner =
+                    world.get_or_insert_with(|| ScenarioRunner::new(Arc::clone(plan), version));
+                let run = measure_run(
+                    plan,
+                    version,
+                    runner,
+                    seed,
+                    seed.is_multiple_of(VERIFY_EVERY),
+                );
+                ran.fetch_add(1, Ordering::Relaxed);
+                runs.push(run?);
+                if !keeps_worlds {
+                    *world = None;
+                }
+            }
+            Ok::<_, Error>((seed, runs))
+        };
+        let pool = Pool::new(threads, ResultOrder::OfJobs);
+        pool.run(
+            seeds,
+            no_worlds,
+            |worlds, seed, _| run_seed(worlds, seed).into(),
+            collect,
         )?;
     }
+
     Ok(())
-}
-
-/// The collector of a running comparison.
-struct CompareCollector<'a, O> {
-    checkpointer: Checkpointer<CompareCheckpointState>,
-    ran: &'a AtomicU64,
-    resumed: u64,
-    /// The index of the current scenario.
-    scenario: usize,
-    next_seed: u64,
-    stopped: bool,
-    observer: &'a mut O,
-}
-
-impl<O: ProgressListener<CompareProgress>> JobResultCollector<RunsOfOneSeed>
-    for CompareCollector<'_, O>
-{
-    fn done(&mut self, _: usize, runs: RunsOfOneSeed) {
-        let scenario = &mut self.checkpointer.state.scenarios[self.scenario];
-        scenario.figures.add(self.next_seed, &runs);
-        self.next_seed += 1;
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        let flow = self.observer.progress(&CompareProgress {
-            scenario: self.scenario,
-            resumed: self.resumed,
-            runs: self.ran.load(Ordering::Relaxed),
-        });
-        self.checkpointer.save_if_due(self.observer);
-        // The stop is sticky, so that the remaining scenarios do not start.
-        self.stopped |= flow.is_break();
-        break_if(self.stopped)
-    }
 }

@@ -1,14 +1,15 @@
 //! The options and partial results that `rebound compare` saves in a checkpoint.
 
+use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 
 use super::CompareOptions;
-use super::report::{CompareReport, ConfidenceMethod};
+use super::report::CompareReport;
 use super::table::ComparisonTallies;
-use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
+use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState, ShardSeeds};
 use crate::error::Error;
 use crate::own_versions;
 use crate::seeds::Seeds;
@@ -19,7 +20,6 @@ const MAX_RUNS: u64 = 5_000_000;
 /// The options of a comparison and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SavedComparisons")]
 pub(crate) struct CompareCheckpointState {
     #[serde(rename = "behaviours")]
     pub versions: Vec<String>,
@@ -33,7 +33,6 @@ pub(crate) struct CompareCheckpointState {
 /// The results of one scenario. They cover a prefix of the seeds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SavedScenario")]
 pub(crate) struct CompareScenarioCheckpoint {
     scenario: String,
     /// The path as given on the command line.
@@ -58,59 +57,24 @@ impl CompareScenarioCheckpoint {
     }
 }
 
-/// The options in which two checkpoints of one comparison must agree, as an error shows them.
-struct ComparisonIdentity {
-    scenarios: String,
-    overrides: String,
-    programs: String,
-    hashes: String,
-    versions: String,
-}
-
-impl ComparisonIdentity {
-    fn of(state: &CompareCheckpointState) -> ComparisonIdentity {
-        let list = |describe: fn(&CompareScenarioCheckpoint) -> String| {
-            let descriptions: Vec<String> = state.scenarios.iter().map(describe).collect();
-            descriptions.join(",")
-        };
-        let first = state.scenarios.first();
-        ComparisonIdentity {
-            scenarios: list(|saved| saved.scenario.clone()),
-            overrides: list(|saved| saved.reference().describe_overrides()),
-            programs: first.map_or_else(String::new, |saved| saved.reference().describe_programs()),
-            hashes: list(|saved| saved.scenario_hash.clone()),
-            versions: state.versions.join(","),
-        }
-    }
-}
-
 impl CheckpointedJobState for CompareCheckpointState {
     const KIND: &str = "rebound.compare-state";
     const JOB: &str = "comparison";
     const VERSION: &str = "5";
 
-    fn seeds(&self) -> &Seeds {
-        &self.seeds
-    }
-
-    fn part_of(&self) -> Option<&Seeds> {
-        self.part_of.as_ref()
-    }
-
-    fn finished_count(&self) -> u64 {
-        self.seeds_done().min().unwrap_or(0)
+    fn shard(&self) -> ShardSeeds {
+        ShardSeeds {
+            seeds: self.seeds.clone(),
+            part_of: self.part_of.clone(),
+            finished: self.seeds_done().min().unwrap_or(0),
+        }
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
-        let theirs = ComparisonIdentity::of(self);
-        let ours = ComparisonIdentity::of(expected);
-        file.agree([
-            ("scenarios", &*theirs.scenarios, &*ours.scenarios),
-            ("--set", &theirs.overrides, &ours.overrides),
-            ("program", &theirs.programs, &ours.programs),
-            ("scenario hashes", &theirs.hashes, &ours.hashes),
-            ("versions", &theirs.versions, &ours.versions),
-        ])?;
+        let theirs = self.identity();
+        let ours = expected.identity();
+        let options = theirs.iter().zip(&ours);
+        file.agree(options.map(|((name, theirs), (_, ours))| (*name, &**theirs, &**ours)))?;
 
         let mut pairs = self.scenarios.iter().zip(&expected.scenarios);
         if pairs.any(|(theirs, ours)| !theirs.figures.has_figures_of(&ours.figures)) {
@@ -171,6 +135,21 @@ impl CompareCheckpointState {
         }
     }
 
+    /// Returns the options in which two checkpoints of one comparison must agree, as an error shows
+    /// them.
+    fn identity(&self) -> [(&'static str, String); 5] {
+        let scenarios = || self.scenarios.iter().map(|saved| saved.reference());
+        let overrides = scenarios().map(|one| one.describe_overrides()).join(",");
+        let programs = scenarios().next().map(|first| first.describe_programs());
+        [
+            ("scenarios", scenarios().map(|one| one.name).join(",")),
+            ("--set", overrides),
+            ("program", programs.unwrap_or_default()),
+            ("scenario hashes", scenarios().map(|one| one.hash).join(",")),
+            ("versions", self.versions.join(",")),
+        ]
+    }
+
     /// Returns the number of finished seeds of each scenario.
     fn seeds_done(&self) -> impl Iterator<Item = u64> {
         self.scenarios
@@ -197,30 +176,19 @@ impl CompareCheckpointState {
         versions: &[&'static Behaviour],
         plans: impl Iterator<Item = Option<&'p Plan>>,
     ) -> CompareReport {
-        let plans: Vec<Option<&Plan>> = plans.collect();
-        let scenarios = self.scenarios.iter().zip(&plans);
         // A scenario that was interrupted has fewer, as its verdicts show.
         let done = self.seeds_done().max().unwrap_or(self.seeds.count());
-        let report = CompareReport {
-            schema: CompareReport::SCHEMA.to_owned(),
-            model: model.to_owned(),
-            seeds: self.seeds.to_coverage(done),
-            intervals: ConfidenceMethod::default(),
-            scenarios: scenarios
-                .map(|(one, plan)| one.figures.report(versions, one.reference(), *plan))
-                .collect(),
-            variants: None,
-            tables: Vec::new(),
-        };
-
-        let tables = (self.scenarios.iter().zip(&report.scenarios).zip(plans))
-            .map(|((saved, results), plan)| {
-                let own =
-                    plan.and_then(|plan| own_versions::of_comparison(plan, versions, &self.seeds));
-                saved.figures.harm_table(versions, results, own)
-            })
-            .collect();
-        CompareReport { tables, ..report }
+        let mut report = CompareReport::new(model, self.seeds.to_coverage(done), Vec::new());
+        for (saved, plan) in self.scenarios.iter().zip(plans) {
+            let results = saved.figures.report(versions, saved.reference(), plan);
+            let own =
+                plan.and_then(|plan| own_versions::of_comparison(plan, versions, &self.seeds));
+            report
+                .tables
+                .push(saved.figures.harm_table(versions, &results, own));
+            report.scenarios.push(results);
+        }
+        report
     }
 }
 

@@ -211,11 +211,11 @@ fn tally_variant<'a>(variant: &'a ScenarioVariant, runs: &RunsBySeed) -> Variant
 }
 
 fn rerun((report, metrics): &(RunReport, RunMetrics)) -> Rerun {
-    crate::fix::rerun(report.clone(), metrics.traced_harm())
+    crate::fix::rerun(report.clone(), &metrics.traced)
 }
 
 fn figure(harm: TargetHarm, (report, metrics): &(RunReport, RunMetrics)) -> u64 {
-    harm.figure(report, &metrics.traced_harm().record)
+    harm.figure(report, &metrics.traced.record)
 }
 
 /// Returns the harms that the `compared` runs may have, the worst first.
@@ -232,7 +232,7 @@ fn harms(compared: &RunsBySeed) -> Vec<TargetHarm> {
 
     // The main findings of the runs in which the clients suffered nothing come last.
     for (report, metrics) in compared.values() {
-        for harm in TargetHarm::all_in(report, &metrics.traced_harm().record) {
+        for harm in TargetHarm::all_in(report, &metrics.traced.record) {
             if !harms.contains(&harm) {
                 harms.push(harm);
             }

@@ -52,130 +52,49 @@ struct VersionTally {
 impl VersionTally {
     /// Adds the runs of later seeds.
     fn append(&mut self, later: VersionTally) {
-        let VersionTally {
-            values,
-            read_outages,
-            write_outages,
-            verdicts,
-            found,
-            groups,
-            errors,
-            worst,
-            flagged,
-            series,
-            steps,
-            harms,
-        } = self;
-
-        for (values, more) in values.iter_mut().zip(later.values) {
+        for (values, more) in self.values.iter_mut().zip(later.values) {
             values.extend(more);
         }
         for (outages, more) in [
-            (read_outages, later.read_outages),
-            (write_outages, later.write_outages),
+            (&mut self.read_outages, later.read_outages),
+            (&mut self.write_outages, later.write_outages),
         ] {
             for (span, clients) in more {
                 *outages.entry(span).or_default() += clients;
             }
         }
 
-        verdicts.add(&later.verdicts);
-        found.append(&later.found);
-        ClientGroupTally::merge_all(groups, &later.groups);
+        self.verdicts.add(&later.verdicts);
+        self.found.append(&later.found);
+        ClientGroupTally::merge_all(&mut self.groups, &later.groups);
         for (code, count) in later.errors {
-            *errors.entry(code).or_default() += count;
+            *self.errors.entry(code).or_default() += count;
         }
 
         // `worst` is the longest redirect chain of a flagged run, and its seed. On a tie, the lower
         // seed wins.
-        *worst = match (*worst, later.worst) {
+        self.worst = match (self.worst, later.worst) {
             (Some(ours), Some(theirs)) if theirs.0 > ours.0 => Some(theirs),
             (ours, theirs) => ours.or(theirs),
         };
-        flagged.extend(later.flagged);
-        flagged.truncate(MAX_LISTED_SEEDS);
-        series.merge(&later.series);
-        StepSweepSummary::merge_all(steps, later.steps);
-        harms.append(&later.harms);
+        self.flagged.extend(later.flagged);
+        self.flagged.truncate(MAX_LISTED_SEEDS);
+        self.series.merge(&later.series);
+        StepSweepSummary::merge_all(&mut self.steps, later.steps);
+        self.harms.append(&later.harms);
     }
 }
 
 /// The maximum number of flagged seeds in a report.
 const MAX_LISTED_SEEDS: usize = 10;
 
-/// The serializable part of a [`ComparisonAccumulator`].
+/// The runs of one scenario under several behaviours. The first is the baseline.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SavedComparison")]
-pub struct ComparisonTallies {
+pub(crate) struct ComparisonTallies {
     /// The names of the metrics, in the order of their values.
     figures: Vec<String>,
     columns: Vec<VersionTally>,
-}
-
-/// The runs of one scenario under several behaviours.
-pub struct ComparisonAccumulator {
-    versions: Vec<&'static Behaviour>,
-    saved: ComparisonTallies,
-}
-
-impl ComparisonAccumulator {
-    /// Creates an empty comparison. The first behaviour is the baseline.
-    pub fn new(versions: &[&'static Behaviour]) -> ComparisonAccumulator {
-        ComparisonAccumulator {
-            versions: versions.to_vec(),
-            saved: ComparisonTallies::new(versions.len()),
-        }
-    }
-
-    /// Continues a saved comparison of `versions`.
-    ///
-    /// # Errors
-    /// If `saved` has other metrics, or lacks a value for some seed and behaviour.
-    pub(crate) fn resumed(
-        versions: &[&'static Behaviour],
-        saved: ComparisonTallies,
-    ) -> Result<ComparisonAccumulator, String> {
-        let names: Vec<&str> = Metric::ALL.into_iter().map(Metric::name).collect();
-        if saved.figures != names {
-            return Err("it has a different set of metrics".to_owned());
-        }
-        saved.check(versions.len())?;
-        Ok(ComparisonAccumulator {
-            versions: versions.to_vec(),
-            saved,
-        })
-    }
-
-    /// Returns the state to pass to [`ComparisonAccumulator::resumed`].
-    pub(crate) fn saved(&self) -> ComparisonTallies {
-        self.saved.clone()
-    }
-
-    /// Returns the number of seeds added.
-    pub fn seeds(&self) -> u64 {
-        self.saved.finished_seed_count()
-    }
-
-    /// Adds the runs of one seed, in the order of the behaviours. Seeds must be added in ascending
-    /// order.
-    ///
-    /// # Panics
-    /// If there is not exactly one run for each behaviour.
-    pub fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
-        self.saved.add(seed, runs);
-    }
-
-    /// Returns the report.
-    pub fn report(&self, plan: &Plan) -> ScenarioComparison {
-        let scenario = CheckpointScenarioRef {
-            name: &plan.name,
-            path: &plan.path,
-            overrides: &plan.override_texts(),
-            hash: &format!("{:032x}", plan.hash),
-        };
-        self.saved.report(&self.versions, scenario, Some(plan))
-    }
 }
 
 impl ComparisonTallies {
@@ -191,7 +110,8 @@ impl ComparisonTallies {
         }
     }
 
-    /// See [`ComparisonAccumulator::add`].
+    /// Adds the runs of one seed, in the order of the behaviours. Seeds must be added in ascending
+    /// order.
     pub(super) fn add(&mut self, seed: u64, runs: &[(RunReport, RunMetrics)]) {
         let columns = &mut self.columns;
         assert_eq!(runs.len(), columns.len(), "one run for each version");
@@ -201,10 +121,10 @@ impl ComparisonTallies {
             for (values, metric) in column.values.iter_mut().zip(Metric::ALL) {
                 values.push(measures.value(metric));
             }
-            for outage in measures.longest_outages(ReadOrWrite::Read) {
+            for outage in &measures.outages[ReadOrWrite::Read as usize] {
                 *column.read_outages.entry(*outage).or_default() += 1;
             }
-            for outage in measures.longest_outages(ReadOrWrite::Write) {
+            for outage in &measures.outages[ReadOrWrite::Write as usize] {
                 *column.write_outages.entry(*outage).or_default() += 1;
             }
 
@@ -226,8 +146,8 @@ impl ComparisonTallies {
             column.found.add(seed, report);
             column.harms.add(run, &runs[0]);
             StepSweepSummary::add_run(&mut column.steps, seed, &report.steps);
-            column.series.merge(measures.series());
-            ClientGroupTally::merge_all(&mut column.groups, measures.groups());
+            column.series.merge(&measures.series);
+            ClientGroupTally::merge_all(&mut column.groups, &measures.groups);
         }
     }
 

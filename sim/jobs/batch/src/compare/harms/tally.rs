@@ -64,7 +64,7 @@ impl HarmTally {
     pub fn add(&mut self, run: &(RunReport, RunMetrics), baseline: &(RunReport, RunMetrics)) {
         self.runs += 1;
 
-        let groups = &run.1.harm().groups;
+        let groups = &run.1.harm.groups;
         self.grow_to(groups.len());
         for (tally, counts) in self.groups.iter_mut().zip(groups) {
             tally.bounced_clients.add(counts.bounced_clients);
@@ -157,7 +157,7 @@ impl HarmTally {
 fn has_finding(check: CheckId, (report, metrics): &(RunReport, RunMetrics)) -> Option<bool> {
     if report.found().any(|name| name == check.name()) {
         Some(true)
-    } else if metrics.harm().ruled_out.contains(&check) {
+    } else if metrics.harm.ruled_out.contains(&check) {
         Some(false)
     } else {
         None

@@ -12,7 +12,7 @@ use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
 use super::harms::{HarmTable, HarmTally};
-use super::report::{CompareReport, ConfidenceMethod, ScenarioComparison};
+use super::report::{CompareReport, ScenarioComparison};
 use super::state::count_runs;
 use super::work::{VERIFY_EVERY, measure_run};
 use crate::error::Error;
@@ -139,12 +139,7 @@ pub(super) fn assemble(
 ) -> CompareReport {
     let (scenarios, rows) = rows.unzip();
     CompareReport {
-        schema: CompareReport::SCHEMA.to_owned(),
-        model: MODEL.to_owned(),
-        seeds: seeds.to_coverage(seeds.count()),
-        intervals: ConfidenceMethod::default(),
-        scenarios,
         variants: Some(VariantComparison { rows, search }),
-        tables: Vec::new(),
+        ..CompareReport::new(MODEL, seeds.to_coverage(seeds.count()), scenarios)
     }
 }

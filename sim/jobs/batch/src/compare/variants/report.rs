@@ -53,7 +53,6 @@ impl VariantSummary {
 /// One metric of one variant.
 #[derive(Copy, Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "VariantFigure")]
 pub struct VariantMetricStats {
     /// The mean per run.
     pub mean: f64,
@@ -70,7 +69,6 @@ pub struct VariantMetricStats {
 /// The conclusion from the difference between a variant and the baseline in one metric.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "VariantEffect")]
 pub enum VariantMetricVerdict {
     /// The variant's mean is significantly lower.
     Lower,
@@ -85,7 +83,6 @@ pub enum VariantMetricVerdict {
 /// A timeline step with the time at which it ran.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "TimedStep")]
 pub struct ExecutedTimelineStep {
     /// The step's index in `timeline`.
     pub index: usize,
@@ -95,21 +92,9 @@ pub struct ExecutedTimelineStep {
     pub at_ns: u64,
 }
 
-impl ExecutedTimelineStep {
-    /// Creates the record of a step.
-    pub fn new(index: usize, action: &str, at_ns: u64) -> ExecutedTimelineStep {
-        ExecutedTimelineStep {
-            index,
-            action: action.to_owned(),
-            at_ns,
-        }
-    }
-}
-
 /// The changes that `--suggest` tried and did not rank.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SuggestionSearch")]
 pub struct SuggestionScreening {
     /// The seeds on which every change ran, as decimal strings. The ranking uses other seeds.
     pub screening_seeds: Vec<String>,
@@ -120,7 +105,6 @@ pub struct SuggestionScreening {
 /// A change that was tried and not ranked.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "DiscardedChange")]
 pub struct DiscardedSuggestion {
     /// Its short name.
     pub label: String,

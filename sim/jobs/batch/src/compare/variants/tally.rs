@@ -10,9 +10,10 @@ use super::ScenarioVariant;
 use super::report::{
     ExecutedTimelineStep, VariantMetricStats, VariantMetricVerdict, VariantSummary,
 };
+use crate::checkpoint::CheckpointScenarioRef;
 use crate::compare::intervals::means_with_intervals;
 use crate::compare::report::{MeanDifference, ScenarioComparison};
-use crate::compare::table::{ComparisonAccumulator, to_signed};
+use crate::compare::table::{ComparisonTallies, to_signed};
 use rebound_trial::chance::PairedVerdicts;
 use rebound_trial::paired::is_conclusive;
 
@@ -33,7 +34,7 @@ const HARM_COUNTS: [Metric; 7] = [
 /// The runs of one variant.
 pub(in crate::compare) struct VariantTally<'a> {
     variant: &'a ScenarioVariant,
-    comparison: ComparisonAccumulator,
+    comparison: ComparisonTallies,
     /// For each metric, the values in the order of seeds.
     values: Vec<Vec<i64>>,
     /// For each seed, whether its run was [conclusive](is_conclusive).
@@ -48,7 +49,7 @@ impl<'a> VariantTally<'a> {
     pub fn new(variant: &'a ScenarioVariant) -> VariantTally<'a> {
         VariantTally {
             variant,
-            comparison: ComparisonAccumulator::new(&[variant.version]),
+            comparison: ComparisonTallies::new(1),
             values: vec![Vec::new(); Metric::ALL.len()],
             conclusive: Vec::new(),
             step_times: BTreeMap::new(),
@@ -64,13 +65,13 @@ impl<'a> VariantTally<'a> {
             values.push(to_signed(metrics.value(metric)));
         }
         self.conclusive.push(is_conclusive(report));
-        for (step, at) in metrics.steps() {
+        for (step, at) in &metrics.steps {
             let (sum, runs) = self.step_times.entry(*step).or_default();
             *sum += u128::from(at.nanos());
             *runs += 1;
         }
         let judged = metrics
-            .traced_harm()
+            .traced
             .record
             .judged_extent(CheckId::LostWrite, report);
         self.counts_lost_writes |= judged.known(report.writes.lost).is_some();
@@ -87,11 +88,23 @@ impl<'a> VariantTally<'a> {
         baseline: Option<&VariantTally<'_>>,
         variants: usize,
     ) -> (ScenarioComparison, VariantSummary) {
-        let scenario = self.comparison.report(&self.variant.plan);
+        let plan = &self.variant.plan;
+        let reference = CheckpointScenarioRef {
+            name: &plan.name,
+            path: &plan.path,
+            overrides: &plan.override_texts(),
+            hash: &format!("{:032x}", plan.hash),
+        };
+        let scenario = self
+            .comparison
+            .report(&[self.variant.version], reference, Some(plan));
         let timed = scenario.versions[0].steps.iter().filter_map(|step| {
             let (sum, runs) = self.step_times.get(&step.index)?;
-            let at_ns = (sum / u128::from(*runs)) as u64;
-            Some(ExecutedTimelineStep::new(step.index, &step.action, at_ns))
+            Some(ExecutedTimelineStep {
+                index: step.index,
+                action: step.action.to_string(),
+                at_ns: (sum / u128::from(*runs)) as u64,
+            })
         });
         let mut steps: Vec<ExecutedTimelineStep> = timed.collect();
         steps.compact_sort_by_key(|step| step.at_ns);

@@ -1,6 +1,7 @@
 //! Coverage points of a fault search (event, failover phase, message in flight), and their
 //! numbering.
 
+use itertools::iproduct;
 use rebound_sim::trace::FaultKind;
 use rebound_sim::valkey::{Gate, Role};
 use strum::{EnumCount, VariantArray};
@@ -128,22 +129,12 @@ pub(crate) const POINTS: usize = CoveragePhase::COUNT * InFlightMessageKind::COU
 impl CoverageEventKind {
     /// Returns all kinds of event, in the order of their numbers.
     pub fn all() -> impl Iterator<Item = CoverageEventKind> {
-        let gates = Gate::ALL.into_iter().flat_map(|gate| {
-            let outcomes = CommandRefusalKind::VARIANTS.iter();
-            outcomes.map(move |outcome| Some((gate, *outcome)))
-        });
-        let ends: Vec<_> = std::iter::once(None).chain(gates).collect();
-        let decided = ROLES.into_iter().flat_map(move |role| {
-            let ends = ends.clone().into_iter();
-            ends.flat_map(move |end| {
-                let purposes = CommandReadWriteKind::VARIANTS.iter();
-                purposes.map(move |purpose| CoverageEventKind::Decided(role, end, *purpose))
-            })
-        });
-        let arrived = ReceiverRole::VARIANTS.iter().flat_map(|receiver| {
-            let message_class = CoverageMessage::VARIANTS.iter();
-            message_class.map(|message_class| CoverageEventKind::Arrived(*receiver, *message_class))
-        });
+        let refusals = iproduct!(Gate::ALL, CommandRefusalKind::VARIANTS.iter().copied());
+        let ends = std::iter::once(None).chain(refusals.map(Some));
+        let decided = iproduct!(ROLES, ends, CommandReadWriteKind::VARIANTS)
+            .map(|(role, end, purpose)| CoverageEventKind::Decided(role, end, *purpose));
+        let arrived = iproduct!(ReceiverRole::VARIANTS, CoverageMessage::VARIANTS)
+            .map(|(receiver, message)| CoverageEventKind::Arrived(*receiver, *message));
         let began = FaultKind::VARIANTS
             .iter()
             .map(|kind| CoverageEventKind::Began(*kind));

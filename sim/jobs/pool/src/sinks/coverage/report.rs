@@ -31,7 +31,6 @@ pub struct CoverageReport {
 /// The events that never occurred in one phase.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Unvisited")]
 pub struct UncoveredEvents {
     /// The phase, such as `while waiting-for-sync`.
     pub phase: String,

@@ -211,8 +211,8 @@ impl MetricsSink {
             total.copied().unwrap_or(0)
         };
 
-        let (postponed, longest_postponement) = self.postponed.finish(end, &mut self.series);
-        self.series.finish(end);
+        self.postponed.end(end, |_| true);
+        self.series.finish(end, self.postponed.bins);
         let hand_over = self.hand_overs.finish(end);
         let traced = self.harm.finish(report.harm.clone().unwrap_or_default());
 
@@ -227,8 +227,8 @@ impl MetricsSink {
             Metric::HandOver => hand_over.as_nanos(),
             Metric::ReadOutage => worst(ReadOrWrite::Read),
             Metric::WriteOutage => worst(ReadOrWrite::Write),
-            Metric::Postponed => postponed,
-            Metric::LongestPostponement => longest_postponement.as_nanos(),
+            Metric::Postponed => self.postponed.count,
+            Metric::LongestPostponement => self.postponed.longest.as_nanos(),
             Metric::LostWrites => report.writes.lost,
             Metric::LostWriteRuns => u64::from(report.writes.lost > 0),
             Metric::TwoPrimaries => found(CheckId::TwoPrimaries),
@@ -248,7 +248,7 @@ impl MetricsSink {
             outages,
             groups: runner.groups().to_vec(),
             harm: JudgedHarm::of(&self.plan, report, &traced),
-            traced: Arc::new(traced),
+            traced,
             series: self.series,
             steps: self.steps,
         }
@@ -282,8 +282,9 @@ impl Sink for MetricsSink {
                 }
                 self.load.request(node, now);
             }
+            // The node executes the commands again. One that is postponed again counts again.
             Event::Node(node, ServerEvent::Released { .. }) => {
-                self.postponed.on_released(node, now, &mut self.series);
+                self.postponed.end(now, |held| held.node == node);
                 self.load.on_commands_released(now);
             }
             Event::Net(TcpEvent::Closed { from, to, .. }) => {
@@ -291,7 +292,7 @@ impl Sink for MetricsSink {
                 let connection = |node, peer| Some((self.node_of_host(node)?, peer));
                 if let Some(connection) = connection(to, from).or(connection(from, to)) {
                     self.postponed
-                        .on_connection_closed(connection, now, &mut self.series);
+                        .end(now, |held| (held.node, held.peer) == connection);
                 }
             }
             Event::Fault {
@@ -300,7 +301,7 @@ impl Sink for MetricsSink {
                 ..
             } => {
                 if let Some(node) = self.node_of_host(from) {
-                    self.postponed.on_released(node, now, &mut self.series);
+                    self.postponed.end(now, |held| held.node == node);
                     self.hand_overs.end_at_node(node, now);
                 }
             }
@@ -342,47 +343,22 @@ impl Sink for MetricsSink {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunMetrics {
     values: [u64; Metric::ALL.len()],
-    outages: [Vec<u64>; 2],
-    groups: Vec<ClientGroupTally>,
-    harm: JudgedHarm,
-    traced: Arc<TracedHarm>,
-    series: TimeSeriesAccumulator,
-    steps: Vec<(usize, Time)>,
+    /// Each client's longest outage in nanoseconds, by [`ReadOrWrite`].
+    pub outages: [Vec<u64>; 2],
+    /// The application-level results of each client group.
+    pub groups: Vec<ClientGroupTally>,
+    /// The harm to each client group that `groups` lacks.
+    pub harm: JudgedHarm,
+    pub traced: TracedHarm,
+    pub series: TimeSeriesAccumulator,
+    /// The index and the time of each timeline step that ran.
+    pub steps: Vec<(usize, Time)>,
 }
 
 impl RunMetrics {
     /// Returns the value of `metric`.
     pub fn value(&self, metric: Metric) -> u64 {
         self.values[metric as usize]
-    }
-
-    /// Returns the application-level results of each client group.
-    pub fn groups(&self) -> &[ClientGroupTally] {
-        &self.groups
-    }
-
-    /// Returns the harm to each client group that [`groups`](Self::groups) lacks.
-    pub fn harm(&self) -> &JudgedHarm {
-        &self.harm
-    }
-
-    pub fn traced_harm(&self) -> &Arc<TracedHarm> {
-        &self.traced
-    }
-
-    /// Returns the run's time series.
-    pub fn series(&self) -> &TimeSeriesAccumulator {
-        &self.series
-    }
-
-    /// Returns the index and the time of each timeline step that ran.
-    pub fn steps(&self) -> &[(usize, Time)] {
-        &self.steps
-    }
-
-    /// Returns each client's longest outage of `kind`, in nanoseconds.
-    pub fn longest_outages(&self, kind: ReadOrWrite) -> &[u64] {
-        &self.outages[kind as usize]
     }
 }
 

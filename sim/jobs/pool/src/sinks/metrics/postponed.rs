@@ -1,15 +1,15 @@
 //! Measures how many commands servers postpone in a run, as in a client pause, and for how long.
 
-use super::series::TimeSeriesAccumulator;
+use super::series::SeriesBins;
 use rebound_engine::{Duration, Time};
 use rebound_net::HostId;
 use rebound_sim::valkey::NodeId;
 
 /// A command that is currently postponed.
 #[derive(Copy, Clone, Debug)]
-struct PostponedCommand {
-    node: NodeId,
-    peer: HostId,
+pub(super) struct PostponedCommand {
+    pub node: NodeId,
+    pub peer: HostId,
     since: Time,
 }
 
@@ -17,8 +17,10 @@ struct PostponedCommand {
 #[derive(Debug, Default)]
 pub(super) struct PostponedCommandTracker {
     commands: Vec<PostponedCommand>,
-    count: u64,
-    longest: Duration,
+    pub count: u64,
+    pub longest: Duration,
+    /// The time for which the commands that have ended were postponed.
+    pub bins: SeriesBins,
 }
 
 impl PostponedCommandTracker {
@@ -29,48 +31,12 @@ impl PostponedCommandTracker {
         self.commands.push(PostponedCommand { node, peer, since });
     }
 
-    /// Ends all postponements at `node`, because it re-executes the commands or its process ended.
-    /// A command that is postponed again counts again.
-    pub(super) fn on_released(
-        &mut self,
-        node: NodeId,
-        now: Time,
-        series: &mut TimeSeriesAccumulator,
-    ) {
-        self.end(now, series, |held| held.node == node);
-    }
-
-    /// Ends the postponements on a connection that closed.
-    pub(super) fn on_connection_closed(
-        &mut self,
-        at: (NodeId, HostId),
-        now: Time,
-        series: &mut TimeSeriesAccumulator,
-    ) {
-        self.end(now, series, |held| (held.node, held.peer) == at);
-    }
-
-    fn end(
-        &mut self,
-        now: Time,
-        series: &mut TimeSeriesAccumulator,
-        ends: impl Fn(&PostponedCommand) -> bool,
-    ) {
+    /// Ends the postponement of each command for which `ends` holds.
+    pub(super) fn end(&mut self, now: Time, ends: impl Fn(&PostponedCommand) -> bool) {
         for held in self.commands.extract_if(.., |held| ends(held)) {
             self.longest = self.longest.max(now.since(held.since));
-            series.on_postponed(held.since, now);
+            self.bins.spread(held.since, now);
         }
-    }
-
-    /// Ends the remaining postponements at `end`. Returns their total number and the longest
-    /// duration.
-    pub(super) fn finish(
-        mut self,
-        end: Time,
-        series: &mut TimeSeriesAccumulator,
-    ) -> (u64, Duration) {
-        self.end(end, series, |_| true);
-        (self.count, self.longest)
     }
 }
 
@@ -86,9 +52,9 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.on_postponed(A, HostId(7), Time(10));
         postponed.on_postponed(B, HostId(8), Time(10));
-        postponed.on_released(A, Time(30), &mut TimeSeriesAccumulator::default());
-        let finished = postponed.finish(Time(25), &mut TimeSeriesAccumulator::default());
-        assert_eq!(finished, (2, Duration(20)));
+        postponed.end(Time(30), |held| held.node == A);
+        postponed.end(Time(25), |_| true);
+        assert_eq!((postponed.count, postponed.longest), (2, Duration(20)));
     }
 
     #[test]
@@ -96,12 +62,8 @@ mod tests {
         let mut postponed = PostponedCommandTracker::default();
         postponed.on_postponed(A, HostId(7), Time(10));
         postponed.on_postponed(A, HostId(8), Time(20));
-        postponed.on_connection_closed(
-            (A, HostId(7)),
-            Time(15),
-            &mut TimeSeriesAccumulator::default(),
-        );
-        let finished = postponed.finish(Time(100), &mut TimeSeriesAccumulator::default());
-        assert_eq!(finished, (2, Duration(80)));
+        postponed.end(Time(15), |held| held.peer == HostId(7));
+        postponed.end(Time(100), |_| true);
+        assert_eq!((postponed.count, postponed.longest), (2, Duration(80)));
     }
 }

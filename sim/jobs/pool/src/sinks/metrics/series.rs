@@ -6,19 +6,19 @@ use serde::{Deserialize, Serialize};
 use rebound_engine::Time;
 use rebound_sim::results::TimeBins;
 
-const MAX_BINS: usize = 128;
+pub(super) type SeriesBins = TimeBins<128>;
 
 /// The accumulator for the time series of one or more runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename = "Series", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct TimeSeriesAccumulator {
     /// The time that runs were in progress, in nanoseconds.
-    covered: TimeBins<MAX_BINS>,
-    redirects: TimeBins<MAX_BINS>,
-    served: TimeBins<MAX_BINS>,
-    failed: TimeBins<MAX_BINS>,
+    covered: SeriesBins,
+    redirects: SeriesBins,
+    served: SeriesBins,
+    failed: SeriesBins,
     /// The time that commands were postponed, in nanoseconds.
-    postponed: TimeBins<MAX_BINS>,
+    postponed: SeriesBins,
 }
 
 impl TimeSeriesAccumulator {
@@ -35,12 +35,9 @@ impl TimeSeriesAccumulator {
         bins.add(now, 1);
     }
 
-    pub(super) fn on_postponed(&mut self, from: Time, until: Time) {
-        self.postponed.spread(from, until);
-    }
-
-    /// Records that the run lasted until `end`.
-    pub(super) fn finish(&mut self, end: Time) {
+    /// Records that the run lasted until `end`, and the time for which commands were `postponed`.
+    pub(super) fn finish(&mut self, end: Time, postponed: SeriesBins) {
+        self.postponed = postponed;
         self.covered.spread(Time::ZERO, end);
     }
 
@@ -58,7 +55,7 @@ impl TimeSeriesAccumulator {
         let mut covered = self.covered.clone();
         covered.coarsen(exponent);
         let bins = covered.sums().len();
-        let sums = |of: &TimeBins<MAX_BINS>| {
+        let sums = |of: &SeriesBins| {
             let mut of = of.clone();
             of.coarsen(covered.exponent());
             let mut sums = of.sums().to_vec();
@@ -85,7 +82,7 @@ impl TimeSeriesAccumulator {
 /// count by `covered_ns` for a rate per run, and `postponed_ns` by `covered_ns` for the mean number
 /// of postponed commands.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Course", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct RedirectPostponeTimeSeries {
     /// The width of a bin, in nanoseconds. It is a power of two.
     pub bin_ns: u64,
@@ -114,8 +111,9 @@ mod tests {
             series.on_redirect(at(ms / 2));
             series.on_command_ended(at(ms - 1), true);
             series.on_command_ended(at(ms - 1), false);
-            series.on_postponed(at(0), at(ms / 2));
-            series.finish(at(ms));
+            let mut postponed = SeriesBins::default();
+            postponed.spread(at(0), at(ms / 2));
+            series.finish(at(ms), postponed);
             series
         };
         let mut sum = run(1_000);
