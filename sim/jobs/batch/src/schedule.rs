@@ -4,7 +4,7 @@
 use std::path::Path;
 
 use rebound_engine::Schedule;
-use rebound_sim::results::{RecordedRandomChoices, RegressionSeedFile};
+use rebound_sim::results::RecordedRandomChoices;
 use rebound_sim::scenario::quoted;
 use rebound_stored::migrations::schedule::PositionalSchedule;
 use serde::Deserialize;
@@ -29,7 +29,6 @@ pub struct LoadedSchedule {
 
 /// The fields that identify a file's format.
 #[derive(Deserialize)]
-#[serde(rename = "Format")]
 struct ScheduleFileHeader {
     schema: Option<String>,
     streams: Option<IgnoredAny>,
@@ -58,7 +57,7 @@ pub fn read(path: &Path, case: &RunSpec) -> Result<LoadedSchedule, Error> {
         return Err(error.into());
     };
     let (choices, unconverted) = match (schema.as_deref(), streams) {
-        (Some(RegressionSeedFile::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
+        (Some(RegressionFile::SCHEMA), _) => (from_regression_file(path, case)?, Vec::new()),
         (None, Some(_)) => convert(path, &files::read_json(path, EXPECTED)?, case)?,
         (_, _) => return Err(error.into()),
     };

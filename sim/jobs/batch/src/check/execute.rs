@@ -43,11 +43,11 @@ pub(super) struct JudgedTask {
 }
 
 impl JudgedTask {
-    pub(crate) fn without_run(item: ScenarioTestResult) -> JudgedTask {
+    pub(crate) fn without_run(item: ScenarioTestResult, seed: Option<u64>) -> JudgedTask {
         JudgedTask {
             result: RegressionTaskResult {
                 item,
-                seed: None,
+                seed,
                 run: None,
             },
             kept: None,
@@ -87,7 +87,7 @@ impl RegressionTask {
             outcome,
             expected,
             found,
-            note: Some(entry.regression().note).filter(|note| !note.is_empty()),
+            note: Some(entry.note.clone()).filter(|note| !note.is_empty()),
             replay,
         }
     }
@@ -244,7 +244,7 @@ impl RegressionTask {
         if let Some(why) = &untested {
             found += &format!(": {why}");
         }
-        let mut replay = self.replay(outcome, Some(seed));
+        let mut replay = self.replay(outcome, seed);
         if deciding.is_by_schedule {
             found.push_str(", by the entry's schedule");
             let file = shell_path(&file.to_string_lossy());
@@ -282,7 +282,7 @@ impl RegressionTask {
 
         let item = &mut judged.result.item;
         if item.replay.is_none() {
-            item.replay = self.replay(item.outcome, Some(seed));
+            item.replay = self.replay(item.outcome, seed);
         }
         Ok(judged)
     }
@@ -296,7 +296,7 @@ impl RegressionTask {
         expectation: &Expectation,
         seeds: u64,
         fail_on: Option<&[Owner]>,
-    ) -> Result<RegressionTaskResult, Error> {
+    ) -> Result<JudgedTask, Error> {
         let mut tally = ExpectationTally::new(expectation);
         let mut runner = ScenarioRunner::new(Arc::clone(&self.plan), self.version);
         let mut unexcused_seed = None;
@@ -325,23 +325,16 @@ impl RegressionTask {
             expected: tally.expected(),
             found: tally.found(),
             note: self.server_expectation().map(|entry| entry.reason.clone()),
-            replay: self.replay(outcome, violating_seed.or(Some(0))),
+            replay: self.replay(outcome, violating_seed.unwrap_or(0)),
         };
         if unexcused_seed.is_none() {
             excuse(&mut item);
         }
-        Ok(RegressionTaskResult {
-            item,
-            seed: violating_seed,
-            run: None,
-        })
+        Ok(JudgedTask::without_run(item, violating_seed))
     }
 
-    fn replay(&self, outcome: CheckOutcome, seed: Option<u64>) -> Option<String> {
-        if outcome == CheckOutcome::Passed {
-            return None;
-        }
-        Some(replay_command(&self.plan, self.version, seed?))
+    fn replay(&self, outcome: CheckOutcome, seed: u64) -> Option<String> {
+        (outcome != CheckOutcome::Passed).then(|| replay_command(&self.plan, self.version, seed))
     }
 }
 

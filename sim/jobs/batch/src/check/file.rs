@@ -5,8 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use rebound_engine::Schedule;
 use rebound_sim::results::{
-    CheckId, CheckOutcome, FindingIdentity, MODEL, RegressionSeed, RegressionSeedFile, RunHarm,
-    RunReport, Verdict,
+    CheckId, CheckOutcome, FindingIdentity, MODEL, RunHarm, RunReport, Verdict,
 };
 use rebound_sim::scenario::{Plan, ScenarioOverride, quoted, shell_word, version_named};
 use rebound_sim::valkey::{Architecture, Behaviour};
@@ -40,7 +39,6 @@ pub struct RegressionFile {
 /// A pinned run, with the data that reproduces its findings under a later model version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(rename = "Regression")]
 pub(crate) struct RegressionEntry {
     /// The scenario's path, relative to the regression file, or the name of a built-in scenario.
     pub scenario: String,
@@ -100,7 +98,7 @@ pub(crate) struct RegressionEntry {
     /// It stays empty for real servers and programs, whose traces change with every build.
     trace_hash: String,
     /// The reason for keeping the entry.
-    note: String,
+    pub note: String,
     /// The model version of the trace hash. Releases with model version 1 did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     model: Option<String>,
@@ -115,6 +113,9 @@ pub(crate) struct RegressionEntry {
 }
 
 impl RegressionFile {
+    /// The value of its `schema`.
+    pub const SCHEMA: &str = "rebound.regressions/1";
+
     /// Reads the entries of the file at `path`. A missing file has none.
     pub(crate) fn read(path: &Path) -> Result<Vec<RegressionEntry>, Error> {
         if !path.exists() {
@@ -122,12 +123,12 @@ impl RegressionFile {
         }
         files::reject_special(path)?;
         let mut file: RegressionFile = files::read_json(path, "a file of regression seeds")?;
-        if file.schema != RegressionSeedFile::SCHEMA {
+        if file.schema != RegressionFile::SCHEMA {
             return Err(Error::Input(format!(
                 "{} has schema {}: expected \"{}\"",
                 path.display(),
                 quoted(&file.schema),
-                RegressionSeedFile::SCHEMA
+                RegressionFile::SCHEMA
             )));
         }
         for (index, entry) in file.regressions.iter().enumerate() {
@@ -207,7 +208,7 @@ impl RegressionFile {
     fn write(path: &Path, mut regressions: Vec<RegressionEntry>) -> Result<(), Error> {
         let unused = schedule_files::store(path, &mut regressions)?;
         let file = RegressionFile {
-            schema: RegressionSeedFile::SCHEMA.to_owned(),
+            schema: RegressionFile::SCHEMA.to_owned(),
             regressions,
         };
         files::write_json(path, &file)?;
@@ -280,20 +281,11 @@ impl RegressionEntry {
 
     /// Returns the result that `test` may have. An entry of release `4180439` has a run's findings.
     pub(crate) fn expected_test_result(&self) -> KeptTestResult {
-        let checks = || -> BTreeSet<String> {
-            self.findings
-                .iter()
-                .map(|check| check.name().to_owned())
-                .collect()
-        };
+        let checks = self.findings.iter().map(|check| check.name().to_owned());
         self.test.clone().unwrap_or(KeptTestResult {
-            failures: checks(),
-            doubts: BTreeSet::new(),
-            assertions: BTreeSet::new(),
-            harms: checks()
-                .into_iter()
-                .chain([NO_RECOVERY.to_owned()])
-                .collect(),
+            failures: checks.clone().collect(),
+            harms: checks.chain([NO_RECOVERY.to_owned()]).collect(),
+            ..KeptTestResult::default()
         })
     }
 
@@ -427,7 +419,7 @@ impl RegressionEntry {
         let agrees = |pinned: &PinnedSymptom| {
             pinned.agrees_with(&PinnedSymptom::measure(&pinned.name, plan, run))
         };
-        let outcome = self.regression().judge(run);
+        let outcome = self.judge_findings(run);
         let crashes = FindingIdentity::crash_sites(&run.findings);
         if !self.symptom.iter().all(agrees) || !crashes_agree(&self.crashes, &crashes) {
             CheckOutcome::Failed
@@ -468,16 +460,16 @@ impl RegressionEntry {
         text
     }
 
-    /// Returns the run and its expected result.
-    pub fn regression(&self) -> RegressionSeed {
-        RegressionSeed {
-            scenario: self.scenario.clone(),
-            version: self.version.clone(),
-            seed: self.seed.clone(),
-            verdict: self.verdict,
-            findings: self.findings.clone(),
-            trace_hash: self.trace_hash.clone(),
-            note: self.note.clone(),
+    /// Compares the verdict, the checks and the trace of `run` with the expected ones.
+    pub(super) fn judge_findings(&self, run: &RunReport) -> CheckOutcome {
+        let has_finding = |check: CheckId| run.found().any(|name| name == check.name());
+        let differs = |check: CheckId| self.findings.contains(&check) != has_finding(check);
+        if self.verdict != run.verdict || CheckId::ALL.into_iter().any(differs) {
+            CheckOutcome::Failed
+        } else if self.has_trace_of(run) {
+            CheckOutcome::Passed
+        } else {
+            CheckOutcome::Drifted
         }
     }
 
@@ -510,10 +502,11 @@ impl RegressionEntry {
 
     /// Returns the entry that expects the result of `run`, with the schedule unchanged.
     pub(crate) fn kept(&self, plan: &Plan, run: &RunReport) -> RegressionEntry {
-        let kept = self.regression().kept(run);
+        let mut findings: Vec<CheckId> = run.found().filter_map(CheckId::named).collect();
+        findings.sort_unstable_by_key(|check| check.name());
         RegressionEntry {
-            verdict: kept.verdict,
-            findings: kept.findings,
+            verdict: run.verdict,
+            findings,
             test: None,
             test_harm: None,
             crashes: FindingIdentity::crash_sites(&run.findings),
@@ -524,7 +517,7 @@ impl RegressionEntry {
             trace_hash: if self.has_real_software() {
                 String::new()
             } else {
-                kept.trace_hash
+                run.trace_hash.clone()
             },
             architecture: if self.has_real_software() {
                 Architecture::CURRENT

@@ -1,8 +1,5 @@
 //! `check --keep`: rewrites the regression file to expect the current results.
 
-use std::cmp::Reverse;
-use std::collections::BTreeMap;
-
 use rebound_engine::Schedule;
 use rebound_sim::results::{CheckOutcome, RunReport, ScenarioTestResult, Verdict};
 use rebound_sim::trace::NoTrace;
@@ -14,7 +11,7 @@ use super::schedule_files::MAX_INLINE_CHOICES;
 use super::tasks::{PinnedTask, RegressionTask, RegressionTaskKind};
 use crate::error::Error;
 use crate::pool::{Pool, ResultOrder};
-use crate::shrink::ChoicesToReset;
+use crate::shrink::{ChoicesToReset, by_count};
 
 /// The events to simulate in reducing one schedule. Unlike a time limit, this gives every machine
 /// the same file. A schedule that is still large is stored as it is.
@@ -64,7 +61,7 @@ pub(super) fn update_entries(
 
         if is_new {
             entry.note_first_result(&item.version);
-            item.note = Some(entry.regression().note);
+            item.note = Some(entry.note.clone());
             entries.push(entry);
         } else {
             entries[pinned.entry] = entry;
@@ -113,10 +110,10 @@ fn with_schedule(
         return Ok(entry);
     };
 
-    let expected = entry.regression();
     entry.schedule = item.run_spec(seed).with_runner(|runner| {
         let reproduces = |runner: &mut ScenarioRunner, schedule: &Schedule| {
-            expected.judge(&runner.follow(seed, schedule, &mut NoTrace)) != CheckOutcome::Failed
+            entry.judge_findings(&runner.follow(seed, schedule, &mut NoTrace))
+                != CheckOutcome::Failed
         };
         // The stored schedule and the empty one need no reduction, so they are tried first.
         let mut candidates = stored.into_iter().chain([Schedule::default()]);
@@ -153,14 +150,8 @@ fn reduce(
         trials < max_trials || (is_too_long && trials < max_trials + EXTRA_TRIALS)
     };
 
-    let mut counts = BTreeMap::<String, usize>::new();
-    for name in schedule.choices.keys() {
-        *counts.entry(name.what.clone()).or_default() += 1;
-    }
     // A trial's cost grows with the schedule, so the most frequent kinds go first.
-    let mut kinds: Vec<_> = counts.into_iter().collect();
-    kinds.sort_by_key(|(_, count)| Reverse(*count));
-    for (kind, _) in kinds {
+    for kind in by_count(schedule.choices.keys().map(|name| &name.what)) {
         let candidate = ChoicesToReset::Kind(kind).without(&schedule);
         trials += 1;
         if reproduces(&candidate) {

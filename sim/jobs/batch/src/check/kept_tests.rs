@@ -155,7 +155,7 @@ impl RegressionTask {
     ) -> Result<JudgedTask, Error> {
         let judged = |outcome, found| {
             let replay = (outcome != CheckOutcome::Passed).then(|| test.command());
-            JudgedTask::without_run(self.entry_item(entry, outcome, found, replay))
+            JudgedTask::without_run(self.entry_item(entry, outcome, found, replay), None)
         };
         let (row, gone) = match test.run() {
             Ok(result) => result,

@@ -198,14 +198,8 @@ pub fn check(
         .iter()
         .map(|pinned| &entries[pinned.entry])
         .collect();
-    let judged = judge_all(
-        &items,
-        &selected,
-        &file,
-        subject.fail_on.as_deref(),
-        threads,
-        observer,
-    )?;
+    let fail_on = subject.fail_on.as_deref();
+    let judged = judge_all(&items, &selected, &file, fail_on, threads, observer)?;
     if let Some(error) = judged.iter().find_map(|judged| judged.as_ref().err()) {
         return Err(RegressionCheckError {
             error: error.clone(),
@@ -251,6 +245,30 @@ pub fn check(
     })
 }
 
+/// A thread pool that reports its progress as that of a check.
+struct ObservedPool<'a, O> {
+    threads: usize,
+    observer: &'a mut O,
+}
+
+impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
+    /// Returns the result of `work` for each job, in the order of the jobs.
+    fn map<J: Sync, T: Send>(
+        &mut self,
+        jobs: &[J],
+        work: impl Fn(&J) -> Result<T, Error> + Sync,
+    ) -> Result<Vec<T>, Error> {
+        let tick = |results: &[T]| {
+            self.observer.progress(&RegressionCheckProgress {
+                judged: results.len(),
+                of: jobs.len(),
+                failed: Vec::new(),
+            })
+        };
+        Pool::new(self.threads, ResultOrder::OfJobs).map_all(jobs.iter(), work, tick)
+    }
+}
+
 /// Judges items in parallel; the results are in the items' order. The first items belong to
 /// `entries`, which were read from `file`.
 fn judge_all(
@@ -262,18 +280,14 @@ fn judge_all(
     observer: &mut impl ProgressListener<RegressionCheckProgress>,
 ) -> Result<Vec<Result<JudgedTask, Error>>, Error> {
     // Errors count as results, so that one broken task does not stop the others.
-    let judge = |(): &mut (), (index, item): (usize, &RegressionTask)| {
-        Ok::<_, Error>(match &item.what {
+    let judge = |(index, item): (usize, &RegressionTask)| {
+        Ok(match &item.what {
             RegressionTaskKind::Seed(seed, _) => {
                 item.judge_entry(*seed, entries[index], file, fail_on)
             }
-            RegressionTaskKind::Expectation(index, seeds) => item
-                .judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
-                .map(|result| JudgedTask {
-                    result,
-                    kept: None,
-                    change: None,
-                }),
+            RegressionTaskKind::Expectation(index, seeds) => {
+                item.judge_expectation(&item.plan.expect[*index], *seeds, fail_on)
+            }
         })
     };
 
@@ -293,10 +307,5 @@ fn judge_all(
         })
     };
 
-    let pool = Pool::new(threads, ResultOrder::OfJobs);
-    let judged = pool.results_observed(items.iter().enumerate(), || (), judge, tick)?;
-    if judged.len() < items.len() {
-        return Err(Error::Stopped);
-    }
-    Ok(judged)
+    Pool::new(threads, ResultOrder::OfJobs).map_all(items.iter().enumerate(), judge, tick)
 }

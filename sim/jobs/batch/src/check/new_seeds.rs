@@ -13,11 +13,10 @@ use super::selection::{TaskSelection, expectation_of};
 use super::tasks::{
     PinnedTask, RegressionTask, RegressionTaskKind, ScenarioTasks, regression_file,
 };
-use super::{FileLocation, RegressionCheckOptions, RegressionCheckProgress};
+use super::{FileLocation, ObservedPool, RegressionCheckOptions, RegressionCheckProgress};
 use crate::audit::pinned::PinnedSymptom;
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{memory_limit, saved_seed};
 
@@ -91,10 +90,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
                 self.select(index, case);
             } else {
                 let run = case.run(&mut NoTrace)?;
-                self.add(
-                    RegressionEntry::new(&self.options.folder, subject, &plan, &run, None),
-                    case,
-                );
+                self.add(self.new_entry(&case, &run, None), case);
             }
         }
         Ok(())
@@ -109,16 +105,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         match case.run(&mut NoTrace) {
             Ok(run) => {
                 let symptom = Some(symptom).filter(|name| PinnedSymptom::is_name(name));
-                self.add(
-                    RegressionEntry::new(
-                        &self.options.folder,
-                        &self.options.subject,
-                        &case.plan,
-                        &run,
-                        symptom,
-                    ),
-                    case,
-                );
+                self.add(self.new_entry(&case, &run, symptom), case);
             }
             Err(Error::Process(why)) if PinnedSymptom::is_run_error(symptom) => {
                 let reason = format!("its seed can be kept only with a build that runs it: {why}");
@@ -142,15 +129,13 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         let mut seen = Vec::new();
         while cases.peek().is_some() {
             let batch: Vec<RunSpec> = cases.by_ref().take(BATCH).collect();
-            let runs = self.run_all(&batch)?;
+            let mut pool = ObservedPool {
+                threads: self.options.threads.min(memory_limit::max_worlds(plan)),
+                observer: &mut *self.observer,
+            };
+            let runs = pool.map(&batch, |case| case.run(&mut NoTrace))?;
             for (case, run) in batch.into_iter().zip(runs) {
-                let entry = RegressionEntry::new(
-                    &self.options.folder,
-                    &self.options.subject,
-                    plan,
-                    &run,
-                    None,
-                );
+                let entry = self.new_entry(&case, &run, None);
                 let found = (entry.findings.clone(), entry.crashes.clone());
                 if run.verdict != Verdict::Flagged || seen.contains(&found) {
                     continue;
@@ -167,27 +152,9 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         Ok(())
     }
 
-    fn run_all(&mut self, cases: &[RunSpec]) -> Result<Vec<RunReport>, Error> {
-        let threads =
-            memory_limit::max_threads(self.options.threads, cases.iter().map(|case| &*case.plan));
-        let run = |(): &mut (), case: &RunSpec| case.run(&mut NoTrace);
-        let tick = |runs: &[RunReport]| {
-            self.observer.progress(&RegressionCheckProgress {
-                judged: runs.len(),
-                of: cases.len(),
-                failed: Vec::new(),
-            })
-        };
-        let runs = Pool::new(threads, ResultOrder::OfJobs).results_observed(
-            cases.iter(),
-            || (),
-            run,
-            tick,
-        )?;
-        if runs.len() < cases.len() {
-            return Err(Error::Stopped);
-        }
-        Ok(runs)
+    fn new_entry(&self, case: &RunSpec, run: &RunReport, symptom: Option<&str>) -> RegressionEntry {
+        let options = self.options;
+        RegressionEntry::new(&options.folder, &options.subject, &case.plan, run, symptom)
     }
 
     fn find_entry(&self, case: &RunSpec) -> Option<usize> {
@@ -209,7 +176,7 @@ impl<O: ProgressListener<RegressionCheckProgress>> NewSeedSearch<'_, O> {
         let task = RegressionTask {
             plan: case.plan,
             version: case.version,
-            what: RegressionTaskKind::Seed(case.seed, self.entries[entry].regression()),
+            what: RegressionTaskKind::Seed(case.seed, self.entries[entry].findings.clone()),
             location: FileLocation::of(regression_file(&self.options.folder)),
         };
         self.selection.pinned.push(PinnedTask { entry, task });

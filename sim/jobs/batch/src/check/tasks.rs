@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use rebound_sim::results::RegressionSeed;
+use rebound_sim::results::CheckId;
 use rebound_sim::scenario::{
     Plan, SCENARIO_EXTENSIONS, ServerExpectation, is_unrelated_yaml, load, load_with_all_errors,
     quoted, read_text, version_named,
@@ -44,8 +44,8 @@ impl RegressionTask {
 /// The subject of a check task.
 #[derive(Clone, Debug)]
 pub enum RegressionTaskKind {
-    /// A seed of the regression file.
-    Seed(u64, RegressionSeed),
+    /// A seed of the regression file, and the checks whose findings it expects.
+    Seed(u64, Vec<CheckId>),
     /// The index of an expectation in the plan, and the number of seeds to run, counting from 0.
     Expectation(usize, u64),
 }
@@ -284,7 +284,7 @@ fn regression_tasks<'e>(
             let task = RegressionTask {
                 version: version.unwrap_or(plan.version),
                 plan,
-                what: RegressionTaskKind::Seed(seed, regression.regression()),
+                what: RegressionTaskKind::Seed(seed, regression.findings.clone()),
                 location: FileLocation::inside(&file, json.as_deref(), &entry),
             };
             items.push(PinnedTask {

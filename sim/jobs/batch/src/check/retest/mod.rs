@@ -13,13 +13,12 @@ use super::file::{RegressionEntry, RegressionFile};
 use super::report::CheckReport;
 use super::tasks::{self, PinnedTask, RegressionTaskKind, regression_file};
 use super::{
-    KeptSeedChanges, RegressionCheckError, RegressionCheckOptions, RegressionCheckProgress,
-    RegressionCheckResults,
+    KeptSeedChanges, ObservedPool, RegressionCheckError, RegressionCheckOptions,
+    RegressionCheckProgress, RegressionCheckResults,
 };
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::pool::{Pool, ResultOrder};
 use target::SeedRetest;
 
 pub use report::RetestedSeed;
@@ -115,34 +114,5 @@ fn assemble(
         changes: vec![None; items.len()],
         items,
         kept: Vec::new(),
-    }
-}
-
-/// A thread pool that reports its progress as that of a check.
-struct ObservedPool<'a, O> {
-    threads: usize,
-    observer: &'a mut O,
-}
-
-impl<O: ProgressListener<RegressionCheckProgress>> ObservedPool<'_, O> {
-    /// Returns the result of `work` for each job, in the order of the jobs.
-    fn map<J: Sync, T: Send>(
-        &mut self,
-        jobs: &[J],
-        work: impl Fn(&J) -> Result<T, Error> + Sync,
-    ) -> Result<Vec<T>, Error> {
-        let tick = |results: &[T]| {
-            self.observer.progress(&RegressionCheckProgress {
-                judged: results.len(),
-                of: jobs.len(),
-                failed: Vec::new(),
-            })
-        };
-        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        let results = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
-        if results.len() < jobs.len() {
-            return Err(Error::Stopped);
-        }
-        Ok(results)
     }
 }

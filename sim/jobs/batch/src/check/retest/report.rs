@@ -115,7 +115,7 @@ impl RetestedSeed {
             found: self
                 .describe_without(&[])
                 .unwrap_or_else(|| "still clean".to_owned()),
-            note: Some(retest.entry.regression().note).filter(|note| !note.is_empty()),
+            note: Some(retest.entry.note.clone()).filter(|note| !note.is_empty()),
             replay,
         };
         RegressionTaskResult {

@@ -35,11 +35,9 @@ impl<'a> SeedRetest<'a> {
         entry: &'a RegressionEntry,
         subject: &CheckSubject,
     ) -> Result<SeedRetest<'a>, Error> {
-        let RegressionTaskKind::Seed(seed, mut expected) = kept.what.clone() else {
+        let RegressionTaskKind::Seed(seed, _) = kept.what else {
             unreachable!("the task of an entry is a seed");
         };
-        // A retest expects no finding, so the explanation of a failure may choose among all.
-        expected.findings.clear();
 
         // A seed that was kept with modelled clients keeps them.
         let without_programs = CheckSubject {
@@ -79,7 +77,8 @@ impl<'a> SeedRetest<'a> {
             task: RegressionTask {
                 plan,
                 version,
-                what: RegressionTaskKind::Seed(seed, expected),
+                // A retest expects no finding, so the explanation of a failure may choose among all.
+                what: RegressionTaskKind::Seed(seed, Vec::new()),
                 location: kept.location.clone(),
             },
             kept,
