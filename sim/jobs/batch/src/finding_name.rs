@@ -13,7 +13,7 @@ const BY: &str = " by ";
 /// The parts of a finding's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FindingName<'a> {
-    check: CheckId,
+    pub check: CheckId,
     cause: Option<&'a str>,
     lasts_to_the_end: bool,
 }
@@ -46,7 +46,7 @@ impl<'a> FindingName<'a> {
         };
 
         Some(FindingName {
-            check: *CheckId::ALL.iter().find(|known| known.name() == check)?,
+            check: CheckId::named(check)?,
             cause,
             lasts_to_the_end: after_prefix.is_some(),
         })

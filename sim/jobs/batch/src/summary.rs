@@ -14,7 +14,7 @@ pub(crate) fn story(case: &RunSpec, finding: &Finding) -> Result<Vec<StoryLine>,
     let case = &case.recorded()?;
     let mut filter = StoryFilter::story(finding.client_id().into_iter().collect());
     filter.kinds.retain(|kind| *kind != StoryKind::Log);
-    let mut sink = NarratingSink::new(&case.plan, case.version, filter, Vec::new());
+    let mut sink = NarratingSink::new(&case.plan, case.version, filter, None, Vec::new());
     case.run(&mut sink)?;
     Ok(sink.finish())
 }
@@ -59,4 +59,17 @@ pub(crate) fn summarise(story: Vec<StoryLine>) -> Vec<StoryLine> {
         brief.drain(MAX_LINES - LAST_LINES..brief.len() - LAST_LINES);
     }
     brief
+}
+
+/// Returns the story line that marks a cause.
+pub(crate) fn mark_at(at_ns: u64, words: String) -> StoryLine {
+    StoryLine {
+        at_ns,
+        kind: StoryKind::Cause,
+        who: "chance".to_owned(),
+        other: None,
+        command: None,
+        bounce: false,
+        words,
+    }
 }

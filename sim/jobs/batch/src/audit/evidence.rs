@@ -4,7 +4,6 @@
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_generate::setup;
 use rebound_sim::results::RunReport;
@@ -17,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::diagram::BuildDiagram;
 use super::history::RunHistory;
-use super::logs::TimedLogLine;
+use super::logs::{ServerLogs, TimedLogLine};
 use super::setups::load;
 use super::state::AuditDirection;
 use super::symptom::{RunOutcome, Symptom};
@@ -123,15 +122,6 @@ pub struct BuildStories {
     pub baseline: Vec<String>,
 }
 
-/// The parts of the evidence that come from repeating its run.
-struct SymptomExplanation {
-    why: String,
-    diagram: Option<BuildDiagram>,
-    log: Vec<String>,
-    stories: Option<BuildStories>,
-    recent_lines: Vec<String>,
-}
-
 impl AuditEvidence {
     /// Returns the scenario as the text of a file.
     pub fn text(&self) -> String {
@@ -182,10 +172,7 @@ pub(super) fn execute(
     build: &'static Behaviour,
     seed: u64,
 ) -> Result<RunOutcome, Error> {
-    let mut history = RunHistory {
-        deployment: Some(DeploymentState::new(plan, build)),
-        ..RunHistory::default()
-    };
+    let mut history = RunHistory::new(plan, build);
     let report = match RunSpec::new(Arc::clone(plan), build, seed).run(&mut history) {
         Ok(report) => Ok(report),
         Err(Error::Process(why)) => Err(why),
@@ -200,19 +187,15 @@ pub(super) fn execute(
 /// # Errors
 /// If the repeated run fails.
 pub fn recognize_hazard(case: &RunSpec, report: &RunReport) -> Result<Option<&'static str>, Error> {
-    let outcome = report
-        .real_servers
-        .as_ref()
-        .map(|_| RunOutcome::new(&case.plan, Ok(report.clone())));
-    let Some(outcome) =
-        outcome.filter(|outcome| outcome.finding_symptoms().any(Symptom::is_guarantee))
-    else {
+    if report.real_servers.is_none() {
         return Ok(None);
-    };
-    let mut history = RunHistory {
-        deployment: Some(DeploymentState::new(&case.plan, case.version)),
-        ..RunHistory::default()
-    };
+    }
+    let outcome = RunOutcome::new(&case.plan, Ok(report.clone()));
+    if !outcome.finding_symptoms().any(Symptom::is_guarantee) {
+        return Ok(None);
+    }
+
+    let mut history = RunHistory::new(&case.plan, case.version);
     case.run(&mut history)?;
     let outcome = outcome.traced(&case.plan, history);
     let hazard = outcome.finding_symptoms().find_map(Symptom::known_hazard);
@@ -281,14 +264,7 @@ impl BuildPair<'_> {
             unshrunk = stop.is_set();
         }
 
-        let Some(SymptomExplanation {
-            why,
-            diagram,
-            log,
-            stories,
-            recent_lines,
-        }) = self.explain(&scenario, symptom, suspect.seed)?
-        else {
+        let Some(explanation) = self.explain(&scenario, symptom, suspect.seed)? else {
             return Ok(None);
         };
 
@@ -297,7 +273,6 @@ impl BuildPair<'_> {
         saved_seed::write(&mut scenario, seed, &symptom.name(), symptom.name());
         scenario["source"] = json!(format!("Found by rebound audit, under {build}."));
         Ok(Some(AuditEvidence {
-            why,
             confirmed,
             seeds,
             first_seed: scope.audit_seed.to_string(),
@@ -305,11 +280,7 @@ impl BuildPair<'_> {
             scenario,
             unshrunk,
             options: self.suspected.options(),
-            suite_command: None,
-            diagram,
-            log,
-            stories,
-            recent_lines,
+            ..explanation
         }))
     }
 
@@ -410,13 +381,13 @@ impl BuildPair<'_> {
             })
     }
 
-    /// Repeats a run. Returns the description of the symptom and the relevant log lines.
+    /// Repeats a run. Returns the parts of the evidence that describe the symptom in it.
     fn explain(
         &self,
         scenario: &Value,
         symptom: &Symptom,
         seed: u64,
-    ) -> Result<Option<SymptomExplanation>, Error> {
+    ) -> Result<Option<AuditEvidence>, Error> {
         let plan = load(scenario, "evidence.json")?;
         let ours = execute(&plan, self.suspected, seed)?;
         let theirs = self.other.map(|build| execute(&plan, build, seed));
@@ -442,6 +413,9 @@ impl BuildPair<'_> {
             format!("{seconds:.3}s {process}: {text}")
         };
         let why = ours.describe(&plan, symptom, theirs.as_ref());
+        let suspected_logs = &ours.history.logs;
+        let other_logs = theirs.as_ref().map(|theirs| &theirs.history.logs);
+        let diverged_at = other_logs.and_then(|logs| suspected_logs.divergence_time(logs));
 
         // The diagram and the stories show the audited build first. For an improvement, `ours` is
         // the baseline's run.
@@ -453,15 +427,10 @@ impl BuildPair<'_> {
             if self.direction == AuditDirection::Better {
                 runs.reverse();
             }
-            let diverged_at = ours.history.logs.divergence_time(&theirs.history.logs);
             Some(BuildDiagram::new(&plan, runs, diverged_at, until))
         });
 
-        let suspected_logs = ours.history.logs;
-        let other_logs = theirs.map(|theirs| theirs.history.logs);
-        let divergence = other_logs
-            .as_ref()
-            .and_then(|logs| suspected_logs.divergence(logs));
+        let divergence = other_logs.and_then(|logs| suspected_logs.divergence(logs));
         let stories = divergence.map(|mut sides| {
             if self.direction == AuditDirection::Better {
                 sides.reverse();
@@ -471,25 +440,21 @@ impl BuildPair<'_> {
         });
 
         // The lines of the patch that ran just before the logs diverged, or before the finding.
-        let diverged_at = other_logs
-            .as_ref()
-            .and_then(|logs| suspected_logs.divergence_time(logs));
         let recent_lines = match diverged_at.into_iter().chain(until).min() {
             Some(at) => recent_lines::describe(self.options, &plan, seed, at)?,
             None => Vec::new(),
         };
 
-        let other_logs = other_logs.unwrap_or_default();
-        let log = suspected_logs
-            .excerpt(&other_logs, until)
-            .map(quote)
-            .collect();
-        Ok(repeats.then_some(SymptomExplanation {
+        let no_logs = ServerLogs::default();
+        let log = suspected_logs.excerpt(other_logs.unwrap_or(&no_logs), until);
+        let log = log.map(quote).collect();
+        Ok(repeats.then_some(AuditEvidence {
             why,
             diagram,
             log,
             stories,
             recent_lines,
+            ..AuditEvidence::default()
         }))
     }
 }

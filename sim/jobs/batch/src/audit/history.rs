@@ -1,15 +1,17 @@
 //! The facts of a run that its report lacks: its steps, roles, crashes, resyncs, replies and logs.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use rebound_diagnosis::state::DeploymentState;
 use rebound_engine::Time;
 use rebound_net::HostId;
+use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::trace::{
     CommandExchange, Event, FaultKind, Record, ReplicatedCommand, ServerCoverage, Sink,
 };
-use rebound_sim::valkey::{LinkState, NodeId, Resync, Role, ServerEvent};
+use rebound_sim::valkey::{Behaviour, LinkState, NodeId, Resync, Role, ServerEvent};
 
 use super::diagram::ProcessStateLog;
 use super::logs::ServerLogs;
@@ -57,6 +59,14 @@ pub(super) struct RunHistory {
 }
 
 impl RunHistory {
+    /// Returns the sink that traces a run of `plan` on `build`.
+    pub(super) fn new(plan: &Arc<Plan>, build: &'static Behaviour) -> RunHistory {
+        RunHistory {
+            deployment: Some(DeploymentState::new(plan, build)),
+            ..RunHistory::default()
+        }
+    }
+
     pub(super) fn failed_resyncs(&self) -> impl Iterator<Item = &FullResyncAttempt> {
         self.full_resyncs.iter().filter(|resync| !resync.succeeded)
     }

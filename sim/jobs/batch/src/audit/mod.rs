@@ -54,7 +54,7 @@ pub use test_suite::SuiteCoverage;
 use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobResultCollector, Pool, ResultOrder, StopFlag, break_if};
+use crate::pool::{Pool, ResultOrder, StopFlag, break_if};
 use crate::seeds::Seeds;
 use corpus::AuditCorpus;
 use revisits::SetupRevisits;
@@ -263,7 +263,13 @@ pub fn audit(
     if !collector.has_answer() {
         let work = |(): &mut (), seed, stop: &StopFlag| context.search(seed, stop).into();
         let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-        outcome = pool.run(seeds, || (), work, &mut collector);
+        let collect = |finished| {
+            for searched in finished {
+                collector.add(searched);
+            }
+            collector.tick()
+        };
+        outcome = pool.run(seeds, || (), work, collect);
     }
 
     let (report, saved) = collector.finish(outcome.is_ok());
@@ -328,12 +334,8 @@ impl<O: ProgressListener<AuditProgress>> AuditCollector<'_, O> {
         }
         (report, self.checkpointer.finish())
     }
-}
 
-impl<O: ProgressListener<AuditProgress>> JobResultCollector<SearchedSeed>
-    for AuditCollector<'_, O>
-{
-    fn done(&mut self, _: usize, mut searched: SearchedSeed) {
+    fn add(&mut self, mut searched: SearchedSeed) {
         // Other threads may be ahead, and the report must not depend on how far.
         if self.has_answer() {
             return;

@@ -3,13 +3,11 @@
 use rebound_engine::{CompactSort, Duration};
 use serde_json::Value;
 
-use crate::shrink::describe_step;
+use crate::shrink::{describe_step, list, plain_text};
 
 /// Returns a clause for each step. Steps that wait for a trigger follow those with a time.
 pub(super) fn steps(scenario: &Value) -> Vec<String> {
-    let steps = scenario["timeline"]
-        .as_array()
-        .map_or(&[][..], Vec::as_slice);
+    let steps = list(scenario, "timeline");
     let sequences = steps.chunk_by(|_, next| next["then"] == true);
     let mut sequences: Vec<_> = sequences.enumerate().collect();
     sequences.compact_sort_by_key(|(index, sequence)| {
@@ -26,13 +24,8 @@ pub(super) fn steps(scenario: &Value) -> Vec<String> {
 
 /// Returns each server setting that the scenario makes.
 pub(super) fn settings(scenario: &Value) -> Vec<String> {
-    let text = |value: &Value| {
-        value
-            .as_str()
-            .map_or_else(|| value.to_string(), str::to_owned)
-    };
-    let nodes = scenario["nodes"].as_array().into_iter().flatten();
-    let nodes = nodes.map(|node| (node, format!(" on {}", text(&node["name"]))));
+    let nodes = list(scenario, "nodes").iter();
+    let nodes = nodes.map(|node| (node, format!(" on {}", plain_text(&node["name"]))));
     let shared = [
         (scenario, String::new()),
         (&scenario["sentinel"], " on the Sentinels".to_owned()),
@@ -41,7 +34,8 @@ pub(super) fn settings(scenario: &Value) -> Vec<String> {
     for (owner, place) in shared.into_iter().chain(nodes) {
         let maps = ["config", "server_config"].map(|field| owner[field].as_object());
         let entries = maps.into_iter().flatten().flatten();
-        settings.extend(entries.map(|(name, value)| format!("{name} {}{place}", text(value))));
+        settings
+            .extend(entries.map(|(name, value)| format!("{name} {}{place}", plain_text(value))));
     }
     settings
 }

@@ -4,11 +4,12 @@
 //! has not seen it. Shards and threads therefore still give the same report.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use rebound_generate::Draw;
 
 use super::patch_survey::PatchReach;
+use crate::pool::lock;
 
 /// One seed in this many returns to an earlier setup, if there is such a setup.
 const REVISIT_ONCE_IN: u64 = 3;
@@ -26,13 +27,7 @@ fn may_revisit(seed: u64) -> bool {
 
 impl SetupRevisits {
     pub(super) fn record(&self, seed: u64, reach: PatchReach) {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.insert(seed, reach);
-    }
-
-    fn known_reach(&self, seed: u64) -> Option<PatchReach> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.get(&seed).copied()
+        lock(&self.0).insert(seed, reach);
     }
 
     /// Returns the seed to whose setup `seed` returns. `measure` executes the first run of a seed,
@@ -48,7 +43,8 @@ impl SetupRevisits {
 
         let mut candidates = Vec::new();
         for earlier in (seed - seed % BLOCK..seed).filter(|earlier| !may_revisit(*earlier)) {
-            let reach = self.known_reach(earlier).or_else(|| measure(earlier))?;
+            let known = lock(&self.0).get(&earlier).copied();
+            let reach = known.or_else(|| measure(earlier))?;
             self.record(earlier, reach);
             if reach == PatchReach::Rare {
                 candidates.push(earlier);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use rebound_generate::Draw;
 use rebound_sim::scenario::Plan;
@@ -21,9 +21,9 @@ use super::state::{AuditDirection, AuditTally, EvidenceKey};
 use super::suspects::OpenSuspects;
 use super::symptom::{RunOutcome, Symptom};
 use crate::error::Error;
-use crate::pool::StopFlag;
+use crate::pool::{StopFlag, lock};
+use crate::swarm::FaultSearchOptions;
 use crate::swarm::fuzzer::Fuzzer;
-use crate::swarm::{FaultSearchOptions, FaultSearchStrategy};
 
 /// The most runs of one seed's search.
 const MAX_RUNS: usize = 24;
@@ -65,6 +65,7 @@ pub(super) struct LiveAuditProgress {
 }
 
 /// The result of one seed.
+#[derive(Default)]
 pub(super) struct SearchedSeed {
     pub(super) tally: AuditTally,
     /// The candidates for the corpus.
@@ -98,17 +99,11 @@ impl AuditContext<'_> {
             Ok(setup) => SetupSearch::new(self, setup, seed),
             // A build's own lists go into a setup, so one that is invalid must not end the audit.
             Err(error) => {
-                let tally = AuditTally {
-                    runs: 1,
-                    errors: 1,
-                    first_error: Some(error.to_string()),
-                    ..AuditTally::default()
-                };
-                return Ok(SearchedSeed {
-                    tally,
-                    runs: Vec::new(),
-                    stopped: false,
-                });
+                let mut failed = SearchedSeed::default();
+                failed.tally.runs = 1;
+                failed.tally.errors = 1;
+                failed.tally.first_error = Some(error.to_string());
+                return Ok(failed);
             }
         };
 
@@ -200,20 +195,14 @@ impl AuditContext<'_> {
     }
 
     /// Records that `seed` has given evidence for `key`, unless a lower seed has.
-    fn remember_evidence(&self, key: (AuditDirection, String, bool), seed: u64) {
-        let mut known = self
-            .lowest_seed_by_evidence
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+    fn remember_evidence(&self, key: EvidenceKey, seed: u64) {
+        let mut known = lock(&self.lowest_seed_by_evidence);
         let lowest = known.entry(key).or_insert(seed);
         *lowest = seed.min(*lowest);
     }
 
     fn is_known(&self, key: &EvidenceKey, seed: u64) -> bool {
-        let known = self
-            .lowest_seed_by_evidence
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let known = lock(&self.lowest_seed_by_evidence);
         known.get(key).is_some_and(|lowest| *lowest < seed)
     }
 }
@@ -225,13 +214,8 @@ impl<'a> SetupSearch<'a> {
         let budget = Draw::of(seed, "audit").between(1, FaultSearchOptions::BUDGET.into());
         // Each seed of the audit has its own range of search seeds. The modulo prevents overflow.
         let first = seed % (u64::MAX / MAX_RUNS as u64) * MAX_RUNS as u64;
-        let fuzzer = Fuzzer::new(
-            &setup.plan,
-            options.server,
-            FaultSearchStrategy::Coverage,
-            budget as u32,
-            first..first + MAX_RUNS as u64,
-        );
+        let seeds = first..first + MAX_RUNS as u64;
+        let fuzzer = Fuzzer::new(&setup.plan, options.server, budget as u32, seeds);
         SetupSearch {
             options,
             audit_seed: seed,
@@ -349,8 +333,7 @@ impl<'a> SetupSearch<'a> {
             && self.options.baseline.is_some()
             && !ours.finding_symptoms().any(Symptom::is_guarantee)
         {
-            self.tally
-                .add_run(self.setup.deployment_kind(), &ours, None);
+            self.tally.add_run(&self.setup.plan, &ours, None);
             *self.tally.skipped_baselines.get_or_insert(0) += 1;
             return Ok(true);
         }
@@ -453,8 +436,7 @@ impl<'a> SetupSearch<'a> {
             return;
         }
 
-        self.tally
-            .add_run(self.setup.deployment_kind(), ours, error);
+        self.tally.add_run(&self.setup.plan, ours, error);
         if let Some(theirs) = theirs {
             for (symptom, failure) in ours.masked_guarantees(theirs) {
                 let audit_seed = self.audit_seed;
@@ -464,19 +446,19 @@ impl<'a> SetupSearch<'a> {
             }
         }
 
-        let differences: Vec<(AuditDirection, Symptom)> = match theirs {
-            Some(theirs) => [
-                (AuditDirection::Worse, ours.worst_symptom(theirs)),
-                (AuditDirection::Better, theirs.worst_symptom(ours)),
-            ]
-            .into_iter()
-            .filter_map(|(direction, symptom)| Some((direction, symptom?)))
-            .collect(),
-            None => ours
-                .broken_guarantees()
-                .map(|symptom| (AuditDirection::Worse, symptom.clone()))
-                .collect(),
-        };
+        let mut differences = Vec::new();
+        if let Some(theirs) = theirs {
+            for (direction, one, other) in [
+                (AuditDirection::Worse, ours, theirs),
+                (AuditDirection::Better, theirs, ours),
+            ] {
+                differences.extend(one.worst_symptom(other).map(|symptom| (direction, symptom)));
+            }
+        } else {
+            let broken = ours.broken_guarantees().cloned();
+            differences.extend(broken.map(|symptom| (AuditDirection::Worse, symptom)));
+        }
+
         for (direction, symptom) in differences {
             // Where the builds may rightly differ, only a broken guarantee or a failed run counts.
             let is_failure = direction == AuditDirection::Worse && symptom == Symptom::RunError;

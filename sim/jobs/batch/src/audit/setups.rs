@@ -46,14 +46,7 @@ pub(super) struct AuditSetup {
     pub(super) builds_may_differ: bool,
 }
 
-impl AuditSetup {
-    /// Returns the kind of deployment.
-    pub(super) fn deployment_kind(&self) -> &'static str {
-        deployment_kind(&self.plan)
-    }
-}
-
-fn deployment_kind(plan: &Plan) -> &'static str {
+pub(super) fn deployment_kind(plan: &Plan) -> &'static str {
     match (&plan.cluster, &plan.sentinel) {
         (Some(_), _) => "cluster",
         (None, Some(_)) => "sentinel",

@@ -15,10 +15,10 @@ use super::coverage::WatchedSourceFile;
 use super::evidence::{AuditEvidence, SeedComparison};
 use super::info_fields::{self, INFO};
 use super::replies::ReplyComparison;
-use super::setups::AuditSetups;
+use super::setups::{AuditSetups, deployment_kind};
 use super::symptom::{RunOutcome, Symptom};
 use super::test_suite::SuiteResult;
-use crate::checkpoint::{CheckpointFile, CheckpointedJobState};
+use crate::checkpoint::{CheckpointFile, CheckpointedJobState, ShardSeeds};
 use crate::error::Error;
 use crate::seeds::Seeds;
 
@@ -162,9 +162,12 @@ fn add_counts<K: Ord>(sums: &mut BTreeMap<K, u64>, more: impl IntoIterator<Item 
 
 impl AuditTally {
     /// Counts a run of a search. `error` is why it has no result on one of the builds.
-    pub(super) fn add_run(&mut self, deployment: &str, outcome: &RunOutcome, error: Option<&str>) {
+    pub(super) fn add_run(&mut self, plan: &Plan, outcome: &RunOutcome, error: Option<&str>) {
         self.runs += 1;
-        add_counts(&mut self.deployments, [(deployment.to_owned(), 1)]);
+        add_counts(
+            &mut self.deployments,
+            [(deployment_kind(plan).to_owned(), 1)],
+        );
         let expected = outcome
             .finding_symptoms()
             .filter(|symptom| !symptom.is_guarantee());
@@ -392,16 +395,12 @@ impl CheckpointedJobState for AuditCheckpointState {
     const JOB: &str = "build audit";
     const VERSION: &str = "1";
 
-    fn seeds(&self) -> &Seeds {
-        &self.seeds
-    }
-
-    fn part_of(&self) -> Option<&Seeds> {
-        self.part_of.as_ref()
-    }
-
-    fn finished_count(&self) -> u64 {
-        self.finished
+    fn shard(&self) -> ShardSeeds {
+        ShardSeeds {
+            seeds: self.seeds.clone(),
+            part_of: self.part_of.clone(),
+            finished: self.finished,
+        }
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {

@@ -1,12 +1,13 @@
 //! The differences that an audit has seen, and has not finished examining.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::symptom::Symptom;
+use crate::pool::lock;
 
 /// A symptom that only the audited build had in a run, and that is neither confirmed nor dismissed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -23,20 +24,16 @@ pub struct OpenSuspect {
 pub(super) struct OpenSuspects(Mutex<BTreeMap<u64, Symptom>>);
 
 impl OpenSuspects {
-    fn by_seed(&self) -> MutexGuard<'_, BTreeMap<u64, Symptom>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub(super) fn set(&self, seed: u64, symptom: Option<&Symptom>) {
         match symptom {
-            Some(symptom) => self.by_seed().insert(seed, symptom.clone()),
-            None => self.by_seed().remove(&seed),
+            Some(symptom) => lock(&self.0).insert(seed, symptom.clone()),
+            None => lock(&self.0).remove(&seed),
         };
     }
 
     /// Returns the wanted suspects, the most serious first.
     pub(super) fn list(&self, is_wanted: impl Fn(&Symptom) -> bool) -> Vec<OpenSuspect> {
-        let by_seed = self.by_seed();
+        let by_seed = lock(&self.0);
         let mut lowest_seeds = BTreeMap::new();
         for (seed, symptom) in by_seed.iter().filter(|(_, symptom)| is_wanted(symptom)) {
             lowest_seeds.entry(symptom).or_insert(seed);

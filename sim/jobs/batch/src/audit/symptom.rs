@@ -10,6 +10,7 @@ use rebound_sim::results::{
 use rebound_sim::scenario::{Action, Plan, RealServerTrigger, StepTiming, Trigger};
 use rebound_sim::valkey::{ClusterFailover, Command};
 use rebound_view::count;
+use strum::IntoStaticStr;
 
 use super::hazards::KnownHazard;
 use super::history::RunHistory;
@@ -17,7 +18,8 @@ use super::replies::ReplyComparison;
 use crate::finding_name::FindingName;
 
 /// Something that is worse in one run than in another. The most serious symptoms sort first.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub(super) enum Symptom {
     /// A finding that a correct server never has, whatever the faults and commands.
     BrokenGuarantee {
@@ -158,21 +160,7 @@ impl Symptom {
     }
 
     pub(super) fn check(&self) -> Option<CheckId> {
-        match self {
-            Symptom::BrokenGuarantee { check, .. }
-            | Symptom::NoRecovery(check)
-            | Symptom::ServerFinding(check)
-            | Symptom::ClientFinding(check, _) => Some(*check),
-            Symptom::RunError
-            | Symptom::FailedTest
-            | Symptom::MissingReply
-            | Symptom::ServerError
-            | Symptom::LostWrites
-            | Symptom::FailedStep
-            | Symptom::FullResyncs
-            | Symptom::WriteOutage
-            | Symptom::ReadOutage => None,
-        }
+        self.finding_name().map(|name| name.check)
     }
 
     pub(super) fn known_hazard(&self) -> Option<&'static KnownHazard> {
@@ -208,23 +196,9 @@ impl Symptom {
 
     /// Returns the name in reports.
     pub(super) fn name(&self) -> String {
-        match self {
-            Symptom::BrokenGuarantee { .. }
-            | Symptom::ClientFinding(..)
-            | Symptom::ServerFinding(_)
-            | Symptom::NoRecovery(_) => self
-                .finding_name()
-                .expect("these symptoms are findings")
-                .to_string(),
-            Symptom::RunError => "run-error".to_owned(),
-            Symptom::FailedTest => "failed-test".to_owned(),
-            Symptom::MissingReply => "missing-reply".to_owned(),
-            Symptom::ServerError => "server-error".to_owned(),
-            Symptom::LostWrites => "lost-writes".to_owned(),
-            Symptom::FailedStep => "failed-step".to_owned(),
-            Symptom::FullResyncs => "full-resyncs".to_owned(),
-            Symptom::WriteOutage => "write-outage".to_owned(),
-            Symptom::ReadOutage => "read-outage".to_owned(),
+        match self.finding_name() {
+            Some(name) => name.to_string(),
+            None => <&str>::from(self).to_owned(),
         }
     }
 
@@ -538,13 +512,8 @@ impl RunOutcome {
             | Symptom::ServerFinding(_)
             | Symptom::ClientFinding(..) => {
                 // A known hazard stays the same if a release renames its function.
-                let is_shared_hazard = matches!(
-                    symptom,
-                    Symptom::BrokenGuarantee {
-                        hazard: Some(_),
-                        ..
-                    }
-                ) && other.findings.contains_key(symptom);
+                let is_shared_hazard =
+                    symptom.known_hazard().is_some() && other.findings.contains_key(symptom);
                 let is_new = self.has_finding(symptom) && !other.has_finding(symptom);
                 is_new || (!is_shared_hazard && self.own_crash(symptom, other).is_some())
             }

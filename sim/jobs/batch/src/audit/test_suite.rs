@@ -231,7 +231,7 @@ impl SuiteAudit<'_> {
     ) -> Result<Vec<SuiteRecording>, Error> {
         let options = self.options;
         let cancelled = AtomicBool::new(false);
-        let work = |(): &mut (), build: &&'static Behaviour| -> Result<SuiteRecording, Error> {
+        let work = |build: &&'static Behaviour| -> Result<SuiteRecording, Error> {
             let run = SuiteRun {
                 command: &options.suite,
                 seed: options.first_seed().wrapping_add(offset),
@@ -250,12 +250,8 @@ impl SuiteAudit<'_> {
             answer
         };
 
-        let runs = Pool::new(options.threads, ResultOrder::OfJobs).results_observed(
-            builds,
-            || (),
-            work,
-            tick,
-        )?;
+        let runs =
+            Pool::new(options.threads, ResultOrder::OfJobs).map_observed(builds, work, tick)?;
         if cancelled.into_inner() {
             Err(Error::Stopped)
         } else {

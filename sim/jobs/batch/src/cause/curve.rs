@@ -148,7 +148,7 @@ impl ReproductionCurve {
             .unwrap_or(self.seeds);
         // Other seeds differ from continuations at time zero only in the choices made before the
         // run starts. Those about faults are the likeliest causes, so they go first.
-        if self.futures > 0 && differ_significantly(at_start, self.seeds, self.futures) {
+        if differ_significantly(at_start, self.seeds, self.futures) {
             let mut choices: Vec<&RecordedChoice> = between(Time::ZERO, Time(1)).collect();
             choices.compact_sort_by_key(|choice| !FAULTS.contains(&choice.name.what.as_str()));
             jumps.push(ReproductionRateChange {
@@ -176,10 +176,10 @@ impl ReproductionCurve {
 
     /// Returns the points, starting with the one for other seeds.
     pub(crate) fn points(&self) -> Vec<ReproductionRatePoint> {
-        let seeds = (self.futures > 0).then_some(ReproductionRatePoint {
+        let seeds = ReproductionRatePoint {
             from_ns: None,
             alike: self.seeds,
-        });
+        };
         let points = self
             .reproduction_counts
             .iter()
@@ -187,7 +187,7 @@ impl ReproductionCurve {
                 from_ns: Some(self.times[*index].nanos()),
                 alike: *alike,
             });
-        seeds.into_iter().chain(points).collect()
+        std::iter::once(seeds).chain(points).collect()
     }
 }
 

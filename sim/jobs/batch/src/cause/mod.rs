@@ -19,9 +19,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rebound_engine::{ChoiceValue, RandomChoiceName, RecordedChoice, Schedule, Time};
-use rebound_sim::results::{
-    CheckId, Finding, FindingIdentity, FindingSignature, Recurrence, RunReport,
-};
+use rebound_sim::results::{CheckId, Finding, FindingIdentity, Recurrence, RunReport};
 use rebound_sim::scenario::shell_path;
 use rebound_sim::trace::{Record, Sink};
 use rebound_trial::paired::evidence_gaps;
@@ -109,44 +107,34 @@ pub fn cause(
         threads: options.threads,
     };
 
+    let mut report = RootCauseReport::new(&run, finding);
+
     // A run that follows a given schedule has no random continuations.
-    let mut curve = ReproductionCurve::default();
-    let mut turns = Vec::new();
     if options.samples_continuations && !variations.follows_schedule() {
         let found_at = Time(finding.at_ns);
-        curve = ReproductionCurve::sample(&variations, &decided, found_at, run.events)?;
+        let curve = ReproductionCurve::sample(&variations, &decided, found_at, run.events)?;
         let story = summary::story(case, finding)?;
         for jump in curve.decisive_jumps(&decided) {
-            turns.push(analyse_jump(&variations, &jump, &story)?);
+            report.turns.push(analyse_jump(&variations, &jump, &story)?);
         }
+        report.futures = curve.futures;
+        report.curve = curve.points();
     }
 
     let steps = ablate_steps(&variations, finding, &decided, &step_times)?;
-    let losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
-    let (choices, needed_choices) = test_choices(&variations, finding, &decided, losses.as_ref())?;
+    report.losses = losses::ablate_losses(&variations, &run, finding, &decided)?;
+    (report.choices, report.needed_choices) =
+        test_choices(&variations, finding, &decided, report.losses.as_ref())?;
 
-    let step_effects = steps.iter().map(summarize_step).collect();
-    let (needless, needed_steps): (Vec<_>, _) = steps
-        .into_iter()
-        .partition(|step| step.without == Recurrence::Same);
-    Ok(RootCauseReport {
-        schema: RootCauseReport::SCHEMA.to_owned(),
-        scenario: run.scenario.clone(),
-        version: run.version.clone(),
-        seed: run.seed.clone(),
-        same: FindingSignature::of(finding),
-        found_ns: finding.at_ns,
-        futures: curve.futures,
-        curve: curve.points(),
-        turns,
-        choices,
-        steps: step_effects,
-        losses,
-        needed_steps,
-        needless_step: needless.into_iter().next(),
-        needed_choices,
-        delays: None,
-    })
+    report.steps = steps.iter().map(summarize_step).collect();
+    for step in steps {
+        if step.without == Recurrence::Same {
+            report.needless_step.get_or_insert(step);
+        } else {
+            report.needed_steps.push(step);
+        }
+    }
+    Ok(report)
 }
 
 /// Finds the request and the delays that make a program fail, if it starts its own servers. It has
@@ -161,25 +149,9 @@ fn analyse_delays(
             .ablation
             .add_option(&format!("--schedule {}", shell_path(path)));
     }
-    let run = found.original;
-
     Ok(RootCauseReport {
-        schema: RootCauseReport::SCHEMA.to_owned(),
-        scenario: run.scenario,
-        version: run.version,
-        seed: run.seed,
-        same: FindingSignature::of(&found.finding),
-        found_ns: found.finding.at_ns,
-        futures: 0,
-        curve: Vec::new(),
-        turns: Vec::new(),
-        choices: Vec::new(),
-        steps: Vec::new(),
-        losses: None,
-        needed_steps: Vec::new(),
-        needless_step: None,
-        needed_choices: Vec::new(),
         delays: Some(found.ablation),
+        ..RootCauseReport::new(&found.original, &found.finding)
     })
 }
 

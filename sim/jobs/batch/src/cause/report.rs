@@ -2,12 +2,13 @@
 
 use rebound_diagnosis::words::count;
 use rebound_engine::{ChoiceValue, CompactSort};
-use rebound_sim::results::{FindingSignature, Recurrence};
-use rebound_view::{StoryKind, StoryLine};
+use rebound_sim::results::{Finding, FindingSignature, Recurrence, RunReport};
+use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::delay_search::DelayAblation;
+use crate::summary::mark_at;
 
 /// The root cause of a finding: `rebound cause --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -148,8 +149,27 @@ impl PacketLossAblation {
 }
 
 impl RootCauseReport {
-    /// The value of [`RootCauseReport::schema`].
-    pub(crate) const SCHEMA: &str = "rebound.cause/1";
+    /// Returns the report about a `finding` of `run`, with no results yet.
+    pub(super) fn new(run: &RunReport, finding: &Finding) -> RootCauseReport {
+        RootCauseReport {
+            schema: "rebound.cause/1".to_owned(),
+            scenario: run.scenario.clone(),
+            version: run.version.clone(),
+            seed: run.seed.clone(),
+            same: FindingSignature::of(finding),
+            found_ns: finding.at_ns,
+            futures: 0,
+            curve: Vec::new(),
+            turns: Vec::new(),
+            choices: Vec::new(),
+            steps: Vec::new(),
+            losses: None,
+            needed_steps: Vec::new(),
+            needless_step: None,
+            needed_choices: Vec::new(),
+            delays: None,
+        }
+    }
 
     /// Returns a story line for each decisive step, loss and choice, in order of time.
     pub fn marks(&self) -> Vec<StoryLine> {
@@ -183,21 +203,9 @@ impl RootCauseReport {
     }
 }
 
-fn mark_at(at_ns: u64, words: String) -> StoryLine {
-    StoryLine {
-        at_ns,
-        kind: StoryKind::Cause,
-        who: "chance".to_owned(),
-        other: None,
-        command: None,
-        bounce: false,
-        words,
-    }
-}
-
 /// A point of the reproduction curve.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Point", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct ReproductionRatePoint {
     /// The instant from which choices were drawn afresh, in nanoseconds of virtual time. Null for
     /// other seeds, which also differ in the choices made before the run starts.
@@ -208,7 +216,7 @@ pub struct ReproductionRatePoint {
 
 /// An interval of the run in which the number of continuations that reproduce the finding changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Turn", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct RootCauseInterval {
     /// The start, in nanoseconds of virtual time.
     pub from_ns: u64,
@@ -226,7 +234,7 @@ pub struct RootCauseInterval {
 
 /// The effect of resetting one random choice to its default.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "ChoiceTried", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct RandomChoiceAblation {
     /// The choice's name.
     pub choice: String,
@@ -240,7 +248,7 @@ pub struct RandomChoiceAblation {
 
 /// The effect of removing one timeline step or fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "StepTried", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct TimelineStepAblation {
     /// A description of the step.
     pub words: String,

@@ -1,5 +1,6 @@
 //! Reruns a failing run with one change at a time, to test whether the failure still occurs.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_engine::{RecordedChoice, Time};
@@ -61,7 +62,13 @@ impl RootCauseRerunner<'_> {
             };
             Ok(self.wanted.find(&report).is_some())
         };
-        Pool::new(self.threads, ResultOrder::OfJobs).run_all(variations, runner, reproduces)
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        pool.results_observed(
+            variations,
+            runner,
+            reproduces,
+            |_| ControlFlow::Continue(()),
+        )
     }
 
     /// Returns the fate of the finding in each run, or `None` for one that ends without a report.

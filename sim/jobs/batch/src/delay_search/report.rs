@@ -1,11 +1,13 @@
 //! The result of a search for delays, and its sentences.
 
+use itertools::Itertools;
 use rebound_diagnosis::words::count;
-use rebound_view::{StoryKind, StoryLine};
+use rebound_view::StoryLine;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::race::{ConfirmedHold, RequestRace};
+use crate::summary::mark_at;
 
 /// The race of a failing test, and the effect of turning off its seed's delays.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
@@ -66,13 +68,7 @@ pub struct NeededDelay {
 
 impl NeededDelay {
     pub(super) fn add_race(&mut self, race: &RequestRace) {
-        let sentences: Vec<&str> = self
-            .pending
-            .iter()
-            .chain([&race.words])
-            .map(String::as_str)
-            .collect();
-        self.race = Some(sentences.join(" "));
+        self.race = Some(self.pending.iter().chain([&race.words]).join(" "));
     }
 }
 
@@ -177,14 +173,7 @@ impl DelayAblation {
 
     /// Returns a story line for each delay that is known to cause the failure.
     pub(crate) fn marks(&self) -> impl Iterator<Item = StoryLine> {
-        self.needed.iter().map(|delay| StoryLine {
-            at_ns: delay.at_ns,
-            kind: StoryKind::Cause,
-            who: "chance".to_owned(),
-            other: None,
-            command: None,
-            bounce: false,
-            words: format!("DECIDES: {}", delay.words),
-        })
+        let needed = self.needed.iter();
+        needed.map(|delay| mark_at(delay.at_ns, format!("DECIDES: {}", delay.words)))
     }
 }

@@ -33,33 +33,19 @@ const DUAL_CHANNEL: &str = "dual-channel-replication-enabled";
 
 impl HazardousCommand {
     fn of_modelled(command: &Command) -> Option<Self> {
-        let is_graceful = *command == Command::ClusterFailover(ClusterFailover::Agreed);
-        let kinds = [
-            (is_graceful, Self::GracefulFailover),
-            (
-                matches!(command, Command::ClusterFailover(_)),
-                Self::ForcedFailover,
-            ),
-            (
-                matches!(
-                    command,
-                    Command::ClusterPeer(MembershipSubcommand::Replicate, _)
-                ),
-                Self::Replicate,
-            ),
-            (
-                matches!(command, Command::ClusterSetSlot(..)),
-                Self::SetSlot,
-            ),
-            (
-                matches!(command, Command::ClusterMigrateSlots(..)),
-                Self::MigrateSlots,
-            ),
-            (matches!(command, Command::Multi), Self::Multi),
-        ];
-        kinds
-            .into_iter()
-            .find_map(|(fits, kind)| fits.then_some(kind))
+        if *command == Command::ClusterFailover(ClusterFailover::Agreed) {
+            Some(Self::GracefulFailover)
+        } else if let Command::ClusterFailover(_) = command {
+            Some(Self::ForcedFailover)
+        } else if let Command::ClusterPeer(MembershipSubcommand::Replicate, _) = command {
+            Some(Self::Replicate)
+        } else if let Command::ClusterSetSlot(..) = command {
+            Some(Self::SetSlot)
+        } else if let Command::ClusterMigrateSlots(..) = command {
+            Some(Self::MigrateSlots)
+        } else {
+            (*command == Command::Multi).then_some(Self::Multi)
+        }
     }
 
     fn of_raw(command: &RawCommand) -> Option<Self> {
