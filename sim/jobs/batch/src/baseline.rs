@@ -29,7 +29,7 @@ const UNRECORDED: &str = "an unrecorded cause";
 /// The findings of one report, with the frequency of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FindingsOfReport {
-    scenario: String,
+    pub scenario: String,
     runs: u64,
     findings: BTreeMap<FindingIdentity, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
@@ -89,14 +89,12 @@ impl FindingsOfReport {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
-            owners: Vec::new(),
-            harm: HarmFigures::default(),
-            is_incomplete: false,
             is_of_other_model: model != MODEL,
             findings: found
                 .into_iter()
                 .map(|(same, seen)| (same.into(), seen))
                 .collect(),
+            ..FindingsOfReport::default()
         }
     }
 
@@ -170,11 +168,6 @@ impl FindingsOfReport {
         self.unclassified.iter().any(is_of_check)
             || (self.findings.keys())
                 .any(|own| own.matches(same) || (is_unclassified && is_of_check(&own.signature)))
-    }
-
-    /// Returns the scenario's name.
-    pub fn scenario(&self) -> &str {
-        &self.scenario
     }
 }
 

@@ -1,5 +1,6 @@
 //! Finds the server version, rule or proposed fix with which a failure appears or disappears.
 
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use itertools::Itertools;
@@ -68,9 +69,6 @@ pub struct BisectReport {
 }
 
 impl BisectReport {
-    /// The value of [`BisectReport::schema`].
-    pub(crate) const SCHEMA: &str = "rebound.bisect/1";
-
     /// Returns the runs of a behaviour.
     ///
     /// # Panics
@@ -195,7 +193,7 @@ impl BisectedVersion {
 
 /// The frequency of a finding under one behaviour.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Tried", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct VersionFindingRate {
     /// The behaviour's name.
     #[serde(rename = "behaviour")]
@@ -208,7 +206,7 @@ pub struct VersionFindingRate {
 
 /// Two adjacent versions of which only one has the finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Turned", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct BisectedVersionPair {
     /// The version that has the finding.
     pub with: String,
@@ -228,7 +226,7 @@ impl BisectedVersionPair {
 
 /// The effect of swapping one rule between two adjacent versions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "RuleTried", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct BisectedRuleEffect {
     /// The rule's name, such as `while_in_progress`.
     pub rule: String,
@@ -257,7 +255,7 @@ pub fn bisect(options: &BisectOptions) -> Result<BisectReport, Error> {
     let under = BisectedVersion::new(options, options.version, &start, &start, harm);
 
     let mut report = BisectReport {
-        schema: BisectReport::SCHEMA.to_owned(),
+        schema: "rebound.bisect/1".to_owned(),
         scenario: options.plan.name.clone(),
         under: under.rate(),
         seeds: options.seeds.count(),
@@ -307,14 +305,17 @@ fn find_first(
     let mut identity = None;
     let mut runs = Vec::new();
     // Runs arrive in seed order, so the first finding does not depend on the threads.
-    let mut count = |_: usize, report: RunReport| {
-        if identity.is_none() {
-            let finding = select_finding(&report, options.check).ok();
-            identity = finding.map(FindingIdentity::of);
+    let collect = |reports: Vec<RunReport>| {
+        for report in reports {
+            if identity.is_none() {
+                let finding = select_finding(&report, options.check).ok();
+                identity = finding.map(FindingIdentity::of);
+            }
+            runs.push(BisectedRun::of(&report, identity.as_ref()));
         }
-        runs.push(BisectedRun::of(&report, identity.as_ref()));
+        ControlFlow::Continue(())
     };
-    pool.run(options.seeds.0.clone(), runner, work, &mut count)?;
+    pool.run(options.seeds.0.clone(), runner, work, collect)?;
     Ok((identity, runs))
 }
 

@@ -56,11 +56,7 @@ impl Counterfactual {
     /// # Errors
     /// If Rebound panics.
     pub fn run(&self) -> Result<Option<RunReport>, Error> {
-        match self.0.run(&mut NoTrace) {
-            Ok(report) => Ok(Some(report)),
-            Err(Error::Process(_) | Error::Input(_)) => Ok(None),
-            Err(error) => Err(error),
-        }
+        unless_refused(self.0.run(&mut NoTrace))
     }
 
     /// Returns the command that executes the run. It lacks any `--schedule`, whose path a run does
@@ -73,5 +69,14 @@ impl Counterfactual {
             case.seed,
             case.version.options()
         )
+    }
+}
+
+/// A run has no result if a real server refuses a setting, or if no choice of its schedule fits.
+pub(crate) fn unless_refused<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+    match result {
+        Ok(value) => Ok(Some(value)),
+        Err(Error::Process(_) | Error::Input(_)) => Ok(None),
+        Err(error) => Err(error),
     }
 }

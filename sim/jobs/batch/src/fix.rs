@@ -9,6 +9,7 @@ use rebound_diagnosis::report::ExplainedOutage;
 use rebound_pool::sinks::harm::{HarmSink, TracedHarm};
 use rebound_sim::results::{RecordedRandomChoices, RunHarm, RunReport};
 
+use crate::counterfactual::unless_refused;
 use crate::error::Error;
 use crate::explain::run_with_phases;
 use crate::run_spec::RunSpec;
@@ -56,11 +57,11 @@ impl RunExecutor for RerunExecutor<'_> {
     type Error = Error;
 
     fn execute(&self, run: &PlannedRun) -> Result<Option<Rerun>, Error> {
-        let Some(recorded) = optional(self.spec(run).recorded())? else {
+        let Some(recorded) = unless_refused(self.spec(run).recorded())? else {
             return Ok(None);
         };
         let mut sink = HarmSink::new(&recorded.plan);
-        let Some(report) = optional(recorded.run(&mut sink))? else {
+        let Some(report) = unless_refused(recorded.run(&mut sink))? else {
             return Ok(None);
         };
 
@@ -69,7 +70,7 @@ impl RunExecutor for RerunExecutor<'_> {
     }
 
     fn explain(&self, run: &PlannedRun) -> Result<Vec<ExplainedOutage>, Error> {
-        let explained = optional(run_with_phases(&self.spec(run)))?;
+        let explained = unless_refused(run_with_phases(&self.spec(run)))?;
         Ok(explained.map(|(_, outages)| outages).unwrap_or_default())
     }
 }
@@ -80,14 +81,5 @@ pub(crate) fn rerun(report: RunReport, harm: &TracedHarm) -> Rerun {
         harm: Arc::new(harm.record.clone()),
         stale_reads: harm.stale_reads(),
         has_promotion: harm.has_promotion,
-    }
-}
-
-/// A run has no result if a real server refuses a setting, or if no choice of its schedule fits.
-fn optional<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
-    match result {
-        Ok(value) => Ok(Some(value)),
-        Err(Error::Process(_) | Error::Input(_)) => Ok(None),
-        Err(error) => Err(error),
     }
 }

@@ -1,7 +1,6 @@
 //! The runner of failover trials, with its checkpoint. `rebound-trial` decides what a run means.
 
 use std::collections::BTreeMap;
-use std::ops::ControlFlow;
 use std::path::Path;
 
 use rebound_trial::measure::{MeasuredTrial, Trial};
@@ -9,8 +8,8 @@ use rebound_trial::observation::{TrialObserver, TrialRun};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::checkpoint::{CheckpointFile, CheckpointedJobState, Checkpointer};
-use crate::pool::{JobResultCollector, Pool, ResultOrder};
+use crate::checkpoint::{CheckpointFile, CheckpointedJobState, Checkpointer, ShardSeeds};
+use crate::pool::{Pool, ResultOrder};
 use crate::run_spec::RunSpec;
 use crate::{Error, ProgressListener, Seeds};
 
@@ -87,7 +86,7 @@ pub struct TrialProgress {
 impl<O: TrialOutline> TrialBatch<O> {
     pub(crate) fn progress(&self) -> TrialProgress {
         TrialProgress {
-            done: self.finished_count(),
+            done: self.trials.len() as u64,
             failed: self.trials.iter().filter(|row| O::has_failed(row)).count() as u64,
             total: self.own.count(),
         }
@@ -106,43 +105,22 @@ impl<O: TrialOutline> TrialBatch<O> {
         work: impl Fn(usize) -> Result<O::Row, Error> + Sync,
         listener: &mut impl ProgressListener<TrialProgress>,
     ) -> Result<(Self, Result<(), Error>), Error> {
-        let checkpoint = Checkpointer::open(resume, self)?;
+        let mut checkpoint = Checkpointer::open(resume, self)?;
         let own = checkpoint.state.own.0.clone().map(|index| index as usize);
         let jobs = own
             .skip(checkpoint.state.trials.len())
             .take_while(may_start);
-        let mut collector = TrialCollector {
-            checkpoint,
-            listener,
+        let collect = |rows| {
+            checkpoint.state.trials.extend(rows);
+            checkpoint.save_if_due(listener);
+            listener.progress(&checkpoint.state.progress())
         };
+
         let pool = Pool::new(threads, ResultOrder::OfJobs);
-        let ran = pool.run(
-            jobs,
-            || (),
-            |(), index, _| work(index).into(),
-            &mut collector,
-        );
-        collector.checkpoint.save(collector.listener);
-        let ended = ran.and(collector.checkpoint.finish());
-        Ok((collector.checkpoint.state, ended))
-    }
-}
-
-struct TrialCollector<'a, O: TrialOutline, L> {
-    checkpoint: Checkpointer<TrialBatch<O>>,
-    listener: &'a mut L,
-}
-
-impl<O: TrialOutline, L: ProgressListener<TrialProgress>> JobResultCollector<O::Row>
-    for TrialCollector<'_, O, L>
-{
-    fn done(&mut self, _job: usize, row: O::Row) {
-        self.checkpoint.state.trials.push(row);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        self.checkpoint.save_if_due(self.listener);
-        self.listener.progress(&self.checkpoint.state.progress())
+        let ran = pool.run(jobs, || (), |(), index, _| work(index).into(), collect);
+        checkpoint.save(listener);
+        let ended = ran.and(checkpoint.finish());
+        Ok((checkpoint.state, ended))
     }
 }
 
@@ -152,16 +130,12 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
     const PARTS: &'static str = O::PARTS;
     const VERSION: &'static str = "1";
 
-    fn seeds(&self) -> &Seeds {
-        &self.own
-    }
-
-    fn part_of(&self) -> Option<&Seeds> {
-        Some(&self.all)
-    }
-
-    fn finished_count(&self) -> u64 {
-        self.trials.len() as u64
+    fn shard(&self) -> ShardSeeds {
+        ShardSeeds {
+            seeds: self.own.clone(),
+            part_of: Some(self.all.clone()),
+            finished: self.trials.len() as u64,
+        }
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {
@@ -179,7 +153,7 @@ impl<O: TrialOutline> CheckpointedJobState for TrialBatch<O> {
         if !self.outline.accepts(&self.trials) {
             return Err(file.refusal("its findings do not match their scenarios"));
         }
-        if self.finished_count() > self.own.count() {
+        if self.trials.len() as u64 > self.own.count() {
             return Err(file.refusal("it has more results than runs"));
         }
         Ok(())

@@ -9,7 +9,6 @@ use crate::seeds::Seeds;
 /// Sorted ranges that neither overlap nor touch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-#[serde(rename = "Ranges")]
 pub struct SeedRangeSet(Vec<Seeds>);
 
 impl SeedRangeSet {

@@ -364,7 +364,7 @@ pub fn benchmark(
     let may_start = |(_, seed): &(usize, usize)| {
         *seed == 0 || options.max_time.is_none_or(|limit| began.elapsed() < limit)
     };
-    let work = |(): &mut (), (case, seed): (usize, usize)| {
+    let work = |(case, seed): (usize, usize)| {
         let runs = options.cases[case]
             .trials
             .iter()
@@ -380,15 +380,10 @@ pub fn benchmark(
             .next_round(&mut finished)
             .into_iter()
             .take_while(may_start);
-        let round = pool.results_observed(
-            jobs,
-            || (),
-            work,
-            |done| {
-                flow = listener.progress(&((earlier + done.len()) as u64));
-                flow
-            },
-        );
+        let round = pool.map_observed(jobs, work, |done| {
+            flow = listener.progress(&((earlier + done.len()) as u64));
+            flow
+        });
         match round {
             Err(error) => return (options.report(&finished, true), Err(error)),
             Ok(results) if results.is_empty() => break,

@@ -4,7 +4,6 @@
 mod detection;
 mod report;
 
-use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use rebound_sim::results::MODEL;
@@ -73,11 +72,12 @@ pub fn mutate(
     };
 
     let plans = options.plans.len();
-    let tick = |done| progress(done, plans * (1 + options.defects.len()));
-    let unmodified = run_all(pool, options.plans.iter(), tick, |plan| {
+    let run_unmodified = |plan: &Arc<Plan>| {
         let version = options.version.unwrap_or(plan.version);
         UnmutatedRuns::run(plan, version, &options.seeds)
-    })?;
+    };
+    let tick = |done: &[_]| progress(done.len(), plans * (1 + options.defects.len()));
+    let unmodified = pool.map_all(options.plans.iter(), run_unmodified, tick)?;
 
     // A scenario that fails without a defect cannot detect one.
     let mut pairs = Vec::new();
@@ -86,10 +86,10 @@ pub fn mutate(
             pairs.extend(options.defects.iter().map(|defect| (index, *defect)));
         }
     }
-    let tick = |done| progress(plans + done, plans + pairs.len());
-    let tried = run_all(pool, pairs.iter(), tick, |&(index, defect)| {
-        Ok((index, unmodified[index].try_defect(defect)?))
-    })?;
+    let try_defect =
+        |&(index, defect): &(usize, _)| Ok((index, unmodified[index].try_defect(defect)?));
+    let tick = |done: &[_]| progress(plans + done.len(), plans + pairs.len());
+    let tried = pool.map_all(pairs.iter(), try_defect, tick)?;
 
     let mut scenarios: Vec<ScenarioMutationResults> = unmodified
         .into_iter()
@@ -99,26 +99,9 @@ pub fn mutate(
         scenarios[index].broken.push(tried);
     }
     Ok(MutateReport {
-        schema: MutateReport::SCHEMA.to_owned(),
+        schema: "rebound.mutate/1".to_owned(),
         model: MODEL.to_owned(),
         seeds: options.seeds.to_string(),
         scenarios,
     })
-}
-
-/// Returns the results of all `jobs` in order, unless `tick` breaks. It gets the number done.
-fn run_all<J, T: Send>(
-    pool: Pool,
-    jobs: impl ExactSizeIterator<Item = J> + Send,
-    mut tick: impl FnMut(usize) -> ControlFlow<()>,
-    work: impl Fn(J) -> Result<T, Error> + Sync,
-) -> Result<Vec<T>, Error> {
-    let count = jobs.len();
-    let tick = |done: &[T]| tick(done.len());
-    let done = pool.results_observed(jobs, || (), |(), job| work(job), tick)?;
-    if done.len() == count {
-        Ok(done)
-    } else {
-        Err(Error::Stopped)
-    }
 }

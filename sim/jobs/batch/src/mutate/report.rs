@@ -3,7 +3,6 @@
 use rebound_sim::valkey::InjectedDefect;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use strum::IntoStaticStr;
 
 /// The injected defects that each scenario detects: `rebound mutate --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -21,7 +20,7 @@ pub struct MutateReport {
 
 /// The results of one scenario.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Mutated", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct ScenarioMutationResults {
     /// The scenario's name.
     pub scenario: String,
@@ -42,7 +41,7 @@ pub struct ScenarioMutationResults {
 
 /// The result of running a scenario with one injected defect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Tried", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct MutantResult {
     /// The defect's name.
     pub defect: String,
@@ -59,19 +58,9 @@ pub struct MutantResult {
 
 /// The verdict on an injected defect.
 #[derive(
-    Copy,
-    Clone,
-    Debug,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Serialize,
-    Deserialize,
-    JsonSchema,
-    IntoStaticStr,
+    Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
 )]
-#[serde(rename = "Outcome", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum MutantOutcome {
     /// The expectation fails, or the model violates one of its own invariants.
     Noticed,
@@ -81,11 +70,6 @@ pub enum MutantOutcome {
     NotReached,
     /// The defect does not change this behaviour.
     NotBroken,
-}
-
-impl MutateReport {
-    /// The value of [`MutateReport::schema`].
-    pub(crate) const SCHEMA: &str = "rebound.mutate/1";
 }
 
 impl ScenarioMutationResults {

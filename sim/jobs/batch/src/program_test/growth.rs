@@ -242,6 +242,6 @@ fn repeat(
     let run =
         |(distance, index): (u64, usize)| suspects[index].run(&options.further_seed(distance));
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let results = pool.results_observed(jobs, || (), |(), job| run(job), |_| tick())?;
+    let results = pool.map_observed(jobs, run, |_| tick())?;
     Ok(results.chunks(suspects.len()).map(<[_]>::to_vec).collect())
 }

@@ -1,7 +1,7 @@
 //! The runs without faults that last as long as a trial's run. The trials of a program share them.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock};
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
@@ -9,6 +9,7 @@ use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use serde_json::Value;
 
 use crate::Error;
+use crate::pool::lock;
 use crate::run_spec::RunSpec;
 
 type SharedRun = Arc<OnceLock<Result<RunSpec, Error>>>;
@@ -32,10 +33,7 @@ impl LongControls {
         scenario.set_phase(RunPhase::FaultsUntil, Duration(plan.limits.load_until.0));
         let scenario = scenario.into_document();
 
-        let shared = {
-            let mut runs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            Arc::clone(runs.entry(scenario.to_string()).or_default())
-        };
+        let shared = Arc::clone(lock(&self.0).entry(scenario.to_string()).or_default());
         shared.get_or_init(|| record(&scenario)).clone()
     }
 }

@@ -441,12 +441,10 @@ pub fn test(
     };
 
     let pool = Pool::new(options.threads, ResultOrder::OfJobs);
-    let controls = pool.results_observed(
-        0..options.programs.len(),
-        || (),
-        |(), index| Ok::<_, Error>(options.control(index)),
-        |_| reporter.report(None),
-    )?;
+    let control = |index| Ok(options.control(index));
+    let controls = pool.map_observed(0..options.programs.len(), control, |_| {
+        reporter.report(None)
+    })?;
     if live.is_interrupted() {
         return Err(Error::Stopped.into());
     }

@@ -20,15 +20,21 @@ pub struct OpenedFiles {
 
 /// Returns the source of Python's cached bytecode. The bytecode holds a time and a path, which differ
 /// between equal installations.
-pub(super) fn source_of_bytecode(path: &str) -> Option<String> {
+fn source_of_bytecode(path: &str) -> Option<String> {
     let (folder, name) = path.strip_suffix(".pyc")?.rsplit_once("__pycache__/")?;
     Some(format!("{folder}{}.py", name.split_once('.')?.0))
 }
 
-/// Returns whether a file is no input. The libraries that the loader finds have hashes of their own.
-pub(super) fn describes_machine(path: &Path) -> bool {
+/// Returns the name of an input, relative to `folder`, or `None` for a file that only describes the
+/// machine. The libraries that the loader finds have hashes of their own.
+pub(super) fn input_name(path: &Path, folder: &Path) -> Option<String> {
     let prefixes = ["/proc", "/sys", "/etc/ld.so.cache"];
-    prefixes.iter().any(|prefix| path.starts_with(prefix))
+    if prefixes.iter().any(|prefix| path.starts_with(prefix)) {
+        return None;
+    }
+
+    let relative = path.strip_prefix(folder).unwrap_or(path).to_string_lossy();
+    Some(source_of_bytecode(&relative).unwrap_or_else(|| relative.into_owned()))
 }
 
 /// Returns `None` for a file that cannot be read.
@@ -62,13 +68,7 @@ impl OpenedFiles {
         let folder = std::env::current_dir().unwrap_or_default();
 
         let mut hashes = BTreeMap::new();
-        for path in paths {
-            if describes_machine(path) {
-                continue;
-            }
-
-            let relative = path.strip_prefix(&folder).unwrap_or(path).to_string_lossy();
-            let name = source_of_bytecode(&relative).unwrap_or_else(|| relative.into_owned());
+        for name in paths.filter_map(|path| input_name(path, &folder)) {
             if !self.hashes.contains_key(&name) {
                 let hash = hash_file(&name);
                 hashes.insert(name, hash);

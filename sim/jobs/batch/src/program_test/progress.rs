@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use rebound_trial::catalogue::FailoverKind;
 
 use super::combination::Combination;
 use super::report::{FailoverResult, TestedProgram};
 use super::trial::CombinationResult;
+use crate::pool::lock;
 use crate::trials::TrialProgress;
 use crate::{Error, ProgressListener};
 
@@ -39,17 +40,13 @@ struct LiveState {
 pub(super) struct LiveTest(Mutex<LiveState>);
 
 impl LiveTest {
-    fn state(&self) -> MutexGuard<'_, LiveState> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     /// Sets the rows before any run.
     pub(super) fn set_programs(&self, programs: Vec<TestedProgram>) {
-        self.state().programs = programs;
+        lock(&self.0).programs = programs;
     }
 
     pub(super) fn is_interrupted(&self) -> bool {
-        self.state().is_interrupted
+        lock(&self.0).is_interrupted
     }
 
     /// Calls `run` for the combination with this index.
@@ -62,10 +59,10 @@ impl LiveTest {
         combination: &Combination<'_>,
         run: impl FnOnce() -> Result<CombinationResult, Error>,
     ) -> Result<CombinationResult, Error> {
-        self.state().running.insert(index, combination.failover);
+        lock(&self.0).running.insert(index, combination.failover);
         let result = run();
 
-        let mut state = self.state();
+        let mut state = lock(&self.0);
         state.running.remove(&index);
         if state.is_interrupted {
             return Err(Error::Stopped);
@@ -79,7 +76,7 @@ impl LiveTest {
 
     /// Returns the finished runs from the index `first` on. They have overtaken an unfinished one.
     pub(super) fn take_finished_from(&self, first: usize) -> Vec<CombinationResult> {
-        let later = self.state().finished.split_off(&first);
+        let later = lock(&self.0).finished.split_off(&first);
         later.into_values().collect()
     }
 }
@@ -110,7 +107,7 @@ pub(super) struct TestReporter<'a, L> {
 impl<L: ProgressListener<TestProgress>> TestReporter<'_, L> {
     pub(super) fn report(&mut self, runs: Option<TrialProgress>) -> ControlFlow<()> {
         let progress = {
-            let mut state = self.live.state();
+            let mut state = lock(&self.live.0);
             TestProgress {
                 runs,
                 running: state.running.values().copied().collect(),
@@ -121,7 +118,7 @@ impl<L: ProgressListener<TestProgress>> TestReporter<'_, L> {
         let flow = self.listener.progress(&progress);
         if flow.is_break() {
             // In this order, no worker can take a killed program for a result.
-            self.live.state().is_interrupted = true;
+            lock(&self.live.0).is_interrupted = true;
             (self.cancel_runs)();
         }
         flow

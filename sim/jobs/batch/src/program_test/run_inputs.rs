@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::TestOptions;
-use super::opened_files::{describes_machine, hash_file, source_of_bytecode};
+use super::opened_files::{hash_file, input_name};
 use crate::saved_seed;
 
 /// The name that stands for the whole environment in a report.
@@ -121,15 +121,10 @@ impl RunInputs {
             None => std::env::current_dir().unwrap_or_default(),
         };
 
-        let mut files = BTreeMap::new();
         let executions = program.executions.iter();
-        for path in executions.flat_map(|execution| &execution.dependencies.files) {
-            if !describes_machine(path) {
-                let name = path.strip_prefix(&folder).unwrap_or(path).to_string_lossy();
-                let source = source_of_bytecode(&name).unwrap_or_else(|| name.into_owned());
-                files.insert(source, None);
-            }
-        }
+        let paths = executions.flat_map(|execution| &execution.dependencies.files);
+        let names = paths.filter_map(|path| input_name(path, &folder));
+        let files = names.map(|name| (name, None)).collect();
 
         RunInputs {
             model: MODEL.to_owned(),

@@ -9,7 +9,6 @@ use rebound_trial::output::NewMessage;
 use super::opened_files::OpenedFiles;
 use super::report::{FailoverResult, TestFinding, TestReport};
 use super::trial::{CombinationResult, add_new_repeats, file_name};
-use crate::checkpoint::CheckpointedJobState;
 use crate::trials::{TrialBatch, TrialOutline};
 use rebound_advice::programs::ClientProfile;
 
@@ -82,7 +81,7 @@ impl TestCheckpointState {
     pub(crate) fn report(&self) -> TestReport {
         let mut report = self.outline.clone();
         report.is_finished_shard =
-            self.own != self.all && self.finished_count() == self.own.count();
+            self.own != self.all && self.trials.len() as u64 == self.own.count();
         for (index, program) in report.programs.iter_mut().enumerate() {
             for result in &mut program.failovers {
                 let key = (index, result.failover);

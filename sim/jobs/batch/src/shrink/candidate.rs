@@ -94,7 +94,7 @@ pub(super) struct ShrinkSizeLimit {
 }
 
 /// Returns the elements of the array `field` of `object`, or none if it is missing.
-pub(super) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
+pub(crate) fn list<'v>(object: &'v Value, field: &str) -> &'v [Value] {
     object[field].as_array().map_or(&[], Vec::as_slice)
 }
 

@@ -21,7 +21,8 @@ pub(super) fn reset_by_kind_edits(best: &ShrinkCandidate) -> Vec<ShrinkEdit> {
     kinds.chain(subjects).map(ShrinkEdit::Reset).collect()
 }
 
-fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
+/// Returns each name once, the most frequent first.
+pub(crate) fn by_count<'n>(names: impl Iterator<Item = &'n String>) -> Vec<String> {
     let mut counts: BTreeMap<&String, usize> = BTreeMap::new();
     for name in names {
         *counts.entry(name).or_default() += 1;

@@ -22,9 +22,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub(crate) use candidate::list;
+pub(crate) use choices::by_count;
 pub(crate) use edits::ChoicesToReset;
-pub(crate) use output::describe_step;
 pub use output::text;
+pub(crate) use output::{describe_step, plain_text};
 pub use size::ShrinkSizeMetrics;
 
 use crate::error::Error;

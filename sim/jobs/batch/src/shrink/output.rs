@@ -1,5 +1,6 @@
 //! The scenario file of a minimised run: its description, expectation and formatting.
 
+use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_sim::results::FindingSignature;
 use rebound_sim::scenario::{ActionKind, QuotedName, describe_connections};
@@ -90,7 +91,7 @@ pub(crate) fn describe_step(item: &Value) -> String {
 }
 
 /// Returns a string without its quotes, and any other value as JSON.
-fn plain_text(value: &Value) -> String {
+pub(crate) fn plain_text(value: &Value) -> String {
     value
         .as_str()
         .map_or_else(|| value.to_string(), str::to_owned)
@@ -263,14 +264,7 @@ fn format_on_one_line(value: &Value) -> String {
             format!("{{{}}}", members.collect::<Vec<_>>().join(", "))
         }
         Value::Array(items) => {
-            format!(
-                "[{}]",
-                items
-                    .iter()
-                    .map(format_on_one_line)
-                    .collect::<Vec<_>>()
-                    .join(", ")
-            )
+            format!("[{}]", items.iter().map(format_on_one_line).join(", "))
         }
         Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => value.to_string(),
     }

@@ -2,7 +2,6 @@
 //! in order that still reproduces the failure.
 
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
 use std::time::Instant;
 
 use super::candidate::{ShrinkCandidate, ShrinkGoal, ShrinkSizeLimit, ShrinkTrialResult};
@@ -12,7 +11,7 @@ use rebound_sim::results::RunReport;
 
 use crate::error::Error;
 use crate::observer::ProgressListener;
-use crate::pool::{JobOutcome, JobResultCollector, Pool, ResultOrder, break_if};
+use crate::pool::{JobOutcome, Pool, ResultOrder, break_if};
 
 /// The event budget for all trials: a few seconds on two cores. Unlike a time limit, it stops
 /// the search at the same candidate on every machine.
@@ -116,7 +115,7 @@ impl<'o> Shrinker<'o> {
         let best = &self.best;
         let steps = &self.report.steps;
         let rejected = &self.rejected_hashes;
-        let try_one = |(): &mut (), edit: &ShrinkEdit, _: &_| {
+        let try_one = |(): &mut (), (index, edit): (usize, &ShrinkEdit), _: &_| {
             let candidate = edit.apply(best);
             let key = candidate.key();
             let (candidate, trial) = if key.is_some_and(|key| rejected.contains(&key)) {
@@ -124,75 +123,54 @@ impl<'o> Shrinker<'o> {
             } else {
                 candidate.evaluate(wanted, most, steps)
             };
-            JobOutcome::<_, Error>::Done((candidate, key, trial))
+            JobOutcome::<_, Error>::Done((index, candidate, key, trial))
         };
 
-        let mut results = ShrinkTrialCollector {
-            found: None,
-            rejected_hashes: Vec::new(),
-            cost: self.cost,
-            until: self.until,
-            progress: ShrinkProgress {
-                trials: self.trials,
-                size: size::candidate_size(&self.best, &self.report),
-            },
-            observer: &mut *self.observer,
-            ended: false,
-        };
-        Pool::new(self.threads, ResultOrder::OfJobs).run(edits, || (), try_one, &mut results)?;
+        // Trials count in the order of their edits, so that the result is independent of the number
+        // of threads.
+        let size = size::candidate_size(&self.best, &self.report);
+        let mut found = None;
+        let mut newly_rejected = Vec::new();
+        let mut ended = false;
+        let collect = |trials: Vec<(_, _, Option<u128>, ShrinkTrialResult)>| {
+            for (index, candidate, key, trial) in trials {
+                // Other threads may have run later edits. One thread would not have.
+                if found.is_some() || ended {
+                    break;
+                }
 
-        self.trials = results.progress.trials;
-        self.cost = results.cost;
-        self.rejected_hashes.extend(results.rejected_hashes);
-        if let Some((index, candidate, report)) = results.found {
+                // A candidate that was rejected before is not run, and costs nothing.
+                self.trials += u64::from(trial.cost > 0);
+                self.cost += trial.cost;
+                match trial.reproduced {
+                    Some(report) => found = Some((index, candidate, report)),
+                    None => newly_rejected.extend(key),
+                }
+                ended = found.is_none() && self.cost > EVENT_BUDGET;
+            }
+
+            let is_late = self.until.is_some_and(|until| Instant::now() >= until);
+            let trials = self.trials;
+            ended |= is_late
+                || self
+                    .observer
+                    .progress(&ShrinkProgress { trials, size })
+                    .is_break();
+            break_if(found.is_some() || ended)
+        };
+        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
+        pool.run(edits.iter().enumerate(), || (), try_one, collect)?;
+        self.rejected_hashes.extend(newly_rejected);
+
+        if let Some((index, candidate, report)) = found {
             self.best = candidate.without_unmet(&report);
             self.report = *report;
             return Ok(Some(index));
         }
-        if results.ended {
+        if ended {
             Err(ShrinkInterruption::Early)
         } else {
             Ok(None)
         }
-    }
-}
-
-/// Collects trials in the order of their edits, so that the result is independent of the number of
-/// threads.
-struct ShrinkTrialCollector<'a> {
-    found: Option<(usize, ShrinkCandidate, Box<RunReport>)>,
-    rejected_hashes: Vec<u128>,
-    cost: u64,
-    until: Option<Instant>,
-    progress: ShrinkProgress,
-    observer: &'a mut dyn ProgressListener<ShrinkProgress>,
-    ended: bool,
-}
-
-/// A candidate with its [key](ShrinkCandidate::key) and its result.
-type TriedCandidate = (ShrinkCandidate, Option<u128>, ShrinkTrialResult);
-
-impl JobResultCollector<TriedCandidate> for ShrinkTrialCollector<'_> {
-    fn done(&mut self, index: usize, (candidate, key, trial): TriedCandidate) {
-        // Other threads may have run later edits. One thread would not have, so they do not count.
-        if self.found.is_some() || self.ended {
-            return;
-        }
-        // A candidate that was rejected before is not run, and costs nothing.
-        self.progress.trials += u64::from(trial.cost > 0);
-        self.cost += trial.cost;
-        match trial.reproduced {
-            Some(reproduced) => self.found = Some((index, candidate, reproduced)),
-            None => self.rejected_hashes.extend(key),
-        }
-        self.ended = self.found.is_none() && self.cost > EVENT_BUDGET;
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        let late = self.until.is_some_and(|until| Instant::now() >= until);
-        if late || self.observer.progress(&self.progress).is_break() {
-            self.ended = true;
-        }
-        break_if(self.found.is_some() || self.ended)
     }
 }

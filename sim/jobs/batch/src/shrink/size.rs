@@ -8,7 +8,7 @@ use super::candidate::{ShrinkCandidate, list};
 
 /// The size of a run.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Size", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct ShrinkSizeMetrics {
     /// The number of clients.
     pub clients: u64,

@@ -29,14 +29,8 @@ pub trait CheckpointedJobState: Serialize + DeserializeOwned {
     /// The format version that is written.
     const VERSION: &str;
 
-    /// Returns the seeds that the job was asked to run.
-    fn seeds(&self) -> &Seeds;
-
-    /// Returns the whole range, if the seeds are one shard of it.
-    fn part_of(&self) -> Option<&Seeds>;
-
-    /// Returns the number of seeds that are completely finished.
-    fn finished_count(&self) -> u64;
+    /// Returns the seeds of the job, and how many are finished.
+    fn shard(&self) -> ShardSeeds;
 
     /// Checks that this state, read from `file`, differs from `expected` only in seeds and results.
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error>;
@@ -57,6 +51,16 @@ pub trait CheckpointedJobState: Serialize + DeserializeOwned {
     /// Sums at least one finished shard. The shards come in any order, and with those that they have
     /// absorbed they cover `seeds`.
     fn sum(shards: Vec<Self>, seeds: Seeds) -> Result<Self, Error>;
+}
+
+/// The seeds of a job, which may be one shard of a larger one.
+pub struct ShardSeeds {
+    /// The seeds that the job was asked to run.
+    pub seeds: Seeds,
+    /// The whole range, if it was split.
+    pub part_of: Option<Seeds>,
+    /// The number of seeds that are completely finished.
+    pub finished: u64,
 }
 
 /// A checkpoint that has been read and validated.
@@ -85,7 +89,6 @@ struct CheckpointEnvelope<'a, T> {
 
 /// The fields of a checkpoint that can be read before its version is known.
 #[derive(Deserialize)]
-#[serde(rename = "Header")]
 pub struct CheckpointHeader {
     schema: String,
     origin: Option<CheckpointBuildInfo>,
@@ -101,7 +104,6 @@ impl CheckpointHeader {
 }
 
 #[derive(Deserialize)]
-#[serde(rename = "Body")]
 struct CheckpointBody<T> {
     content: T,
 }

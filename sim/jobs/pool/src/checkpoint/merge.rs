@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use rebound_engine::CompactSort;
 
-use super::file::{Checkpoint, CheckpointFile, CheckpointedJobState};
+use super::file::{Checkpoint, CheckpointFile, CheckpointedJobState, ShardSeeds};
 use crate::error::Error;
 use crate::seeds::Seeds;
 
@@ -15,12 +15,12 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
     /// If they differ in anything but their seeds, or do not cover a range of seeds exactly once.
     pub fn merge(paths: &[PathBuf]) -> Result<Self, Error> {
         let first = CheckpointFile::to_merge(&paths[0], &paths[0]).load::<T>()?;
-        let mut extents = vec![ShardSeedRange::of(&paths[0], &first.state)];
+        let mut extents = vec![(&*paths[0], first.state.shard())];
         let mut shards = vec![first.state];
         for path in &paths[1..] {
             let other = CheckpointFile::to_merge(path, &paths[0]);
             let shard = other.read_matching(&first.origin, &shards[0])?;
-            extents.push(ShardSeedRange::of(path, &shard));
+            extents.push((path, shard.shard()));
             let held = shards[0].absorb(shard);
             shards.extend(held);
         }
@@ -30,64 +30,44 @@ impl<T: CheckpointedJobState> Checkpoint<T> {
     }
 }
 
-/// The seeds of one shard.
-struct ShardSeedRange<'a> {
-    path: &'a Path,
-    seeds: Seeds,
-    finished_seeds: u64,
-    /// The range that was split, or else the shard's own.
-    whole_range: Seeds,
-}
-
-impl<'a> ShardSeedRange<'a> {
-    fn of(path: &'a Path, shard: &impl CheckpointedJobState) -> ShardSeedRange<'a> {
-        ShardSeedRange {
-            path,
-            seeds: shard.seeds().clone(),
-            finished_seeds: shard.finished_count(),
-            whole_range: shard.part_of().unwrap_or(shard.seeds()).clone(),
-        }
-    }
-}
-
 /// Returns the range of seeds that the shards cover together.
 ///
 /// # Errors
 /// If a shard is unfinished, two overlap, or one is missing.
-fn covered_seeds(mut shards: Vec<ShardSeedRange<'_>>, parts: &str) -> Result<Seeds, Error> {
-    shards.compact_sort_by_key(|shard| shard.seeds.0.start);
-    for shard in &shards {
+fn covered_seeds(mut shards: Vec<(&Path, ShardSeeds)>, parts: &str) -> Result<Seeds, Error> {
+    shards.compact_sort_by_key(|(_, shard)| shard.seeds.0.start);
+    for (path, shard) in &shards {
         let seeds = &shard.seeds;
-        let done = shard.finished_seeds;
+        let done = shard.finished;
         if done < seeds.count() {
             return Err(Error::Input(format!(
                 "cannot merge {}: it has {done} of its {} {parts} ({seeds}); rerun the command that \
                  wrote it to finish them",
-                shard.path.display(),
+                path.display(),
                 seeds.count(),
             )));
         }
     }
 
-    for (shard, next) in shards.iter().zip(&shards[1..]) {
+    for ((path, shard), (next_path, next)) in shards.iter().zip(&shards[1..]) {
         let common = next.seeds.0.start..shard.seeds.0.end.min(next.seeds.0.end);
         if !common.is_empty() {
             return Err(Error::Input(format!(
                 "cannot merge {} and {}: both have {parts} {}",
-                shard.path.display(),
-                next.path.display(),
+                path.display(),
+                next_path.display(),
                 Seeds(common)
             )));
         }
     }
 
     let span = (shards.iter())
-        .map(|shard| shard.whole_range.0.clone())
+        .map(|(_, shard)| shard.part_of.as_ref().unwrap_or(&shard.seeds).0.clone())
         .reduce(|span, range| span.start.min(range.start)..span.end.max(range.end))
         .unwrap_or_default();
     // A gap can lie before the first shard, between two shards, or after the last.
-    let ends = shards.iter().map(|shard| shard.seeds.0.end);
-    let starts = shards.iter().map(|shard| shard.seeds.0.start);
+    let ends = shards.iter().map(|(_, shard)| shard.seeds.0.end);
+    let starts = shards.iter().map(|(_, shard)| shard.seeds.0.start);
     let mut gaps = std::iter::once(span.start)
         .chain(ends)
         .zip(starts.chain([span.end]));

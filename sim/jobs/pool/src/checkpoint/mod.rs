@@ -9,6 +9,6 @@ mod origin;
 mod scenario;
 mod writer;
 
-pub use file::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState};
+pub use file::{Checkpoint, CheckpointFile, CheckpointHeader, CheckpointedJobState, ShardSeeds};
 pub use scenario::CheckpointScenarioRef;
 pub use writer::Checkpointer;

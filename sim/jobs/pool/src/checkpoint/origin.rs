@@ -11,7 +11,6 @@ use serde::{Deserialize, Serialize};
 /// skipped when it is absent, because checksums cover the serialized form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Origin")]
 pub struct CheckpointBuildInfo {
     /// The model version.
     pub model: String,

@@ -1,32 +1,16 @@
 //! A pool of threads that share a queue of jobs.
 //!
 //! Workers take jobs in order, one at a time. Each worker has its own state, such as a simulated
-//! world. Results go to a [`JobResultCollector`] on the thread that called [`Pool::run`]. When a job fails,
+//! world. Results go to a closure on the thread that called [`Pool::run`]. When a job fails,
 //! no new job starts and those in progress finish. Because jobs start in order, the returned error,
 //! that of the first failing job, is the same for any number of threads.
 //!
 //! ```
-//! use std::ops::ControlFlow;
-//!
 //! use rebound_pool::Error;
-//! use rebound_pool::pool::{JobResultCollector, ResultOrder, JobOutcome, Pool};
+//! use rebound_pool::pool::{Pool, ResultOrder};
 //!
-//! struct Squares(Vec<u64>);
-//!
-//! impl JobResultCollector<u64> for Squares {
-//!     fn done(&mut self, _job: usize, square: u64) {
-//!         self.0.push(square);
-//!     }
-//!
-//!     fn tick(&mut self) -> ControlFlow<()> {
-//!         ControlFlow::Continue(())
-//!     }
-//! }
-//!
-//! let mut squares = Squares(Vec::new());
-//! let square = |(): &mut (), n: u64, _: &_| JobOutcome::<u64, Error>::Done(n * n);
-//! Pool::new(2, ResultOrder::OfJobs).run(1..=4, || (), square, &mut squares)?;
-//! assert_eq!(squares.0, [1, 4, 9, 16]);
+//! let squares = Pool::new(2, ResultOrder::OfJobs).map(1..=4, |n| Ok(n * n))?;
+//! assert_eq!(squares, [1, 4, 9, 16]);
 //! # Ok::<(), Error>(())
 //! ```
 
@@ -41,7 +25,7 @@ use std::time::Duration;
 use crate::error::Error;
 use crate::panics::{Panic, catch_panic};
 
-/// The longest interval between two calls of [`JobResultCollector::tick`].
+/// The longest interval between two calls of the collector.
 const TICK: Duration = Duration::from_millis(100);
 
 /// Returns the number of threads that the machine can run at once.
@@ -78,28 +62,7 @@ impl<T, E> From<Result<T, E>> for JobOutcome<T, E> {
     }
 }
 
-/// A receiver of results, called on the thread that called [`Pool::run`].
-pub trait JobResultCollector<T> {
-    /// Receives the result of the job with the zero-based index `job`.
-    fn done(&mut self, job: usize, result: T);
-
-    /// Runs after each result and at least several times a second. Returning `Break` sets the
-    /// [`StopFlag`].
-    fn tick(&mut self) -> ControlFlow<()>;
-}
-
-/// A closure receives each job's index and result, and never stops the pool.
-impl<T, F: FnMut(usize, T)> JobResultCollector<T> for F {
-    fn done(&mut self, job: usize, result: T) {
-        self(job, result);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        ControlFlow::Continue(())
-    }
-}
-
-/// Returns the answer of a [`JobResultCollector::tick`] that stops the pool if `stop` is set.
+/// Returns the answer of a collector that stops the pool if `stop` is set.
 pub fn break_if(stop: bool) -> ControlFlow<()> {
     if stop {
         ControlFlow::Break(())
@@ -140,57 +103,67 @@ impl Pool {
         }
     }
 
-    /// Like `run_all`, for work that keeps no state between jobs.
+    /// Runs `work` on all jobs and returns the results in the order of jobs.
+    ///
+    /// # Errors
+    /// As [`Pool::run`].
     pub fn map<J, T: Send>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         work: impl Fn(J) -> Result<T, Error> + Sync,
     ) -> Result<Vec<T>, Error> {
-        self.run_all(jobs, || (), |(), job| work(job))
+        self.map_observed(jobs, work, |_| ControlFlow::Continue(()))
     }
 
-    /// Runs `work` on all jobs and returns the results in the order of jobs.
-    ///
-    /// # Errors
-    /// As [`Pool::run`].
-    pub fn run_all<J, S, T: Send, E: Send + From<Panic>>(
+    /// Like [`map`](Self::map). `tick` sees the results so far, and if it breaks, the remaining ones
+    /// are missing.
+    pub fn map_observed<J, T: Send>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
-        state: impl Fn() -> S + Sync,
-        work: impl Fn(&mut S, J) -> Result<T, E> + Sync,
-    ) -> Result<Vec<T>, E> {
-        self.results_observed(jobs, state, work, |_| ControlFlow::Continue(()))
+        work: impl Fn(J) -> Result<T, Error> + Sync,
+        tick: impl FnMut(&[T]) -> ControlFlow<()>,
+    ) -> Result<Vec<T>, Error> {
+        self.results_observed(jobs, || (), |(), job| work(job), tick)
     }
 
-    /// Runs `work` on all jobs and returns the results in the order of jobs. `tick` sees the
-    /// results so far, and if it breaks, the remaining ones are missing.
-    ///
-    /// # Errors
-    /// As [`Pool::run`].
+    /// Like [`map_observed`](Self::map_observed), but a missing result is [`Error::Stopped`].
+    pub fn map_all<J, T: Send>(
+        &self,
+        jobs: impl ExactSizeIterator<Item = J> + Send,
+        work: impl Fn(J) -> Result<T, Error> + Sync,
+        tick: impl FnMut(&[T]) -> ControlFlow<()>,
+    ) -> Result<Vec<T>, Error> {
+        let count = jobs.len();
+        let results = self.map_observed(jobs, work, tick)?;
+        if results.len() < count {
+            return Err(Error::Stopped);
+        }
+        Ok(results)
+    }
+
+    /// Like [`map_observed`](Self::map_observed), with a `state` for each thread.
     pub fn results_observed<J, S, T: Send, E: Send + From<Panic>>(
         &self,
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
         work: impl Fn(&mut S, J) -> Result<T, E> + Sync,
-        tick: impl FnMut(&[T]) -> ControlFlow<()>,
+        mut tick: impl FnMut(&[T]) -> ControlFlow<()>,
     ) -> Result<Vec<T>, E> {
-        struct CollectAllResults<T, F>(Vec<T>, F);
-        impl<T, F: FnMut(&[T]) -> ControlFlow<()>> JobResultCollector<T> for CollectAllResults<T, F> {
-            fn done(&mut self, _: usize, result: T) {
-                self.0.push(result);
-            }
-            fn tick(&mut self) -> ControlFlow<()> {
-                (self.1)(&self.0)
-            }
-        }
-        let mut all = CollectAllResults(Vec::new(), tick);
+        let mut all = Vec::new();
+        let collect = |results| {
+            all.extend(results);
+            tick(&all)
+        };
         let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        pool.run(jobs, state, |own, job, _| work(own, job).into(), &mut all)?;
-        Ok(all.0)
+        pool.run(jobs, state, |own, job, _| work(own, job).into(), collect)?;
+        Ok(all)
     }
 
     /// Runs `work` on all jobs. Each thread calls `state` before its first job, and again after
     /// `work` has panicked.
+    ///
+    /// `collect` gets the results that have become ready, which may be none, after each job and at
+    /// least several times a second. Returning `Break` sets the [`StopFlag`].
     ///
     /// # Errors
     /// The error of the first job that failed or panicked.
@@ -199,7 +172,7 @@ impl Pool {
         jobs: impl IntoIterator<Item = J, IntoIter: Send>,
         state: impl Fn() -> S + Sync,
         work: impl Fn(&mut S, J, &StopFlag) -> JobOutcome<T, E> + Sync,
-        collector: &mut impl JobResultCollector<T>,
+        mut collect: impl FnMut(Vec<T>) -> ControlFlow<()>,
     ) -> Result<(), E>
     where
         T: Send,
@@ -232,15 +205,11 @@ impl Pool {
         };
 
         run_threads(threads, &worker, &mut |has_outcome| {
-            let oldest = if has_outcome {
-                lock(&finished).pop_front()
-            } else {
-                None
-            };
-            if let Some((job, outcome)) = oldest {
-                results.add(job, outcome, collector);
+            let mut ready = Vec::new();
+            if has_outcome && let Some((job, outcome)) = lock(&finished).pop_front() {
+                ready = results.add(job, outcome);
             }
-            if collector.tick().is_break() {
+            if collect(ready).is_break() {
                 shared.stop.set();
             }
         });
@@ -276,9 +245,9 @@ fn run_threads(threads: usize, worker: &Worker<'_>, wake: &mut dyn FnMut(bool)) 
     });
 }
 
-/// Locks a queue. Every change leaves it consistent, so a panic elsewhere does not matter.
-fn lock<T>(queue: &Mutex<T>) -> MutexGuard<'_, T> {
-    queue.lock().unwrap_or_else(PoisonError::into_inner)
+/// Locks a value that every change leaves consistent, so that a panic elsewhere does not matter.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// The state that all workers share.
@@ -332,12 +301,8 @@ struct ReorderBuffer<T, E> {
 }
 
 impl<T, E> ReorderBuffer<T, E> {
-    fn add(
-        &mut self,
-        job: usize,
-        outcome: JobOutcome<T, E>,
-        collector: &mut impl JobResultCollector<T>,
-    ) {
+    /// Adds the outcome of a job, and returns the results that can be delivered now.
+    fn add(&mut self, job: usize, outcome: JobOutcome<T, E>) -> Vec<T> {
         let (result, failure) = match outcome {
             JobOutcome::Done(result) => (Some(result), None),
             JobOutcome::Failed(failure) => (None, Some(failure)),
@@ -348,22 +313,25 @@ impl<T, E> ReorderBuffer<T, E> {
         {
             self.failure = Some((job, failure));
         }
-        let Some(result) = result else { return };
+        let Some(result) = result else {
+            return Vec::new();
+        };
         match self.order {
-            ResultOrder::AsDone => collector.done(job, result),
+            ResultOrder::AsDone => vec![result],
             ResultOrder::OfJobs => {
                 let index = job - self.next_job;
                 if self.early.len() <= index {
                     self.early.resize_with(index + 1, || None);
                 }
                 self.early[index] = Some(result);
-                self.deliver_ready(collector);
+                self.take_ready()
             }
         }
     }
 
-    /// Delivers the consecutive results, up to the first job that failed.
-    fn deliver_ready(&mut self, collector: &mut impl JobResultCollector<T>) {
+    /// Takes the consecutive results, up to the first job that failed.
+    fn take_ready(&mut self) -> Vec<T> {
+        let mut ready = Vec::new();
         let last = self
             .failure
             .as_ref()
@@ -372,9 +340,10 @@ impl<T, E> ReorderBuffer<T, E> {
             && let Some(result) = self.early.front_mut().and_then(Option::take)
         {
             self.early.pop_front();
-            collector.done(self.next_job, result);
+            ready.push(result);
             self.next_job += 1;
         }
+        ready
     }
 }
 

@@ -8,16 +8,13 @@ use super::*;
 /// A collector that stores its results and stops after a number of them.
 #[derive(Default)]
 struct Kept {
-    results: Vec<(usize, u64)>,
+    results: Vec<u64>,
     break_after: Option<usize>,
 }
 
-impl JobResultCollector<u64> for Kept {
-    fn done(&mut self, job: usize, result: u64) {
-        self.results.push((job, result));
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
+impl Kept {
+    fn collect(&mut self, results: Vec<u64>) -> ControlFlow<()> {
+        self.results.extend(results);
         match self.break_after {
             Some(most) if self.results.len() >= most => ControlFlow::Break(()),
             Some(_) | None => ControlFlow::Continue(()),
@@ -63,7 +60,12 @@ fn run(
     work: impl Fn(u64, &StopFlag) -> JobOutcome<u64, Why> + Sync,
     kept: &mut Kept,
 ) -> Result<(), Why> {
-    pool.run(0..jobs, || (), |(), job, stop| work(job, stop), kept)
+    pool.run(
+        0..jobs,
+        || (),
+        |(), job, stop| work(job, stop),
+        |results| kept.collect(results),
+    )
 }
 
 #[test]
@@ -85,7 +87,7 @@ fn results_come_in_the_order_of_jobs() {
         &mut kept,
     );
     assert_eq!(ended, Ok(()));
-    let expected: Vec<_> = (0..20).map(|job| (job as usize, job * 10)).collect();
+    let expected: Vec<_> = (0..20).map(|job| job * 10).collect();
     assert_eq!(kept.results, expected);
 }
 
@@ -107,7 +109,7 @@ fn results_come_as_they_are_done() {
         &mut kept,
     );
     assert_eq!(ended, Ok(()));
-    let place = |job| kept.results.iter().position(|(done, _)| *done == job);
+    let place = |job| kept.results.iter().position(|done| *done == job);
     assert!(place(0) > place(3), "{:?}", kept.results);
     assert_eq!(kept.results.len(), 5);
 }
@@ -128,10 +130,10 @@ fn each_thread_has_a_state_of_its_own() {
             *count += 1;
             JobOutcome::Done(*count)
         },
-        &mut kept,
+        |results| kept.collect(results),
     );
     assert_eq!(ended, Ok(()));
-    assert_eq!(kept.results, [(0, 1), (1, 1)]);
+    assert_eq!(kept.results, [1, 1]);
     assert_eq!(states.into_inner(), 2);
 }
 
@@ -178,8 +180,7 @@ fn a_collector_that_breaks_stops_the_work() {
         // Jobs that were in progress are delivered too, without a gap.
         assert_eq!(kept.results.len(), begun.into_inner());
         kept.results.sort_unstable();
-        let numbers = kept.results.iter().map(|(job, _)| *job);
-        assert!(numbers.eq(0..kept.results.len()));
+        assert!((0..kept.results.len() as u64).eq(kept.results));
     }
 }
 
@@ -207,10 +208,9 @@ fn the_first_failure_by_number_is_returned() {
         );
         assert_eq!(ended, Err(Why::Job(2)));
         kept.results.sort_unstable();
-        let jobs: Vec<_> = kept.results.iter().map(|(job, _)| *job).collect();
         match order {
-            ResultOrder::OfJobs => assert_eq!(jobs, [0, 1]),
-            ResultOrder::AsDone => assert_eq!(jobs, [0, 1, 3, 4]),
+            ResultOrder::OfJobs => assert_eq!(kept.results, [0, 1]),
+            ResultOrder::AsDone => assert_eq!(kept.results, [0, 1, 3, 4]),
         }
     }
 }
@@ -229,7 +229,7 @@ fn a_partial_result_is_delivered() {
             &mut kept,
         );
         assert_eq!(ended, Err(Why::Job(2)));
-        assert_eq!(kept.results, [(0, 0), (1, 1), (2, 77)]);
+        assert_eq!(kept.results, [0, 1, 77]);
     }
 }
 

@@ -6,7 +6,6 @@ mod detail;
 mod state;
 mod work;
 
-use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -20,7 +19,7 @@ use crate::checkpoint::Checkpointer;
 use crate::error::Error;
 use crate::memory_limit;
 use crate::observer::ProgressListener;
-use crate::pool::{JobResultCollector, Pool, ResultOrder, available_threads, break_if};
+use crate::pool::{Pool, ResultOrder, available_threads, break_if};
 use crate::seeds::Seeds;
 use chunks::SeedChunks;
 
@@ -103,39 +102,50 @@ pub fn sweep(
     options: &SweepOptions,
     observer: &mut impl ProgressListener<SweepProgress>,
 ) -> Result<SweepResult, Error> {
-    let checkpointer = Checkpointer::open(
-        options.resume.as_deref(),
-        SweepCheckpointState::new(options),
-    )?;
-
+    let state = SweepCheckpointState::new(options);
+    let mut checkpointer = Checkpointer::open(options.resume.as_deref(), state)?;
     let threads = options.threads.min(memory_limit::max_worlds(&options.plan));
     let chunks = SeedChunks::new(checkpointer.state.finished.gaps(&options.seeds.0), threads);
     let work = SweepJobs(options);
-    let mut collector = SweepCollector {
-        counters: &SweepProgressCounters::default(),
-        began: Instant::now(),
-        max_time: options.max_time,
-        done_before: checkpointer.state.finished.count(),
-        checkpointer,
-        observer,
+
+    let counters = &SweepProgressCounters::default();
+    let resumed = checkpointer.state.finished.count();
+    let began = Instant::now();
+    let progress = || SweepProgress {
+        resumed,
+        seeds: counters.seeds.load(Ordering::Relaxed),
+        events: counters.events.load(Ordering::Relaxed),
+        flagged: counters.flagged_runs.load(Ordering::Relaxed),
+        elapsed: began.elapsed(),
     };
 
-    let counters = collector.counters;
     // The observer may stop the sweep before its first seed.
-    let result = match collector.observer.progress(&collector.progress()) {
-        ControlFlow::Break(()) => Ok(()),
-        ControlFlow::Continue(()) => Pool::new(threads, ResultOrder::AsDone).run(
+    let mut result = Ok(());
+    if observer.progress(&progress()).is_continue() {
+        let collect = |parts: Vec<SeedChunkResult>| {
+            for part in parts {
+                checkpointer.state.finished.add(part.seeds);
+                checkpointer.state.tally.merge(part.tally);
+            }
+
+            let flow = observer.progress(&progress());
+            checkpointer.save_if_due(observer);
+            let is_late = options
+                .max_time
+                .is_some_and(|limit| began.elapsed() >= limit);
+            break_if(is_late || flow.is_break())
+        };
+        result = Pool::new(threads, ResultOrder::AsDone).run(
             chunks,
             || work.runner(),
             |runner, chunk, stop| work.run_chunk(runner, chunk, stop, counters),
-            &mut collector,
-        ),
-    };
+            collect,
+        );
+    }
 
     // The checkpoint is saved even if a run has failed.
-    collector.checkpointer.save(collector.observer);
-    let progress = collector.progress();
-    let checkpointer = collector.checkpointer;
+    checkpointer.save(observer);
+    let progress = progress();
     result?;
 
     // Check determinism by repeating the lowest flagged seeds and those with the longest chains.
@@ -149,46 +159,6 @@ pub fn sweep(
         progress,
         saved: checkpointer.finish(),
     })
-}
-
-/// The collector of a running sweep.
-struct SweepCollector<'a, O> {
-    checkpointer: Checkpointer<SweepCheckpointState>,
-    counters: &'a SweepProgressCounters,
-    began: Instant,
-    max_time: Option<Duration>,
-    done_before: u64,
-    observer: &'a mut O,
-}
-
-impl<O: ProgressListener<SweepProgress>> SweepCollector<'_, O> {
-    fn progress(&self) -> SweepProgress {
-        let count = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
-        SweepProgress {
-            resumed: self.done_before,
-            seeds: count(&self.counters.seeds),
-            events: count(&self.counters.events),
-            flagged: count(&self.counters.flagged_runs),
-            elapsed: self.began.elapsed(),
-        }
-    }
-}
-
-impl<O: ProgressListener<SweepProgress>> JobResultCollector<SeedChunkResult>
-    for SweepCollector<'_, O>
-{
-    fn done(&mut self, _: usize, part: SeedChunkResult) {
-        let state = &mut self.checkpointer.state;
-        state.finished.add(part.seeds);
-        state.tally.merge(part.tally);
-    }
-
-    fn tick(&mut self) -> ControlFlow<()> {
-        let flow = self.observer.progress(&self.progress());
-        self.checkpointer.save_if_due(self.observer);
-        let is_late = (self.max_time).is_some_and(|limit| self.began.elapsed() >= limit);
-        break_if(is_late || flow.is_break())
-    }
 }
 
 /// Repeats the ten lowest flagged seeds and those with the longest chains, each in a fresh world.

@@ -7,7 +7,7 @@ use rebound_sim::valkey::Behaviour;
 use serde::{Deserialize, Serialize};
 
 use super::SweepOptions;
-use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState};
+use crate::checkpoint::{CheckpointFile, CheckpointScenarioRef, CheckpointedJobState, ShardSeeds};
 use crate::error::Error;
 use crate::ranges::SeedRangeSet;
 use crate::seeds::Seeds;
@@ -15,7 +15,6 @@ use crate::seeds::Seeds;
 /// The options of a sweep and its results so far.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SavedSweep")]
 pub struct SweepCheckpointState {
     scenario: String,
     /// The path as given on the command line.
@@ -51,16 +50,12 @@ impl CheckpointedJobState for SweepCheckpointState {
     const JOB: &str = "sweep";
     const VERSION: &str = "5";
 
-    fn seeds(&self) -> &Seeds {
-        &self.seeds
-    }
-
-    fn part_of(&self) -> Option<&Seeds> {
-        self.part_of.as_ref()
-    }
-
-    fn finished_count(&self) -> u64 {
-        self.finished.count()
+    fn shard(&self) -> ShardSeeds {
+        ShardSeeds {
+            seeds: self.seeds.clone(),
+            part_of: self.part_of.clone(),
+            finished: self.finished.count(),
+        }
     }
 
     fn check_same_job(&self, expected: &Self, file: &CheckpointFile) -> Result<(), Error> {

@@ -49,15 +49,14 @@ impl SweepJobs<'_> {
         counters: &SweepProgressCounters,
     ) -> JobOutcome<SeedChunkResult, Error> {
         let mut tally = SweepTally::default();
-        let mut seed = chunk.start;
-        while seed < chunk.end && !stop.is_set() {
-            if let Err(error) = self.run_seed(runner, seed, &mut tally, counters) {
-                let seeds = chunk.start..seed;
+        let mut seeds = chunk.start..chunk.start;
+        while seeds.end < chunk.end && !stop.is_set() {
+            if let Err(error) = self.run_seed(runner, seeds.end, &mut tally, counters) {
                 return JobOutcome::Partly(SeedChunkResult { seeds, tally }, error);
             }
-            seed += 1;
+            seeds.end += 1;
         }
-        let seeds = chunk.start..seed;
+
         JobOutcome::Done(SeedChunkResult { seeds, tally })
     }
 
@@ -108,13 +107,8 @@ impl SweepJobs<'_> {
     /// # Errors
     /// If they differ.
     pub(crate) fn reproduce(&self, seed: u64, trace_hash: &str) -> Result<(), Error> {
-        let again = try_run(&self.0.plan, self.0.version, &mut self.runner(), seed)?;
-        check_trace(
-            &self.0.plan,
-            self.0.version,
-            seed,
-            trace_hash,
-            &again.trace_hash,
-        )
+        let SweepOptions { plan, version, .. } = self.0;
+        let again = try_run(plan, version, &mut self.runner(), seed)?;
+        check_trace(plan, version, seed, trace_hash, &again.trace_hash)
     }
 }
