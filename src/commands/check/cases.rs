@@ -135,8 +135,8 @@ fn kept_test_details(
 /// Returns the checks that must have no finding, with the explicitly named ones first.
 fn forbidden_checks(item: &RegressionTask) -> Vec<CheckId> {
     let expectation = match &item.what {
-        RegressionTaskKind::Seed(_, regression) => {
-            let is_new = |check: &CheckId| !regression.findings.contains(check);
+        RegressionTaskKind::Seed(_, expected) => {
+            let is_new = |check: &CheckId| !expected.contains(check);
             return CheckId::ALL.into_iter().filter(is_new).collect();
         }
         RegressionTaskKind::Expectation(index, _) => &item.plan.expect[*index],

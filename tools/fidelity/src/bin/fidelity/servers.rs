@@ -1,6 +1,7 @@
 //! The options of the commands that start servers, and their pool of runs.
 
 use std::collections::BTreeMap;
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -57,11 +58,17 @@ impl ServerArguments {
         })?;
 
         let mut runs = BTreeMap::new();
-        let mut collect = |index: usize, run: ConformRun| {
-            runs.insert(index, run);
+        let collect = |done: Vec<(usize, ConformRun)>| {
+            runs.extend(done);
+            ControlFlow::Continue(())
         };
         let pool = Pool::new(usize::from(self.jobs), ResultOrder::AsDone);
-        let outcome = pool.run(jobs, || (), |(), job, _| work(job).into(), &mut collect);
+        let outcome = pool.run(
+            jobs.iter().enumerate(),
+            || (),
+            |(), (index, job), _| work(job).map(|run| (index, run)).into(),
+            collect,
+        );
         results.runs.extend(runs.into_values());
         outcome
     }
