@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use crate::outcome::DrillOutcome;
 use crate::preparation::PreparedDrill;
 use crate::rehearsal::Rehearsal;
-use crate::settings::{OUTPUT_FOLDER, RehearsalSettings};
+use crate::settings::RehearsalSettings;
 use crate::{estimate, libraries, turns};
 
 /// The rest of the report follows from the inputs, so a checkpoint stores none of it.
@@ -215,7 +215,7 @@ pub fn run(
             continue;
         };
         for evidence in &mut row.evidence {
-            evidence.run = evidence.load(OUTPUT_FOLDER, row.failover.name(), trial.version);
+            evidence.run = evidence.load(row.failover.name(), trial.version);
         }
     }
 

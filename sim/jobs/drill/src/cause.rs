@@ -212,7 +212,7 @@ pub(crate) fn has_promotion(trial: &MeasuredTrial) -> bool {
     trial
         .runs
         .iter()
-        .any(|run| !run.extent.promotions.is_empty())
+        .any(|run| !run.events.promotions.is_empty())
 }
 
 pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool {
@@ -224,7 +224,7 @@ pub(crate) fn lacks_failover(drill: FailoverKind, trial: &MeasuredTrial) -> bool
 /// Sentinel chooses that replica, no step can wait for it.
 pub(crate) fn lacks_second_failover(drill: FailoverKind, run: &TrialRun) -> bool {
     let has_two = drill.properties().fails_back && run.plan.sentinel.is_some();
-    has_two && run.is_complete() && run.extent.promotions.len() == 1
+    has_two && run.is_complete() && run.events.promotions.len() == 1
 }
 
 fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
@@ -238,7 +238,7 @@ fn repeated_failovers(drill: FailoverKind, run: &TrialRun) -> Option<usize> {
     };
 
     let shards = run
-        .extent
+        .events
         .promotions
         .iter()
         .map(|node| run.plan.shard_of(*node));
@@ -261,13 +261,13 @@ pub(crate) fn of_loss(drill: FailoverKind, trial: &MeasuredTrial) -> Option<Risk
     let cause = Cause::named(CheckId::LostWrite, name)?;
     let is_failover = matches!(cause, Cause::TwoHistories | Cause::Promotion | Cause::Force);
 
-    let has_successor = !run.extent.promotions.is_empty();
+    let has_successor = !run.events.promotions.is_empty();
     let is_taken_over = has_successor && (is_failover || cause == Cause::Crash);
 
     if cause == Cause::Restart {
         let mut nodes = run.plan.nodes.iter();
         let node = nodes.position(|node| oldest.node.as_ref() == Some(&node.name));
-        let restarts_all = drill.stops().is_replacement() || run.extent.has_lost_all_hosts;
+        let restarts_all = drill.stops().is_replacement() || run.events.has_lost_all_hosts;
         Some(RiskCause::Restart {
             source: RestartSource::of(&run.plan, node?),
             is_copied: has_replica(&run.plan) && !restarts_all && !has_promotion(trial),
@@ -318,19 +318,19 @@ fn of_two_writers(run: &TrialRun, loss: &Finding) -> Option<RiskCause> {
 
     let is_peer =
         |id: &NodeId| *id != writer && run.plan.shard_of(*id) == run.plan.shard_of(writer);
-    if run.extent.promotions.iter().any(is_peer) {
+    if run.events.promotions.iter().any(is_peer) {
         return Some(RiskCause::TwoPrimaries);
     }
 
     let mut peers = (0..).map(NodeId).take(run.plan.nodes.len()).filter(is_peer);
     let has_rival = peers.any(|id| run.role_at(id, at) == Some(Role::Primary));
-    (has_rival && run.extent.promotions.is_empty()).then_some(RiskCause::RivalPrimary)
+    (has_rival && run.events.promotions.is_empty()).then_some(RiskCause::RivalPrimary)
 }
 
 /// Only a replica with a working link can have missed just the primary's last writes.
 fn of_crash(run: &TrialRun) -> RiskCause {
     let name = |id: NodeId| run.plan.nodes[usize::from(id.0)].name.clone();
-    match run.detached_successor {
+    match run.events.detached_successor {
         Some(detached) => RiskCause::DetachedSuccessor {
             successor: name(detached.node),
             followed: detached.followed.map(name),
@@ -410,7 +410,7 @@ fn of_topology(run: &TrialRun) -> Option<RiskCause> {
         let quorum = plan.lowest_quorum() as usize;
         Some(RiskCause::ImpossibleQuorum { quorum, sentinels })
     } else {
-        run.extent
+        run.events
             .has_lost_all_hosts
             .then_some(RiskCause::SharedHost)
     }

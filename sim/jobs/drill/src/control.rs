@@ -123,7 +123,7 @@ impl StandingHarm {
             .or(lasting)
             .and_then(|outage| main_phase(outage, 0..u64::MAX));
 
-        let has_failover = !run.extent.promotions.is_empty();
+        let has_failover = !run.events.promotions.is_empty();
         let loses_writes =
             measured.figures.loses_writes() || measured.figures.harm.writes_at_risk > 0;
 

@@ -18,6 +18,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::settings::OUTPUT_FOLDER;
+
 /// A run that shows a part of a drill's result.
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 pub struct DrillEvidence {
@@ -170,10 +172,10 @@ impl DrillEvidence {
     }
 
     /// Returns the run as `rebound replay` will load it. A checkpoint stores no plan or binary.
-    pub fn load(&self, folder: &str, drill: &str, version: &'static Behaviour) -> Option<RunSpec> {
+    pub fn load(&self, drill: &str, version: &'static Behaviour) -> Option<RunSpec> {
         let text = self.scenario.to_string();
         let hash = xxh3_64(text.as_bytes()) as u32;
-        let file = Path::new(folder).join(format!("{drill}-{hash:08x}.json"));
+        let file = Path::new(OUTPUT_FOLDER).join(format!("{drill}-{hash:08x}.json"));
 
         let plan = parse(&text, &file.to_string_lossy()).ok()?;
         Some(RunSpec::new(

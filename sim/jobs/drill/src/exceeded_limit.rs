@@ -32,7 +32,7 @@ impl TryFrom<String> for ExceededLimit {
         const EXPECTED: &str = "expected a limit, such as \"--max-outage 5s\"";
         let (option, value) = stored.split_once(' ').ok_or(EXPECTED)?;
         Ok(ExceededLimit {
-            kind: LimitKind::from_option(option).ok_or(EXPECTED)?,
+            kind: option.parse().map_err(|_| EXPECTED)?,
             value: value.to_owned(),
         })
     }

@@ -231,7 +231,11 @@ fn follows_from_unknown(doubt: &TrialReason, report: &RunReport) -> bool {
 
 impl DrillOutcome {
     /// Returns the row of a drill without a run. It has no result if it does not fit.
-    pub(crate) fn not_run(drill: FailoverKind, result: Option<TrialResult>, reason: &str) -> DrillOutcome {
+    pub(crate) fn not_run(
+        drill: FailoverKind,
+        result: Option<TrialResult>,
+        reason: &str,
+    ) -> DrillOutcome {
         DrillOutcome {
             drill: drill.name().to_owned(),
             failover: drill,
@@ -352,13 +356,9 @@ impl DrillOutcome {
         };
         let judgement = judge(&facts, &settings.policy(drill));
 
+        let description = measured.runs[0].plan.document.description.as_deref();
         let mut row = DrillOutcome {
-            description: measured.runs[0]
-                .plan
-                .document
-                .description
-                .as_deref()
-                .map(Into::into),
+            description: description.map(Into::into),
             verdict: Some(report.verdict),
             judgement: Some(RowJudgement::from(&judgement)),
             reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),

@@ -165,16 +165,10 @@ mod tests {
     fn contrast(runs: &[(usize, u64)]) -> Option<(usize, usize)> {
         let mut sample = DrillSample::default();
         for &(position, seconds) in runs {
-            let outage = Some(OutageLength::Ns(seconds * SECOND));
-            let figures = FailoverFigures {
-                write_outage: outage,
-                read_outage: outage,
-                ..FailoverFigures::default()
-            };
             sample.runs.push(DrillRun {
                 position,
                 seed: 1,
-                harm: figures,
+                harm: FailoverFigures::new(None, OutageLength::Ns(seconds * SECOND)),
             });
         }
         contrasting_positions(&sample, recovers_clearly_later)

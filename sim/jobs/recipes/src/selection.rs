@@ -66,7 +66,7 @@ impl ClientRecipe<'_> {
         let mut lines = Vec::new();
         for section in self.sections_in(&usage.mode) {
             let scope = &section.scope;
-            let is_needed = scope.tags.is_empty() || scope.has_any(&printed_tags);
+            let is_needed = scope.tags.is_empty() || !scope.tags.is_disjoint(&printed_tags);
             if !is_needed || scope.is_only_in_whole_file || usage.predates(scope.since) {
                 continue;
             }

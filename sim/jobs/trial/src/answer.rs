@@ -83,19 +83,12 @@ impl FailoverFigures {
 
 #[cfg(test)]
 mod tests {
-    use rebound_scenario::results::RunHarm;
-
     use super::*;
 
     #[test]
     fn an_unknown_figure_is_not_zero() {
-        let [unknown, none] = [None, Some(0)].map(|lost_writes| FailoverFigures {
-            harm: RunHarm {
-                lost_writes,
-                ..RunHarm::default()
-            },
-            ..FailoverFigures::default()
-        });
+        let [unknown, none] =
+            [None, Some(0)].map(|lost| FailoverFigures::new(lost, OutageLength::AtLeastNs(0)));
         assert_eq!(
             unknown.describe(),
             "may or may not lose writes and may or may not have an outage"

@@ -114,7 +114,7 @@ impl TrialRun {
     }
 
     fn dials_where(&self, is_wanted: impl Fn(Time) -> bool) -> Vec<Time> {
-        let dials = self.dials.iter().copied();
+        let dials = self.events.dials.iter().copied();
         dials.filter(|at| is_wanted(*at)).collect()
     }
 }

@@ -16,7 +16,7 @@ use crate::figures::FailoverFigures;
 use crate::output::NewOutput;
 use crate::rhythm::RequestSilence;
 use crate::stall::StallTimeouts;
-use crate::tally::{HarmTally, MeasuredOutage};
+use crate::tally::MeasuredOutage;
 
 /// The facts of one failover.
 #[derive(Clone, Debug, Default)]
@@ -186,15 +186,6 @@ pub enum TrialMiss {
     NoReplicaRead,
     /// The program found the new primary without the frozen Sentinel.
     SentinelNotUsed,
-}
-
-impl From<HarmTally> for RunFacts {
-    fn from(tally: HarmTally) -> RunFacts {
-        RunFacts {
-            lost_writes: tally.harm_without_probes().lost_writes,
-            outages: tally.outages,
-        }
-    }
 }
 
 impl TrialMiss {

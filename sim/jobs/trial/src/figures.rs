@@ -10,7 +10,7 @@ use serde_json::Value;
 
 /// The longest time without service.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "DrillOutage", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum OutageLength {
     /// It ended by itself after this many nanoseconds.
     Ns(u64),
@@ -160,6 +160,21 @@ impl<'de> Deserialize<'de> for FailoverFigures {
 }
 
 impl FailoverFigures {
+    /// Returns the figures of a failover with no other harm than this loss and this outage.
+    pub fn new(lost_writes: Option<u64>, outage: OutageLength) -> FailoverFigures {
+        FailoverFigures {
+            harm: RunHarm {
+                lost_writes,
+                outage_ns: outage.known_ns().unwrap_or(0),
+                ..RunHarm::default()
+            },
+            recovered: outage.ends(),
+            write_outage: Some(outage),
+            read_outage: Some(outage),
+            ..FailoverFigures::default()
+        }
+    }
+
     /// Returns the outages of writes and of reads.
     pub fn outages(&self) -> [OutageLength; 2] {
         let longest = OutageLength::observed(self.harm.outage_ns, self.recovered);

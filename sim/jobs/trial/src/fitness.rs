@@ -158,12 +158,6 @@ pub trait SuccessorValues {
     fn value(&self, name: &str) -> Option<String>;
 }
 
-impl<F: Fn(&str) -> Option<String>> SuccessorValues for F {
-    fn value(&self, name: &str) -> Option<String> {
-        self(name)
-    }
-}
-
 impl SuccessorSetting {
     const fn new(
         name: &'static str,
@@ -264,9 +258,9 @@ impl fmt::Display for UnfitValue {
 mod tests {
     use super::*;
 
-    fn server(values: &'static [(&str, &str)]) -> impl SuccessorValues {
-        move |name: &str| {
-            let found = values.iter().find(|(key, _)| *key == name);
+    impl SuccessorValues for &[(&str, &str)] {
+        fn value(&self, name: &str) -> Option<String> {
+            let found = self.iter().find(|(key, _)| *key == name);
             found.map(|(_, value)| (*value).to_owned())
         }
     }
@@ -276,7 +270,7 @@ mod tests {
         primary: &'static [(&str, &str)],
     ) -> Vec<&'static str> {
         SuccessorSetting::of(PromotionMode::Sentinel)
-            .filter(|setting| setting.is_unfit(&server(successor), &server(primary)))
+            .filter(|setting| setting.is_unfit(&successor, &primary))
             .map(|setting| setting.name)
             .collect()
     }
@@ -307,7 +301,7 @@ mod tests {
 
     #[test]
     fn a_bar_applies_only_in_its_mode() {
-        let barred = server(&[("replica-priority", "0")]);
+        let barred: &[_] = &[("replica-priority", "0")];
         assert!(promotion_bar(&barred, PromotionMode::Sentinel).is_some());
         assert!(promotion_bar(&barred, PromotionMode::Cluster).is_none());
     }

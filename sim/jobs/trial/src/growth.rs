@@ -164,26 +164,12 @@ impl FailoverFigures {
 #[cfg(test)]
 mod tests {
     use rebound_engine::Duration;
-    use rebound_scenario::results::RunHarm;
 
     use super::HarmChangeStatus::{Chance, Improved, Regressed, Unconfirmed};
     use super::*;
 
-    fn figures(lost_writes: Option<u64>, outage: OutageLength) -> FailoverFigures {
-        FailoverFigures {
-            harm: RunHarm {
-                lost_writes,
-                outage_ns: outage.known_ns().unwrap_or(Duration::secs(12).0),
-                ..RunHarm::default()
-            },
-            write_outage: Some(outage),
-            read_outage: Some(outage),
-            ..FailoverFigures::default()
-        }
-    }
-
     fn losing(writes: u64) -> FailoverFigures {
-        figures(Some(writes), OutageLength::Ns(0))
+        FailoverFigures::new(Some(writes), OutageLength::Ns(0))
     }
 
     fn changed(worst: &FailoverFigures, current: &FailoverFigures) -> Vec<Harm> {
@@ -194,17 +180,20 @@ mod tests {
     #[test]
     fn only_figures_that_both_sides_know_are_compared() {
         let secs = |secs| OutageLength::Ns(Duration::secs(secs).0);
-        let brief = figures(Some(0), secs(2));
-        let long = figures(Some(0), secs(30));
-        let endless = figures(Some(0), OutageLength::UntilHealed);
-        let cut_short = figures(Some(0), OutageLength::AtLeastNs(1));
+        let brief = FailoverFigures::new(Some(0), secs(2));
+        let long = FailoverFigures::new(Some(0), secs(30));
+        let endless = FailoverFigures::new(Some(0), OutageLength::UntilHealed);
+        let cut_short = FailoverFigures::new(Some(0), OutageLength::AtLeastNs(1));
 
         assert_eq!(changed(&brief, &long), [Harm::LongOutage]);
         assert_eq!(changed(&brief, &endless), [Harm::NoRecovery]);
         assert_eq!(changed(&cut_short, &long), []);
         assert_eq!(changed(&long, &cut_short), []);
         assert_eq!(
-            changed(&figures(None, secs(2)), &figures(Some(50), secs(2))),
+            changed(
+                &FailoverFigures::new(None, secs(2)),
+                &FailoverFigures::new(Some(50), secs(2))
+            ),
             []
         );
     }

@@ -77,7 +77,7 @@ impl TrialRun {
 
     /// Returns the role that a node had last reported by `time`.
     pub fn role_at(&self, node: NodeId, time: Time) -> Option<Role> {
-        let mut reports = self.roles.iter();
+        let mut reports = self.events.roles.iter();
         let (.., role) = reports.rfind(|(at, id, _)| *id == node && *at <= time)?;
         Some(*role)
     }

@@ -29,7 +29,7 @@ pub mod features;
 pub mod figures;
 pub mod fitness;
 pub mod growth;
-pub mod harm;
+mod harm;
 pub mod judge;
 pub mod late_errors;
 pub mod limits;

@@ -3,7 +3,7 @@
 use rebound_engine::Duration;
 use rebound_scenario::scenario::Plan;
 use serde::Serialize;
-use strum::VariantArray;
+use strum::{EnumString, IntoStaticStr, VariantArray};
 
 use crate::facts::{HiddenOutage, TrialFacts};
 use crate::figures::OutageLength;
@@ -20,27 +20,21 @@ pub struct HarmLimits {
 }
 
 /// A figure that can have a limit.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, VariantArray)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, EnumString, IntoStaticStr, VariantArray)]
 pub enum LimitKind {
+    #[strum(serialize = "--max-outage")]
     Outage,
+    #[strum(serialize = "--max-failed-calls")]
     FailedCalls,
+    #[strum(serialize = "--max-lost-writes")]
     LostWrites,
+    #[strum(serialize = "--max-errors")]
     Errors,
 }
 
 impl LimitKind {
-    pub fn from_option(option: &str) -> Option<LimitKind> {
-        let mut kinds = LimitKind::VARIANTS.iter().copied();
-        kinds.find(|kind| kind.option() == option)
-    }
-
     pub fn option(self) -> &'static str {
-        match self {
-            LimitKind::Outage => "--max-outage",
-            LimitKind::FailedCalls => "--max-failed-calls",
-            LimitKind::LostWrites => "--max-lost-writes",
-            LimitKind::Errors => "--max-errors",
-        }
+        self.into()
     }
 }
 
@@ -51,8 +45,6 @@ pub struct UnmetLimit {
     /// The value of its option.
     pub limit: String,
     pub evidence: LimitEvidence,
-    /// The index of the run that shows it.
-    pub run: usize,
 }
 
 /// The fact that exceeds a limit, or leaves it open.
@@ -78,17 +70,10 @@ pub enum LimitEvidence {
 
 impl UnmetLimit {
     fn new(kind: LimitKind, limit: impl ToString, evidence: LimitEvidence) -> UnmetLimit {
-        let run = if let LimitEvidence::HighCountInLongerRun { run, .. } = evidence {
-            run
-        } else {
-            0
-        };
-
         UnmetLimit {
             kind,
             limit: limit.to_string(),
             evidence,
-            run,
         }
     }
 
@@ -107,7 +92,8 @@ impl UnmetLimit {
 impl HarmLimits {
     /// Takes each missing limit from the test that saved `plan`.
     pub fn or_saved_in(self, plan: &Plan) -> HarmLimits {
-        let saved = plan.saved_limits;
+        let run = plan.document.reproduces.as_ref();
+        let saved = run.map(|run| run.limits).unwrap_or_default();
         HarmLimits {
             outage: self.outage.or(saved.outage),
             failed_calls: self.failed_calls.or(saved.failed_calls),

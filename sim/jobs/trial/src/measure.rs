@@ -134,7 +134,7 @@ impl Trial {
     ) -> Result<MeasuredTrial, E> {
         let mut runs = vec![execute(Arc::clone(&self.plan))?];
         let followed_for = follow_program(&mut runs[0], &execute)?;
-        let mut figures = runs[0].tally().figures();
+        let mut figures = runs[0].figures();
 
         // A fault of at least `least` ends only because the trial says so, and may be prolonged.
         let ends = match self.intent.arbitrary_length {
@@ -165,7 +165,7 @@ impl Trial {
 
             // The counts of a fault that only the trial ends would measure its arbitrary length.
             if !figures.outage().ends_with_fault() {
-                figures = figures.worst(&longer.tally().figures());
+                figures = figures.worst(&longer.figures());
             } else if figures.harm.lost_writes == Some(0) {
                 // A loss that only the longer fault causes still refutes "none".
                 figures.harm.lost_writes = longer.harm().lost_writes.or(Some(0));
@@ -174,6 +174,7 @@ impl Trial {
 
             // No client is to blame for giving up on servers that stayed down.
             let has_failed_over = longer
+                .events
                 .promoted_at
                 .is_some_and(|at| at < end.at + PROLONGATION);
             if has_failed_over || figures.outage().ends() {
@@ -196,7 +197,7 @@ impl Trial {
 /// Returns the time that the lost writes cover. Like their count, it leaves out a longer run that only
 /// measures its own fault.
 fn lost_span_ns(runs: &[TrialRun], outage: OutageLength) -> Option<u64> {
-    let spans = runs.iter().map(|run| run.extent.lost_span.0);
+    let spans = runs.iter().map(|run| run.events.lost_span.0);
     let mut spans = spans.filter(|span| *span > 0);
     if outage.ends_with_fault() {
         spans.next()

@@ -46,15 +46,36 @@ pub(crate) struct TimedOutCommand {
     pub waited: Duration,
 }
 
-/// The extent of a failover, from which a drill explains its harm.
+/// The events of a run that its report lacks.
 #[derive(Clone, Debug, Default)]
-pub struct FailoverExtent {
+pub struct FailoverEvents {
     /// The running replicas that became primaries, in order.
     pub promotions: Vec<NodeId>,
     /// The total length of the periods in which the lost writes were acknowledged.
     pub lost_span: Duration,
     /// True if the hosts of all nodes were down at once.
     pub has_lost_all_hosts: bool,
+    /// The time at which each step was due, by its index.
+    pub(crate) step_times: BTreeMap<usize, Time>,
+    /// The first promotion of a replica after the first step.
+    pub(crate) promoted_at: Option<Time>,
+    /// The first restart of a node.
+    pub(crate) restarted_at: Option<Time>,
+    pub(crate) has_fault: bool,
+    /// The last start or end of a fault.
+    pub(crate) last_fault_at: Option<Time>,
+    /// The nodes whose processes do not run at the end.
+    pub(crate) stopped_nodes: BTreeSet<NodeId>,
+    /// The nodes whose hosts are down at the end.
+    pub(crate) dead_hosts: Vec<NodeId>,
+    /// The times of the programs' connection attempts.
+    pub(crate) dials: Vec<Time>,
+    /// The programs' commands that ended with a timeout.
+    pub(crate) timeouts: Vec<TimedOutCommand>,
+    /// The first node that was promoted although it was not replicating when its primary stopped.
+    pub detached_successor: Option<DetachedSuccessor>,
+    /// Each report of a node's role, in order.
+    pub(crate) roles: Vec<(Time, NodeId, Role)>,
 }
 
 /// Returns the time that lost writes cover. A short gap between two of them is only think time.
@@ -81,36 +102,15 @@ pub struct TrialRun {
     pub report: RunReport,
     /// The notable outages of each real client, and the worst of each group of modelled ones.
     pub outages: Vec<ExplainedOutage>,
-    pub extent: FailoverExtent,
-    /// The time at which each step was due, by its index.
-    pub(crate) step_times: BTreeMap<usize, Time>,
-    /// The first promotion of a replica after the first step.
-    pub(crate) promoted_at: Option<Time>,
-    /// The first restart of a node.
-    pub(crate) restarted_at: Option<Time>,
-    pub(crate) has_fault: bool,
-    /// The last start or end of a fault.
-    pub(crate) last_fault_at: Option<Time>,
-    /// The nodes whose processes do not run at the end.
-    pub(crate) stopped_nodes: BTreeSet<NodeId>,
-    /// The nodes whose hosts are down at the end.
-    pub(crate) dead_hosts: Vec<NodeId>,
-    /// The times of the programs' connection attempts.
-    pub(crate) dials: Vec<Time>,
+    pub events: FailoverEvents,
     /// The pauses after a failure that the program also makes without the fault.
     pub(crate) idle_periods: Vec<Range<Time>>,
     /// The kinds of request that a reconnect has moved to another database.
     pub(crate) database_changes: Vec<DatabaseChange>,
-    /// The programs' commands that ended with a timeout.
-    pub(crate) timeouts: Vec<TimedOutCommand>,
     /// True if a Sentinel was disabled while no client had a connection to it.
     pub(crate) has_struck_unused_sentinel: bool,
     /// True if a node held a client's commands after its manual failover had ended.
     pub has_leftover_pause: bool,
-    /// The first node that was promoted although it was not replicating when its primary stopped.
-    pub detached_successor: Option<DetachedSuccessor>,
-    /// Each report of a node's role, in order.
-    pub(crate) roles: Vec<(Time, NodeId, Role)>,
 }
 
 impl TrialRun {
@@ -147,12 +147,6 @@ impl TrialRun {
         self.plan.has_stopped_program() && !self.outages.iter().any(is_stuck)
     }
 
-    /// Returns the number of messages that subscribers missed, in order of their publication time.
-    /// A message counts once for each subscriber. Popped elements are not included.
-    pub(crate) fn lost_messages(&self) -> &[(Time, u64)] {
-        &self.report.lost_messages
-    }
-
     /// Returns, for each request of a program that never got a reply, the time at which its client
     /// was served again on another connection.
     pub(crate) fn unanswered_requests(&self) -> Vec<Time> {
@@ -174,15 +168,11 @@ impl TrialRun {
     /// Returns the start of the failover. A drill first stops the Sentinels that are already down.
     pub fn began_at(&self) -> Time {
         let due = self
+            .events
             .step_times
             .iter()
             .filter(|(index, _)| !stops_sentinel(&self.plan.timeline[**index]));
         due.map(|(_, at)| *at).min().unwrap_or_default()
-    }
-
-    /// Returns the number of findings with `cause`.
-    pub(crate) fn count(&self, cause: Cause) -> u64 {
-        self.report.count_findings(cause)
     }
 
     /// Returns the lost writes of the probes.
@@ -223,22 +213,11 @@ pub fn last_contact(plan: &Plan) -> Time {
 pub struct TrialObserver {
     /// The roles of the nodes.
     state: DeploymentState,
-    extent: FailoverExtent,
+    pub(crate) events: FailoverEvents,
     /// The worst outages.
     pub(crate) outages: Vec<ClientOutage>,
-    step_times: BTreeMap<usize, Time>,
-    pub(crate) promoted_at: Option<Time>,
-    restarted_at: Option<Time>,
-    has_fault: bool,
-    last_fault_at: Option<Time>,
-    stopped_nodes: BTreeSet<NodeId>,
-    dead_hosts: Vec<NodeId>,
-    dials: Vec<Time>,
-    timeouts: Vec<TimedOutCommand>,
     struck_sentinel: StruckSentinelWatch,
     successors: SuccessorWatch,
-    detached_successor: Option<DetachedSuccessor>,
-    roles: Vec<(Time, NodeId, Role)>,
 }
 
 impl TrialObserver {
@@ -246,40 +225,29 @@ impl TrialObserver {
         TrialObserver {
             state: DeploymentState::new(plan, plan.version),
             outages: Vec::new(),
-            extent: FailoverExtent::default(),
-            step_times: BTreeMap::new(),
-            promoted_at: None,
-            restarted_at: None,
-            has_fault: false,
-            last_fault_at: None,
-            stopped_nodes: BTreeSet::new(),
-            dead_hosts: Vec::new(),
-            dials: Vec::new(),
-            timeouts: Vec::new(),
+            events: FailoverEvents::default(),
             struck_sentinel: StruckSentinelWatch::default(),
             successors: SuccessorWatch::default(),
-            detached_successor: None,
-            roles: Vec::new(),
         }
     }
 
     fn note_role(&mut self, id: NodeId, record: &Record) {
         self.state.observe(record);
         let node = self.state.node(id);
-        self.roles.push((record.at, id, node.is.role));
+        self.events.roles.push((record.at, id, node.is.role));
 
         // A promotion before the first step is not a result of the trial's failover.
-        if node.promoted_at == record.at && !self.step_times.is_empty() {
-            self.promoted_at.get_or_insert(record.at);
+        if node.promoted_at == record.at && !self.events.step_times.is_empty() {
+            self.events.promoted_at.get_or_insert(record.at);
         }
 
         let was_replica = node
             .previous_report
             .is_some_and(|role| role.primary.is_some());
         if was_replica && node.is.primary.is_none() {
-            self.extent.promotions.push(id);
+            self.events.promotions.push(id);
             let detached = self.successors.note_promotion(&self.state.plan, id);
-            self.detached_successor = self.detached_successor.or(detached);
+            self.events.detached_successor = self.events.detached_successor.or(detached);
         }
     }
 
@@ -329,21 +297,10 @@ impl TrialObserver {
             plan: self.state.plan,
             report,
             outages,
-            extent: self.extent,
-            step_times: self.step_times,
-            promoted_at: self.promoted_at,
-            restarted_at: self.restarted_at,
-            has_fault: self.has_fault,
-            last_fault_at: self.last_fault_at,
-            stopped_nodes: self.stopped_nodes,
-            dead_hosts: self.dead_hosts,
-            dials: self.dials,
+            events: self.events,
             idle_periods: Vec::new(),
-            timeouts: self.timeouts,
             has_struck_unused_sentinel: self.struck_sentinel.has_missed_clients(),
             has_leftover_pause: false,
-            detached_successor: self.detached_successor,
-            roles: self.roles,
         }
     }
 }
@@ -362,36 +319,33 @@ impl Sink for TrialObserver {
         match record.event {
             Event::Node(id, ServerEvent::Role { .. }) => self.note_role(id, record),
             Event::Fault { kind, from, .. } => {
+                let events = &mut self.events;
                 let node = self.state.plan.node_at(from);
                 if matches!(kind, FaultKind::Crash | FaultKind::HostDown)
                     && let Some(node) = node
                 {
                     self.successors.note_stop(&self.state, node);
+                    events.stopped_nodes.insert(node);
                 }
 
                 self.state.observe(record);
-                self.has_fault = true;
-                self.last_fault_at = Some(record.at);
+                events.has_fault = true;
+                events.last_fault_at = Some(record.at);
 
                 if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
-                    self.restarted_at.get_or_insert(record.at);
-                    self.dead_hosts.retain(|dead| Some(*dead) != node);
+                    events.restarted_at.get_or_insert(record.at);
+                    events.dead_hosts.retain(|dead| Some(*dead) != node);
+                    events.stopped_nodes.retain(|id| Some(*id) != node);
                 } else if kind == FaultKind::HostDown
                     && let Some(node) = node
                 {
-                    self.dead_hosts.push(node);
-                    self.extent.has_lost_all_hosts |=
-                        self.dead_hosts.len() == self.state.plan.nodes.len();
-                }
-
-                if matches!(kind, FaultKind::Restart | FaultKind::HostUp) {
-                    self.stopped_nodes.retain(|stopped| Some(*stopped) != node);
-                } else if matches!(kind, FaultKind::Crash | FaultKind::HostDown) {
-                    self.stopped_nodes.extend(node);
+                    events.dead_hosts.push(node);
+                    events.has_lost_all_hosts |=
+                        events.dead_hosts.len() == self.state.plan.nodes.len();
                 }
             }
             Event::Sentinel { what, .. } => {
-                self.has_fault |= what.is_process_event() && record.at > Time::ZERO
+                self.events.has_fault |= what.is_process_event() && record.at > Time::ZERO
             }
             Event::Net(TcpEvent::Dialled { from, .. }) => {
                 let plan = &self.state.plan;
@@ -399,7 +353,7 @@ impl Sink for TrialObserver {
                     .client_at(from)
                     .is_some_and(|client| plan.is_external(client))
                 {
-                    self.dials.push(record.at);
+                    self.events.dials.push(record.at);
                 }
             }
             Event::Client(
@@ -410,7 +364,7 @@ impl Sink for TrialObserver {
                     ..
                 },
             ) if self.state.plan.is_external(client) => {
-                self.timeouts.push(TimedOutCommand {
+                self.events.timeouts.push(TimedOutCommand {
                     ended_at: record.at,
                     waited: took,
                 });
@@ -420,7 +374,7 @@ impl Sink for TrialObserver {
     }
 
     fn step(&mut self, at: Time, index: usize) {
-        self.step_times.entry(index).or_insert(at);
+        self.events.step_times.entry(index).or_insert(at);
 
         let plan = &self.state.plan;
         if let Some(step) = plan.timeline.get(index) {
@@ -450,6 +404,6 @@ impl Sink for TrialObserver {
     }
 
     fn lost_writes(&mut self, lost: &LostWritesByTime) {
-        self.extent.lost_span = covered_time(lost);
+        self.events.lost_span = covered_time(lost);
     }
 }

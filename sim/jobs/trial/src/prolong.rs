@@ -28,6 +28,7 @@ pub(crate) fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
 
     let steps = steps::read(&run.plan);
     let timed_steps = run
+        .events
         .step_times
         .iter()
         .filter_map(|(index, at)| Some((steps.get(*index)?, *at)));
@@ -57,7 +58,7 @@ pub(crate) fn fault_ends(run: &TrialRun, least: Duration) -> Vec<FaultEnd> {
         };
         let Some(fault) = fault else { continue };
 
-        let has_promoted = run.promoted_at.is_some_and(|at| fault.contains(&at));
+        let has_promoted = run.events.promoted_at.is_some_and(|at| fault.contains(&at));
         if has_promoted || fault.end.since(fault.start) >= least {
             ends.push(FaultEnd {
                 at: fault.end,
@@ -94,7 +95,7 @@ pub fn with_time_to_end(plan: &Plan) -> Option<Plan> {
 pub(crate) fn prolonged(run: &TrialRun, end: Time) -> Option<Plan> {
     let plan = &run.plan;
     let mut steps = steps::read(plan);
-    for (&index, &due) in &run.step_times {
+    for (&index, &due) in &run.events.step_times {
         let step = steps.get_mut(index)?;
         let time = if due < end {
             // A fault that is still in force at `end` lasts longer.

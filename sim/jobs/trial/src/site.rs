@@ -50,6 +50,12 @@ pub fn first_successor(plan: &Plan) -> Option<NodeId> {
     successor_among(plan, replicas_of(plan, plan.root_of(member)))
 }
 
+/// Returns the address of a node, as the arguments of a command.
+pub fn host_and_port(plan: &Plan, node: NodeId) -> String {
+    let address = plan.addresses.entry(AddressBook::of(node));
+    format!("{} {}", address.host, address.port)
+}
+
 /// The facts from which the [catalogue](crate::catalogue) builds the steps of a failover.
 pub struct FailoverSite<'a> {
     pub plan: &'a Plan,
@@ -105,12 +111,7 @@ impl FailoverSite<'_> {
     /// Returns the replica's name, and its host and port as the arguments of a command.
     pub(crate) fn successor(&self) -> Result<(&str, String), &'static str> {
         let (id, name) = self.replica.ok_or("needs a replica")?;
-        Ok((name, self.address_of(id)))
-    }
-
-    pub(crate) fn address_of(&self, node: NodeId) -> String {
-        let address = self.plan.addresses.entry(AddressBook::of(node));
-        format!("{} {}", address.host, address.port)
+        Ok((name, host_and_port(self.plan, id)))
     }
 
     /// Returns whether the servers have `SENTINEL FAILOVER COORDINATED`, which is new in Valkey 9.0.

@@ -28,17 +28,17 @@ impl TrialRun {
 
         let mut others = others.iter();
         let is_only_fault = others.all(|step| step.action.kind() == ActionKind::Command);
-        if length > STALL_TIME || !is_only_fault || self.promoted_at.is_some() {
+        if length > STALL_TIME || !is_only_fault || self.events.promoted_at.is_some() {
             return None;
         }
 
-        let start = *self.step_times.get(&0)?;
+        let start = *self.events.step_times.get(&0)?;
         Some(start..start + length)
     }
 
     /// Returns the commands that timed out during a stall, unless there are none.
     pub(crate) fn timeouts_in(&self, stall: Range<Time>) -> Option<StallTimeouts> {
-        let commands = self.timeouts.iter();
+        let commands = self.events.timeouts.iter();
         let waits = commands
             .filter(|command| stall.contains(&command.ended_at))
             .map(|command| command.waited);

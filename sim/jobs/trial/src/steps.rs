@@ -88,6 +88,22 @@ pub fn point(name: &str, node: &str) -> ActionSpec {
     }
 }
 
+pub(crate) fn kill(node: &str, restart_after: Option<Duration>) -> ActionSpec {
+    let node = node.to_owned();
+    ActionSpec::Crash {
+        node,
+        restart_after,
+    }
+}
+
+pub(crate) fn freeze(node: &str, lasts: Duration) -> ActionSpec {
+    let node = node.to_owned();
+    ActionSpec::Pause {
+        node,
+        lasts: Some(lasts),
+    }
+}
+
 pub(crate) fn terminate(node: &str, grace: Option<Duration>) -> ActionSpec {
     let node = node.to_owned();
     ActionSpec::Terminate { node, grace }

@@ -1,10 +1,10 @@
-//! The counts of a run or of a period in it, and the one way in which they become figures.
+//! The counts and the outages from which the figures of a run, or of a period in it, are built.
 
 use rebound_diagnosis::events::ClientOutage;
 use rebound_diagnosis::report::ExplainedOutage;
 use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{
-    Cause, CheckId, JudgedExtent, Owner, ReadOrWrite, RunHarm, RunReport,
+    Cause, CheckId, Finding, JudgedExtent, Owner, ReadOrWrite, RunHarm, RunReport,
 };
 use rebound_scenario::scenario::Plan;
 
@@ -75,138 +75,65 @@ impl MeasuredOutage {
     }
 }
 
-/// A number of events, of which some may have gone unseen.
-#[derive(Copy, Clone)]
-pub(crate) struct ObservedCount {
-    pub seen: u64,
-    pub is_exact: bool,
+/// Events that were seen did happen, but zero is a claim that needs an exact count.
+pub(crate) fn known_count(seen: u64, is_exact: bool) -> Option<u64> {
+    (seen > 0 || is_exact).then_some(seen)
 }
 
-impl ObservedCount {
-    /// Counts the resends that had an effect. `count` returns the number of findings with a cause.
-    pub(crate) fn of_duplicates(report: &RunReport, count: impl Fn(Cause) -> u64) -> ObservedCount {
-        let undecided = count(Cause::IdenticalRequests) + count(Cause::UnseenEffect);
-        let is_unchecked =
-            report.writes.duplicated > 0 && report.checks_off.contains(&CheckId::DuplicateWrite);
+/// Counts the resends that had an effect. `count` returns the number of findings with a cause. With
+/// unjudged repeats, only the program can know whether a resend did harm.
+pub(crate) fn count_duplicates(
+    report: &RunReport,
+    count: impl Fn(Cause) -> u64,
+    has_unjudged_repeats: bool,
+) -> Option<u64> {
+    let undecided = count(Cause::IdenticalRequests) + count(Cause::UnseenEffect);
+    let is_unchecked =
+        report.writes.duplicated > 0 && report.checks_off.contains(&CheckId::DuplicateWrite);
+    let is_exact = !is_unchecked && undecided == 0 && !has_unjudged_repeats;
 
-        ObservedCount {
-            seen: count(Cause::EffectAgain) + count(Cause::MisleadingReply),
-            is_exact: !is_unchecked && undecided == 0,
-        }
-    }
-
-    /// Events that were seen did happen, but zero is a claim that needs an exact count.
-    fn figure(self) -> Option<u64> {
-        (self.seen > 0 || self.is_exact).then_some(self.seen)
-    }
+    let seen = count(Cause::EffectAgain) + count(Cause::MisleadingReply);
+    known_count(seen, is_exact)
 }
 
-/// The harm that was counted for one failover.
-pub(crate) struct HarmTally {
-    /// The record of the run, or of the failover's period in it.
-    pub harm: RunHarm,
-    pub began_at: Time,
-    /// False if the clients saw only a part of the failover, and so only a part of its outage.
-    pub is_complete: bool,
-    pub outages: Vec<MeasuredOutage>,
-    /// The lost writes of all clients, including the probes.
-    pub lost_writes: ObservedCount,
-    pub lost_by_probes: u64,
-    /// The time at which the oldest lost write was acknowledged.
-    pub oldest_loss: Option<Time>,
-    pub lost_messages: u64,
-    pub duplicates: ObservedCount,
-    /// True if only the program can know whether a resend did harm.
-    pub has_unjudged_repeats: bool,
-    pub unanswered_requests: u64,
-    pub failed_calls: Option<u64>,
-    pub bounces: u64,
+/// Returns whether a finding is the loss of a write from long before the failover began.
+pub(crate) fn is_old_loss(finding: &Finding, began_at: Time) -> bool {
+    finding.check == CheckId::LostWrite && Time(finding.at_ns) + OLD_DATA < began_at
 }
 
-impl HarmTally {
-    /// Returns the counts that the report of a whole run has.
-    pub(crate) fn of_report(report: &RunReport, outages: Vec<MeasuredOutage>) -> HarmTally {
-        let losses = report
-            .findings
-            .iter()
-            .filter(|finding| finding.check == CheckId::LostWrite);
-
-        HarmTally {
-            harm: report.harm.clone().unwrap_or_default(),
-            began_at: Time::ZERO,
-            is_complete: true,
-            outages,
-            lost_writes: ObservedCount {
-                seen: report.writes.lost,
-                is_exact: JudgedExtent::of_run(CheckId::LostWrite, report) == JudgedExtent::Whole,
-            },
-            lost_by_probes: 0,
-            oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
-            lost_messages: 0,
-            duplicates: ObservedCount::of_duplicates(report, |cause| report.count_findings(cause)),
-            has_unjudged_repeats: false,
-            unanswered_requests: 0,
-            failed_calls: None,
-            bounces: report.bounces.total,
-        }
-    }
-
-    /// Probes are clients that a drill adds to measure outages, so their writes are not the user's.
-    pub(crate) fn harm_without_probes(&self) -> RunHarm {
-        let lost_by_users = ObservedCount {
-            seen: self.lost_writes.seen.saturating_sub(self.lost_by_probes),
-            ..self.lost_writes
-        };
-        RunHarm {
-            lost_writes: lost_by_users.figure(),
-            groups: Vec::new(),
-            ..self.harm.clone()
-        }
-    }
-
-    pub(crate) fn figures(&self) -> FailoverFigures {
-        let longest =
-            |part: fn(&MeasuredOutage) -> u64| self.outages.iter().map(part).max().unwrap_or(0);
-        let client_ns = longest(|outage| outage.client_ns);
-        let unexplained_ns = longest(|outage| outage.unexplained_ns);
-
-        let duplicates = ObservedCount {
-            is_exact: self.duplicates.is_exact && !self.has_unjudged_repeats,
-            ..self.duplicates
-        };
-        let is_old = |acknowledged_at: Time| acknowledged_at + OLD_DATA < self.began_at;
-
-        let no_outage = Some(OutageLength::observed(0, self.is_complete));
-        let mut figures = FailoverFigures {
-            harm: RunHarm {
-                outage_ns: 0,
-                ..self.harm_without_probes()
-            },
-            // The client's part is unknown if a longer part has no known owner.
-            client_outage_ns: (client_ns >= unexplained_ns).then_some(client_ns),
-            recovered: true,
-            failed_calls: self.failed_calls,
-            lost_span_ns: None,
-            lost_messages: self.lost_messages,
-            duplicates: duplicates.figure(),
-            unanswered_requests: self.unanswered_requests,
-            bounces: self.bounces,
-            write_outage: no_outage,
-            read_outage: no_outage,
-            loses_old_data: self.oldest_loss.is_some_and(is_old),
-            probe_lost_writes: self.lost_by_probes > 0,
-            probe_needs_repair: false,
-        };
-
-        for outage in &self.outages {
-            figures.include(outage);
-        }
-        figures.update_worst();
-        figures
+/// Probes are clients that a drill adds to measure outages, so their writes are not the user's.
+pub(crate) fn harm_without_probes(report: &RunReport, lost_by_probes: u64) -> RunHarm {
+    let lost_by_users = report.writes.lost.saturating_sub(lost_by_probes);
+    RunHarm {
+        lost_writes: JudgedExtent::of_run(CheckId::LostWrite, report).known(lost_by_users),
+        groups: Vec::new(),
+        ..report.harm.clone().unwrap_or_default()
     }
 }
 
 impl FailoverFigures {
+    /// Completes the counts with the figures of `outages`. Unless the run `is_complete`, the clients
+    /// saw only a part of the failover, and so only a part of its outage.
+    pub(crate) fn with_outages(mut self, outages: &[MeasuredOutage], is_complete: bool) -> Self {
+        let longest =
+            |part: fn(&MeasuredOutage) -> u64| outages.iter().map(part).max().unwrap_or(0);
+        let client_ns = longest(|outage| outage.client_ns);
+        let unexplained_ns = longest(|outage| outage.unexplained_ns);
+        // The client's part is unknown if a longer part has no known owner.
+        self.client_outage_ns = (client_ns >= unexplained_ns).then_some(client_ns);
+
+        self.harm.outage_ns = 0;
+        self.recovered = true;
+        self.write_outage = Some(OutageLength::observed(0, is_complete));
+        self.read_outage = self.write_outage;
+        for outage in outages {
+            self.include(outage);
+        }
+
+        self.update_worst();
+        self
+    }
+
     pub(crate) fn include(&mut self, outage: &MeasuredOutage) {
         let length = outage.length;
         let worst = if outage.of_writes {

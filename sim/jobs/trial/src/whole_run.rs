@@ -6,14 +6,14 @@ use rebound_engine::{Duration, Time};
 use rebound_scenario::results::{Cause, CheckId, Finding, Owner, RunHarm, StepOutcome};
 
 use crate::facts::{
-    ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts,
-    TrialMiss, UnavoidableHarm,
+    ExitExcuse, FailedExit, FindingFact, HiddenOutage, ProgramOutcome, RunFacts, ServerOutcome,
+    TrialFacts, TrialMiss,
 };
-use crate::figures::OutageLength;
+use crate::figures::{FailoverFigures, OutageLength};
 use crate::measure::MeasuredTrial;
 use crate::observation::{TrialRun, last_contact};
 use crate::rhythm::{RequestLog, RequestSilence};
-use crate::tally::{HarmTally, MeasuredOutage};
+use crate::tally::{MeasuredOutage, count_duplicates, harm_without_probes, is_old_loss};
 
 /// The behaviour of a program without faults. The default suits modelled clients.
 #[derive(Copy, Clone, Debug, Default)]
@@ -51,15 +51,12 @@ impl MeasuredTrial {
 
         TrialFacts {
             figures: self.figures.clone(),
-            runs: self.runs.iter().map(|run| run.tally().into()).collect(),
+            runs: self.runs.iter().map(TrialRun::facts).collect(),
             findings: self.findings(habits),
             checks_off: first.report.checks_off.clone(),
             churn: first.churn(&first.outages, |_| true),
-            final_obstacle: None,
             miss,
             moves_primary: self.intent.moves_primary,
-            lacks_promotion: false,
-            unavoidable: UnavoidableHarm::default(),
             servers: self.server_outcome(),
             program,
             stopped_after: unfinished.map(|run| run.plan.time_to_end()),
@@ -68,12 +65,12 @@ impl MeasuredTrial {
             stopped_work_outages: self.stopped_work_outages(),
             hidden_outages,
             output: self.output.clone(),
-            wait_until_fault_end: Duration::default(),
             stall_timeouts: first
                 .brief_stall()
                 .and_then(|stall| first.timeouts_in(stall)),
             // The time that a client may take to follow the servers, plus its usual pause.
             patience: first.patience().map(|time| time + habits.think_time),
+            ..TrialFacts::default()
         }
     }
 
@@ -155,7 +152,7 @@ impl MeasuredTrial {
 
     fn server_outcome(&self) -> ServerOutcome {
         let first = &self.runs[0];
-        let is_promoted = self.runs.iter().any(|run| run.promoted_at.is_some());
+        let is_promoted = self.runs.iter().any(|run| run.events.promoted_at.is_some());
 
         if self.intent.moves_primary && !is_promoted {
             ServerOutcome::NotPromoted
@@ -201,25 +198,36 @@ impl MeasuredTrial {
 impl TrialRun {
     /// Returns the record that `rebound run` gives, without the lost writes of the probes.
     pub fn harm(&self) -> RunHarm {
-        self.tally().harm_without_probes()
+        harm_without_probes(&self.report, self.lost_by_probes())
     }
 
-    /// Counts the harm of the whole run.
-    pub(crate) fn tally(&self) -> HarmTally {
-        let outages = self
-            .outages
-            .iter()
-            .map(|outage| MeasuredOutage::new(outage, self.length_of(outage)));
+    pub(crate) fn figures(&self) -> FailoverFigures {
+        let report = &self.report;
+        let count = |cause| report.count_findings(cause);
+        let has_unjudged_repeats = self.unjudged_repeats().next().is_some();
+        let began_at = self.began_at();
+        let mut findings = report.findings.iter();
 
-        HarmTally {
-            began_at: self.began_at(),
-            is_complete: self.is_complete() && !self.exits_during_outage(),
-            lost_by_probes: self.lost_by_probes(),
-            lost_messages: self.lost_messages().iter().map(|(_, count)| count).sum(),
+        let counts = FailoverFigures {
+            harm: self.harm(),
+            failed_calls: report.calls.as_ref().map(|calls| calls.failed),
+            lost_messages: report.lost_messages.iter().map(|(_, count)| count).sum(),
             unanswered_requests: self.unanswered_requests().len() as u64,
-            has_unjudged_repeats: self.unjudged_repeats().next().is_some(),
-            failed_calls: self.report.calls.as_ref().map(|calls| calls.failed),
-            ..HarmTally::of_report(&self.report, outages.collect())
+            duplicates: count_duplicates(report, count, has_unjudged_repeats),
+            bounces: report.bounces.total,
+            loses_old_data: findings.any(|finding| is_old_loss(finding, began_at)),
+            probe_lost_writes: self.lost_by_probes() > 0,
+            ..FailoverFigures::default()
+        };
+        let is_complete = self.is_complete() && !self.exits_during_outage();
+        counts.with_outages(&self.facts().outages, is_complete)
+    }
+
+    fn facts(&self) -> RunFacts {
+        let measure = |outage| MeasuredOutage::new(outage, self.length_of(outage));
+        RunFacts {
+            outages: self.outages.iter().map(measure).collect(),
+            lost_writes: self.harm().lost_writes,
         }
     }
 
@@ -264,7 +272,7 @@ impl TrialRun {
     }
 
     fn miss(&self) -> Option<TrialMiss> {
-        if self.report.stopped.is_none() && self.count(Cause::Untouched) > 0 {
+        if self.report.stopped.is_none() && self.report.count_findings(Cause::Untouched) > 0 {
             return Some(TrialMiss::Untouched);
         }
 
@@ -278,11 +286,11 @@ impl TrialRun {
 
     fn is_subscribed_at_dead_host(&self) -> bool {
         let node = RequestLog::of(&self.plan).subscribed_at();
-        node.is_some_and(|node| self.dead_hosts.contains(&node))
+        node.is_some_and(|node| self.events.dead_hosts.contains(&node))
     }
 
     fn is_undisturbed(&self) -> bool {
-        !self.has_fault && self.promoted_at.is_none() && self.outages.is_empty()
+        !self.events.has_fault && self.events.promoted_at.is_none() && self.outages.is_empty()
     }
 
     pub(crate) fn has_open_outage(&self) -> bool {
@@ -347,7 +355,7 @@ impl TrialRun {
         }
 
         // A program that dies of its first error has no outage, but leaves before the recovery.
-        let replaced_at = self.promoted_at.or(self.restarted_at);
+        let replaced_at = self.events.promoted_at.or(self.events.restarted_at);
         let recovered_at = replaced_at.unwrap_or(began_at + REACTION_TIME);
         self.plan.visit.is_some() && last_contact(&self.plan) < recovered_at
     }
@@ -356,7 +364,12 @@ impl TrialRun {
     fn lost_writes_before_exit(&self) -> bool {
         if let Some(loss) = self.finding(CheckId::LostWrite)
             && let Some(exit) = self.finding(CheckId::ProgramFailed)
-            && let Some(replaced_at) = self.promoted_at.into_iter().chain(self.restarted_at).min()
+            && let Some(replaced_at) = self
+                .events
+                .promoted_at
+                .into_iter()
+                .chain(self.events.restarted_at)
+                .min()
         {
             let is_blameless = matches!(loss.owner(), Owner::Scenario | Owner::Servers);
             let is_earlier = loss.at_ns.max(replaced_at.0) < exit.at_ns;

@@ -21,6 +21,15 @@ pub struct ChangeCondition {
     pub input: &'static str,
 }
 
+impl ChangeCondition {
+    pub(super) fn describe(&self) -> String {
+        format!(
+            "The harm and this remedy apply only if {}, as the drills assume. Pass {} to settle that.",
+            self.clause, self.input
+        )
+    }
+}
+
 pub(crate) fn any_has(changes: &[Change], property: Property) -> bool {
     changes.iter().any(|change| change.remedy.has(property))
 }

@@ -1,12 +1,11 @@
 //! The lines below a risk that say what to change, and what that achieves.
 
 use itertools::Itertools;
-use rebound_advice::remedy::Remedy;
 use rebound_advice::rule::HarmKind;
 use rebound_sim::results::Margin;
 
 use super::{AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy};
-use crate::cause::RiskCause;
+use crate::cause::{RestartSource, RiskCause};
 use crate::risk::{DrillRisk, RiskKind};
 
 /// Describes the fix for the first drill of `risk`, and names the drills for which it is not enough.
@@ -177,5 +176,31 @@ fn describe_absence(risk: &DrillRisk, advice: Option<&DrillAdvice>) -> String {
 
 /// Returns the change that removes a cause by definition, for when no run could measure one.
 fn untested_remedy(cause: &RiskCause) -> Option<&'static str> {
-    Remedy::in_words(cause.symptom()?)
+    use RiskCause::*;
+
+    Some(match cause {
+        FewVoters { .. } => "spread the slots over three primaries, each with a replica",
+        NoReplica => {
+            "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels"
+        }
+        NoAutomaticFailover | ImpossibleQuorum { .. } => "run three Sentinels with a quorum of 2",
+        RepeatedFailovers { .. } => {
+            "raise that time to 5s or more, once the servers restart with their data"
+        }
+        SharedHost => "spread the processes over three hosts, in different zones",
+        Restart { source, .. } if *source == RestartSource::NoVolume => {
+            "give each server a persistent volume, and keep an AOF on it. That restarts the server \
+             empty, so back up the data first"
+        }
+        Restart { .. }
+        | StalePrimary
+        | TwoPrimaries
+        | RivalPrimary
+        | WritableReplica { .. }
+        | Unreplicated
+        | DetachedSuccessor { .. }
+        | Obstacle { .. }
+        | Bounce { .. }
+        | Mistake { .. } => return None,
+    })
 }

@@ -78,7 +78,7 @@ impl Serialize for AdviceObstacle {
 }
 
 /// One change or several, and their measured effect.
-#[derive(Clone, Serialize, JsonSchema)]
+#[derive(Clone, Default, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DrillRemedy {
     /// The changes, as a phrase that follows "with".

@@ -7,7 +7,6 @@ use rebound_advice::remedy::Property;
 use rebound_advice::rule::{HarmKind, only_delays, worsens};
 use rebound_batch::Error;
 use rebound_batch::pool::{Pool, ResultOrder};
-use rebound_sim::results::RunHarm;
 use rebound_trial::catalogue::FailoverKind;
 use rebound_trial::figures::{FailoverFigures, OutageLength};
 
@@ -109,15 +108,10 @@ pub(crate) struct SafetyCheck {
     pub as_assumed: Vec<ScreeningCase>,
     /// Each drill at each extreme, the most revealing drills first.
     at_extremes: Vec<ScreeningCase>,
-    threads: usize,
 }
 
 impl SafetyCheck {
-    pub(crate) fn new(
-        runs: &AdviceRuns<'_>,
-        drills: &[FailoverKind],
-        threads: usize,
-    ) -> SafetyCheck {
+    pub(crate) fn new(runs: &AdviceRuns<'_>, drills: &[FailoverKind]) -> SafetyCheck {
         let mut as_assumed = Vec::new();
         let mut at_extremes = Vec::new();
 
@@ -159,7 +153,6 @@ impl SafetyCheck {
         SafetyCheck {
             as_assumed,
             at_extremes,
-            threads,
         }
     }
 
@@ -211,8 +204,9 @@ impl SafetyCheck {
             return Ok(());
         }
 
-        let pool = Pool::new(self.threads, ResultOrder::OfJobs);
-        for batch in cases.chunks(self.threads) {
+        let threads = runs.rehearsal.settings.threads;
+        let pool = Pool::new(threads, ResultOrder::OfJobs);
+        for batch in cases.chunks(threads) {
             let results = pool.map(batch, |case| check(runs, case, changes))?;
             for (case, result) in batch.iter().zip(results) {
                 findings.add(case, result, changes);
@@ -256,16 +250,7 @@ fn check(
 
     // `before` starts harmless, so a harmless result needs no unchanged run. It then takes the
     // worst figures of one unchanged run after another, until they are as bad as `after`.
-    let mut before = FailoverFigures {
-        harm: RunHarm {
-            lost_writes: Some(0),
-            ..RunHarm::default()
-        },
-        recovered: true,
-        write_outage: Some(OutageLength::Ns(0)),
-        read_outage: Some(OutageLength::Ns(0)),
-        ..FailoverFigures::default()
-    };
+    let mut before = FailoverFigures::new(Some(0), OutageLength::Ns(0));
     let mut offsets = case.seed_offset..case.seed_offset + BASELINE_SEEDS;
     while worsens(&before, &after) {
         let Some(offset) = offsets.next() else {
@@ -287,9 +272,7 @@ mod tests {
         FailoverFigures {
             lost_span_ns: Some(span_ns),
             loses_old_data,
-            write_outage: Some(OutageLength::Ns(0)),
-            read_outage: Some(OutageLength::Ns(0)),
-            ..FailoverFigures::default()
+            ..FailoverFigures::new(None, OutageLength::Ns(0))
         }
     }
 

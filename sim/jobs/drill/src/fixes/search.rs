@@ -55,7 +55,7 @@ impl<'a> RemedySearch<'a> {
 
         RemedySearch {
             keeps_room: false,
-            safety: SafetyCheck::new(&runs, &drills, rehearsal.settings.threads),
+            safety: SafetyCheck::new(&runs, &drills),
             runs,
             remedies: Vec::new(),
         }

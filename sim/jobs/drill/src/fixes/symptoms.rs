@@ -12,7 +12,7 @@ use rebound_sim::scenario::Plan;
 use rebound_trial::observation::is_probe;
 
 use super::AdviceTarget;
-use crate::cause::{RestartSource, RiskCause};
+use crate::cause::RiskCause;
 
 impl<'a> AdviceTarget<'a> {
     /// Returns the symptoms, without any harmed clients.
@@ -82,32 +82,4 @@ impl<'a> AdviceTarget<'a> {
 pub(super) fn client_groups(plan: &Plan) -> Vec<usize> {
     let groups = plan.groups.iter();
     groups.positions(|group| !is_probe(&group.name)).collect()
-}
-
-impl RiskCause {
-    /// Returns its symptom, if the shape of the deployment shows that without a run.
-    pub(super) fn symptom(&self) -> Option<Symptom> {
-        use RiskCause::*;
-        match self {
-            FewVoters { .. } => Some(Symptom::FewVoters),
-            NoReplica => Some(Symptom::NoReplica),
-            NoAutomaticFailover | ImpossibleQuorum { .. } => Some(Symptom::NoSentinelMajority),
-            RepeatedFailovers { .. } => Some(Symptom::RepeatedFailovers),
-            SharedHost => Some(Symptom::SharedHost),
-            Restart {
-                source: RestartSource::NoVolume,
-                ..
-            } => Some(Symptom::NoVolume),
-            Restart { .. }
-            | StalePrimary
-            | TwoPrimaries
-            | RivalPrimary
-            | WritableReplica { .. }
-            | Unreplicated
-            | DetachedSuccessor { .. }
-            | Obstacle { .. }
-            | Bounce { .. }
-            | Mistake { .. } => None,
-        }
-    }
 }

@@ -5,21 +5,11 @@ use rebound_advice::recipe::RecipeAdvice;
 use rebound_recipes::RecipeExcerpt;
 use rebound_trial::figures::FailoverFigures;
 
-use super::change::ChangeCondition;
 use super::runs::ScreeningCase;
 use super::safety::{RemedyObjection, SafetyFindings};
 use super::{
     AdviceObstacle, ChangeInstructions, DrillAdvice, DrillRemedy, RecommendedChange, RemedyCost,
 };
-
-impl ChangeCondition {
-    pub(super) fn describe(&self) -> String {
-        format!(
-            "The harm and this remedy apply only if {}, as the drills assume. Pass {} to settle that.",
-            self.clause, self.input
-        )
-    }
-}
 
 fn describe_recipe(recipe: &RecipeAdvice) -> String {
     format!(
@@ -106,8 +96,8 @@ impl SafetyFindings {
     }
 }
 
-fn ask_for<'a>(inputs: impl Iterator<Item = &'a &'static str>) -> Option<String> {
-    let inputs = inputs.unique().join(", and ");
+fn ask_for(inputs: &[&str]) -> Option<String> {
+    let inputs = inputs.iter().unique().join(", and ");
     (!inputs.is_empty()).then(|| format!("A guessed library gets no advice: pass {inputs}."))
 }
 
@@ -134,18 +124,8 @@ impl DrillRemedy {
             with: changes.iter().map(|change| &change.with).join(" and "),
             details: changes.iter().map(RecommendedChange::details).join(" "),
             harm,
-            set: Vec::new(),
-            costs: Vec::new(),
-            costs_at_extremes: Vec::new(),
-            untried_drills: Vec::new(),
-            untried_assumptions: Vec::new(),
-            is_partial: false,
-            is_trade_off: false,
-            has_unknowns: false,
-            is_repeated: false,
-            cautions: Vec::new(),
-            is_withheld: false,
             changes,
+            ..DrillRemedy::default()
         }
     }
 
@@ -153,7 +133,7 @@ impl DrillRemedy {
     pub(super) fn withheld(advice: &DrillAdvice) -> DrillRemedy {
         DrillRemedy {
             with: "no change".to_owned(),
-            details: ask_for(advice.missing_inputs.iter()).unwrap_or_else(|| advice.describe()),
+            details: ask_for(&advice.missing_inputs).unwrap_or_else(|| advice.describe()),
             is_withheld: true,
             ..DrillRemedy::new(Vec::new(), advice.harm.clone())
         }

@@ -14,7 +14,6 @@ use rebound_sim::results::Margin;
 use rebound_sim::scenario::Plan;
 use rebound_trial::catalogue::StoppedProcesses;
 use rebound_trial::figures::FailoverFigures;
-use rebound_trial::harm::FailoverHarm;
 use rebound_trial::limits::LimitKind;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -211,28 +210,20 @@ fn kinds(
     exceeds_outage_limit: bool,
 ) -> Vec<RiskKind> {
     let mut kinds = Vec::new();
-    for shown in harm.harms() {
-        match shown {
-            FailoverHarm::OldDataLost(_) => kinds.push(RiskKind::OldDataLost),
-            FailoverHarm::RecentWritesLost(_) => kinds.push(RiskKind::RecentWritesLost),
-            FailoverHarm::NoRecovery(_) => kinds.push(RiskKind::NoRecovery),
-            FailoverHarm::WritesAtRisk
-            | FailoverHarm::EndsUnrecovered
-            | FailoverHarm::RepeatedWrites(_)
-            | FailoverHarm::LostMessages(_)
-            | FailoverHarm::LongOutage(_)
-            | FailoverHarm::ClientDelay(_) => {}
-        }
+    if harm.loses_writes() && harm.loses_old_data {
+        kinds.push(RiskKind::OldDataLost);
+    } else if harm.loses_writes() {
+        kinds.push(RiskKind::RecentWritesLost);
     }
 
-    if !kinds.contains(&RiskKind::NoRecovery) {
-        // No deployment can shorten the part of an outage that the fault itself imposes.
-        let tolerated_ns = causes.imposed_outage_ns + Margin::LONG_OUTAGE_OF_FAILOVER.0;
-        if harm.outage().known_ns() > Some(tolerated_ns) || exceeds_outage_limit {
-            kinds.push(RiskKind::LongOutage);
-        } else if causes.lacks_failover {
-            kinds.push(RiskKind::NoFailover);
-        }
+    // No deployment can shorten the part of an outage that the fault itself imposes.
+    let tolerated_ns = causes.imposed_outage_ns + Margin::LONG_OUTAGE_OF_FAILOVER.0;
+    if harm.outage().needs_repair() {
+        kinds.push(RiskKind::NoRecovery);
+    } else if harm.outage().known_ns() > Some(tolerated_ns) || exceeds_outage_limit {
+        kinds.push(RiskKind::LongOutage);
+    } else if causes.lacks_failover {
+        kinds.push(RiskKind::NoFailover);
     }
 
     if causes.repeated_failovers.is_some() {
@@ -438,11 +429,7 @@ mod tests {
     use crate::settings::SECOND;
 
     fn down(outage: OutageLength) -> FailoverFigures {
-        FailoverFigures {
-            write_outage: Some(outage),
-            read_outage: Some(outage),
-            ..FailoverFigures::default()
-        }
+        FailoverFigures::new(None, outage)
     }
 
     #[test]

@@ -122,10 +122,6 @@ impl RecipeScope {
     pub(crate) fn has_mode(&self, mode: &str) -> bool {
         self.modes.is_empty() || self.modes.contains(&mode)
     }
-
-    pub(crate) fn has_any(&self, causes: &BTreeSet<RecipeTag>) -> bool {
-        !self.tags.is_disjoint(causes)
-    }
 }
 
 fn parse_version(text: &str) -> Result<LibraryVersion, RecipeSyntaxError> {

@@ -16,11 +16,12 @@ use strum::{EnumCount, VariantArray};
 use super::pause::WritePauseTimer;
 use super::recording::RecordingObserver;
 use super::recovery::{RECOVERY_CHECKS, final_state, with_strict_checks};
-use crate::facts::{FindingFact, ServerOutcome, TrialFacts, TrialMiss};
+use crate::facts::{FindingFact, RunFacts, ServerOutcome, TrialFacts, TrialMiss};
+use crate::figures::FailoverFigures;
 use crate::judge::{TrialPolicy, TrialResult, judge};
 use crate::measure::Trial;
 use crate::observation::TrialObserver;
-use crate::tally::{HarmTally, MeasuredOutage};
+use crate::tally::{MeasuredOutage, harm_without_probes};
 
 /// With more clients, a second run that records only the worst one needs far less memory.
 const MAX_RECORDED_CLIENTS: u32 = 16;
@@ -168,7 +169,7 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
     } else {
         TrialMiss::of_steps(report, &trial.plan)
     };
-    let lacks_promotion = trial.intent.moves_primary && observer.promoted_at.is_none();
+    let lacks_promotion = trial.intent.moves_primary && observer.events.promoted_at.is_none();
 
     // The client may not use a dead shard, so only the final state shows one.
     let mut servers = final_state(report);
@@ -176,14 +177,19 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
         servers = ServerOutcome::NotPromoted;
     }
 
-    let outages = observer
-        .outages
-        .iter()
-        .map(|outage| MeasuredOutage::unexplained(outage, &trial.plan));
-    let tally = HarmTally::of_report(report, outages.collect());
+    let measure = |outage| MeasuredOutage::unexplained(outage, &trial.plan);
+    let counts = FailoverFigures {
+        harm: harm_without_probes(report, 0),
+        bounces: report.bounces.total,
+        ..FailoverFigures::default()
+    };
+    let run = RunFacts {
+        outages: observer.outages.iter().map(measure).collect(),
+        lost_writes: counts.harm.lost_writes,
+    };
 
     // Such servers have not lost all their writes yet, and a lower bound cannot be compared.
-    let mut figures = tally.figures();
+    let mut figures = counts.with_outages(&run.outages, true);
     if matches!(
         servers,
         ServerOutcome::NoPrimary | ServerOutcome::TwoPrimaries
@@ -199,7 +205,7 @@ fn collect_facts(trial: &Trial, observer: &TrialObserver, report: &RunReport) ->
     let never_served = (report.commands.served == 0).then_some(TrialMiss::NeverServed);
     TrialFacts {
         figures,
-        runs: vec![tally.into()],
+        runs: vec![run],
         findings: findings.collect(),
         checks_off: report.checks_off.clone(),
         miss: missed_step.or(never_served),

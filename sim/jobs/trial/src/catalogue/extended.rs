@@ -9,7 +9,9 @@ use rebound_server::valkey::NodeId;
 use super::{FailoverKind, FailoverScript, LONG_FAULT, ScriptOrMisfit, in_seconds};
 use crate::rollout::Rollout;
 use crate::site::{DEMOTION_TIME, FailoverSite, RestartPolicy};
-use crate::steps::{after, close, command, cut, first, if_now, once, optional, terminate, then};
+use crate::steps::{
+    after, close, command, cut, first, if_now, kill, once, optional, terminate, then,
+};
 
 /// The time for an election or a hand-over, with some to spare.
 const PROMOTION_TIME: Duration = Duration::secs(5);
@@ -21,13 +23,6 @@ const FAILBACK_PAUSE: Duration = Duration::secs(11);
 /// The time without a majority. With the default settings, a cluster's replica considers its data too
 /// old for a failover after 175 s (`clusterHandleReplicaFailover`).
 pub(super) const MINORITY_TIME: Duration = Duration::secs(200);
-
-fn kill(process: &str, restart_after: Option<Duration>) -> ActionSpec {
-    ActionSpec::Crash {
-        node: process.to_owned(),
-        restart_after,
-    }
-}
 
 pub(super) fn closed_connection() -> FailoverScript {
     FailoverScript::new(

@@ -2,14 +2,14 @@
 
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::Stopped;
-use rebound_scenario::scenario::steps::{ActionSpec, StepSpec};
+use rebound_scenario::scenario::steps::StepSpec;
 use rebound_server::valkey::NodeId;
 
 use super::FailoverKind::{self, *};
 use super::{FailoverScript, ScriptOrMisfit, ServiceOffer, in_seconds};
 use crate::platform::Platform;
-use crate::site::FailoverSite;
-use crate::steps::{after, close, command, first, once, optional, terminate, then};
+use crate::site::{FailoverSite, host_and_port};
+use crate::steps::{after, close, command, first, freeze, kill, once, optional, terminate, then};
 
 /// With fewer shards, the primaries that survive a failure are no majority.
 const SHARDS_FOR_ELECTION: usize = 3;
@@ -81,7 +81,7 @@ impl FailoverSite<'_> {
                 steps.push(after(detection, command(name, "CLUSTER FAILOVER TAKEOVER")));
             }
         } else if self.has_operator && plan.nodes.len() > 2 {
-            let attach = format!("REPLICAOF {}", self.address_of(successor));
+            let attach = format!("REPLICAOF {}", host_and_port(self.plan, successor));
             for (id, node) in (0..).map(NodeId).zip(&plan.nodes) {
                 if id != successor && node.name != self.primary {
                     // The node may have failed too, or be the primary of the request.
@@ -131,15 +131,11 @@ impl FailoverSite<'_> {
             "stops answering. After {}, the service closes its connections and replaces it",
             in_seconds(length)
         );
-        let freeze = ActionSpec::Pause {
-            node: self.primary.to_owned(),
-            lasts: Some(self.fault_length),
-        };
-        let kill = ActionSpec::Crash {
-            node: self.primary.to_owned(),
-            restart_after: None,
-        };
-        self.replacement(&event, vec![first(freeze), after(length, kill)])
+        let steps = vec![
+            first(freeze(self.primary, self.fault_length)),
+            after(length, kill(self.primary, None)),
+        ];
+        self.replacement(&event, steps)
     }
 
     /// Returns a script in which the successor takes over once `steps` have stopped the primary.

@@ -6,7 +6,6 @@ use rebound_scenario::scenario::Plan;
 use rebound_scenario::scenario::steps::{ActionSpec, ReshardSpec, StepSpec};
 use rebound_server::valkey::NodeId;
 
-use super::FailoverKind::CrashInMigration;
 use super::{FailoverScript, OTHER_PRIMARY, ScriptOrMisfit};
 use crate::site::{FailoverSite, RestartPolicy};
 use crate::steps::{first, once};
@@ -73,12 +72,6 @@ impl FailoverSite<'_> {
     /// The source of a migration dies while the slot is open. The operator then repeats the
     /// migration from its successor.
     pub(super) fn crash_in_migration(&self) -> ScriptOrMisfit {
-        if let Some(need) = CrashInMigration.needed_feature()
-            && self.lacks_feature_for(CrashInMigration)
-        {
-            return Err(need);
-        }
-
         let (successor, _) = self.successor()?;
         let mut steps = vec![first(reshard(self.primary, OTHER_PRIMARY, UNTIL_ABANDONED))];
 

@@ -15,7 +15,7 @@ mod undo;
 use rebound_engine::Duration;
 use rebound_scenario::scenario::AwaitedState::{Primary, Ready, Replica, Stopped};
 use rebound_scenario::scenario::steps::{
-    self, ActionSpec, FailoverStateName, RoleName, StepSpec, TriggerSpec,
+    self, ActionSpec, FailoverStateName, StepSpec, TriggerSpec,
 };
 use rebound_scenario::scenario::{Action, ActionKind, ActionTarget, NodePlan, Plan};
 use rebound_server::sentinel::{FailoverMode, SentinelId};
@@ -27,7 +27,8 @@ use strum::{IntoStaticStr, VariantArray};
 use crate::features::has_cluster_hostnames;
 use crate::site::{FailoverSite, OPERATOR_DELAY, REQUEST_PRIMARY, RestartPolicy, failover_time};
 use crate::steps::{
-    after, command, cut, first, once, optional, path, point, reset, restart, terminate, then,
+    after, command, cut, first, freeze, kill, once, optional, path, point, reset, restart,
+    terminate, then,
 };
 use FailoverKind::*;
 pub use migration::empty_primary;
@@ -55,7 +56,7 @@ pub(crate) const OTHER_PRIMARY: &str = "request/other-primary";
     IntoStaticStr,
     VariantArray,
 )]
-#[serde(rename = "SuiteFailover", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 #[strum(serialize_all = "kebab-case")]
 pub enum FailoverKind {
     Planned,
@@ -266,6 +267,11 @@ impl FailoverSite<'_> {
         if let Some(script) = self.managed_script(kind) {
             return script;
         }
+        if let Some(need) = kind.needed_feature()
+            && self.lacks_feature_for(kind)
+        {
+            return Err(need);
+        }
 
         let plan = self.plan;
         let primary = self.primary;
@@ -300,13 +306,7 @@ impl FailoverSite<'_> {
                 return Err("needs a second node");
             }
             ZoneLoss => self.power_off("loses its whole zone", zone?),
-            FrozenPrimary => {
-                let lasts = Some(lasts);
-                self.fault(
-                    &format!("is frozen for {span}"),
-                    ActionSpec::Pause { node, lasts },
-                )
-            }
+            FrozenPrimary => self.fault(&format!("is frozen for {span}"), freeze(primary, lasts)),
             Partition => self.fault(
                 &format!("is cut off from all hosts, including its clients, for {span}"),
                 cut("all", &[primary], lasts),
@@ -445,18 +445,15 @@ impl FailoverSite<'_> {
             RestartPolicy::AfterSeconds(delay) => Some(Duration::secs(delay.max(1))),
             RestartPolicy::Unstated => self.downtime,
         };
-        let kill = |node: &str| ActionSpec::Crash {
-            node: node.to_owned(),
-            restart_after,
-        };
+        let crash = |node| kill(node, restart_after);
         let outcome = match restart_after {
             Some(delay) => format!("restarts after {}", in_seconds(delay)),
             None => "stays stopped".to_owned(),
         };
 
         // The companions crash together with the primary, before any response.
-        let mut script = self.fault(&format!("crashes, and {outcome}"), kill(self.primary));
-        let other_crashes = self.companions.iter().map(|node| first(kill(node)));
+        let mut script = self.fault(&format!("crashes, and {outcome}"), crash(self.primary));
+        let other_crashes = self.companions.iter().map(|node| first(crash(node)));
         script.steps.splice(1..1, other_crashes);
 
         // A restart policy is part of the deployment, so its delay is a real part of the outage.
@@ -529,13 +526,8 @@ impl FailoverSite<'_> {
         if let Some(name) = self.name {
             script.description += " The name that the clients use follows a second later.";
             script.steps.push(StepSpec {
-                when: Some(TriggerSpec {
-                    node: replica.to_owned(),
-                    becomes: Some(RoleName::Primary),
-                    ..TriggerSpec::default()
-                }),
                 after: Some(Duration::secs(1)),
-                ..first(point(name, replica))
+                ..routing::follow_promotion(name, replica)
             });
         }
         Ok(script)

@@ -7,11 +7,10 @@ use rebound_scenario::scenario::steps::{ActionSpec, RoleName, StepSpec, TriggerS
 use rebound_server::sentinel::SentinelId;
 use rebound_server::valkey::NodeId;
 
-use super::FailoverKind::MovedName;
 use super::{FailoverScript, ScriptOrMisfit, in_seconds};
 use crate::site::{FailoverSite, RestartPolicy};
 use crate::stall::STALL_TIME;
-use crate::steps::{first, optional, point, then};
+use crate::steps::{first, freeze, optional, point, then};
 
 /// The detection time that a stall needs. A peer may have last heard from the node a while before it.
 const STALL_DETECTION_TIME: Duration = Duration::secs(6);
@@ -31,7 +30,7 @@ pub fn has_shard_names(plan: &Plan) -> bool {
 }
 
 /// Returns the step in which a name follows a node's promotion.
-fn follow_promotion(name: &str, node: &str) -> StepSpec {
+pub(super) fn follow_promotion(name: &str, node: &str) -> StepSpec {
     StepSpec {
         when: Some(TriggerSpec {
             node: node.to_owned(),
@@ -45,11 +44,6 @@ fn follow_promotion(name: &str, node: &str) -> StepSpec {
 impl FailoverSite<'_> {
     pub(super) fn moved_name(&self) -> ScriptOrMisfit {
         let plan = self.plan;
-        if let Some(need) = MovedName.needed_feature()
-            && self.lacks_feature_for(MovedName)
-        {
-            return Err(need);
-        }
         if !has_shard_names(plan) {
             return Err("needs a cluster in which the nodes of each shard share a \"hostname\"");
         }
@@ -102,24 +96,20 @@ impl FailoverSite<'_> {
         }
 
         let node = format!("sentinel/{}", frozen.0);
-        let lasts = Some(self.fault_length);
 
         let mut script = self.crash(RestartPolicy::Never);
         script.description += &format!(
             " For {}, {node} accepts connections and does not answer.",
             in_seconds(self.fault_length)
         );
-        script.steps.push(then(ActionSpec::Pause { node, lasts }));
-        script.intent.arbitrary_length = lasts;
+        script.steps.push(then(freeze(&node, self.fault_length)));
+        script.intent.arbitrary_length = Some(self.fault_length);
         script.intent.needs_used_sentinel = true;
         Ok(script)
     }
 
     pub(super) fn slow_server(&self) -> FailoverScript {
-        let mut steps = vec![first(ActionSpec::Pause {
-            node: self.primary.to_owned(),
-            lasts: Some(STALL_TIME),
-        })];
+        let mut steps = vec![first(freeze(self.primary, STALL_TIME))];
         if self.would_detect_stall() {
             steps.extend(self.set_detection_time(Some(STALL_DETECTION_TIME)));
         }

@@ -7,7 +7,7 @@ use rebound_scenario::scenario::steps::StepSpec;
 use rebound_server::valkey::{Behaviour, NodeId};
 
 use super::{FailoverIntent, FailoverKind, FailoverScript, LONG_FAULT};
-use crate::site::{FailoverSite, failover_time};
+use crate::site::{FailoverSite, failover_time, host_and_port};
 use crate::steps::{after, command, first, once, optional, send, then};
 
 /// `CLUSTER FORGET` bans a node for 60 s (`cluster-blacklist-ttl`), and gossip rounds that up.
@@ -65,7 +65,7 @@ impl FailoverSite<'_> {
 
     /// Returns the steps in which all other nodes meet a node that they have forgotten.
     fn rejoin_cluster(&self, retired: NodeId) -> Vec<StepSpec> {
-        let meet = format!("CLUSTER MEET {}", self.address_of(retired));
+        let meet = format!("CLUSTER MEET {}", host_and_port(self.plan, retired));
 
         let mut steps = vec![after(FORGET_BAN, None)];
         for node in self.plan.buses().filter(|node| *node != retired) {
@@ -91,7 +91,10 @@ impl FailoverSite<'_> {
             ]
         } else {
             // The clients know only the old primary's address.
-            let fail_back = command(new, format!("FAILOVER TO {}", self.address_of(struck)));
+            let fail_back = command(
+                new,
+                format!("FAILOVER TO {}", host_and_port(self.plan, struck)),
+            );
             vec![once(old, InSync, fail_back), once(old, Primary, None)]
         }
     }

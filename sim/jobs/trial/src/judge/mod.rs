@@ -30,7 +30,6 @@ mod rules;
 mod words;
 
 use crate::facts::TrialFacts;
-use crate::figures::FailoverFigures;
 pub use acceptance::AcceptedFailure;
 pub use gate::{Objection, Tolerance, verdict};
 pub use policy::TrialPolicy;
@@ -81,17 +80,6 @@ impl TrialJudgement {
             .iter()
             .filter(move |remark| remark.result == result)
             .map(|remark| &remark.reason)
-    }
-
-    /// Returns the names of the checks, rules and limits that a row gives after its result. A row
-    /// with mere harm gives the [harm](Self::harms) itself.
-    pub(crate) fn deciding_names(&self) -> Vec<&'static str> {
-        RowJudgement::from(self).deciding_names()
-    }
-
-    /// Returns a phrase for the harm in `figures`, and for each harm that has no figure.
-    pub(crate) fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
-        RowJudgement::from(self).harms(figures)
     }
 
     /// Returns the remarks that a report explains. The figures need no explanation of their own if

@@ -75,7 +75,6 @@ impl TrialPolicy {
                 Failed
             },
             server_bounce: Failed,
-            old_data_loss: Failed,
             ..TrialPolicy::test(limits)
         }
     }
@@ -103,18 +102,15 @@ impl TrialPolicy {
     /// The benchmark compares servers, so whatever they do after the fault is a measurement.
     pub(crate) fn benchmark() -> TrialPolicy {
         TrialPolicy {
-            limits: HarmLimits::default(),
             client_fault: Harm,
             unknown_owner: Harm,
             undecided_check: Harm,
             unknown_figure: Harm,
             no_failover: Harm,
             outage_without_failover: Harm,
-            recent_loss: TrialResult::Ok,
-            no_recovery: TrialResult::Ok,
-            server_bounce: Harm,
             old_data_loss: TrialResult::Ok,
             unshown_recovery: Harm,
+            ..TrialPolicy::test(HarmLimits::default())
         }
     }
 

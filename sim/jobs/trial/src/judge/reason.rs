@@ -6,13 +6,13 @@ use rebound_scenario::scenario::programs::busy_loop::BusyLoop;
 use rebound_scenario::scenario::programs::requests::DroppedJob;
 use serde::de::{self, Unexpected};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use strum::VariantArray;
+use strum::{IntoStaticStr, VariantArray};
 
 use super::recovery::RecoveryDoubt;
 use crate::database_change::DatabaseChange;
 use crate::facts::{ExitExcuse, FindingFact, TrialMiss};
 use crate::figures::OutageLength;
-use crate::limits::{LimitKind, UnmetLimit};
+use crate::limits::{LimitEvidence, LimitKind, UnmetLimit};
 use crate::output::{MessageHarm, NewMessage};
 use crate::stall::StallTimeouts;
 use crate::tally::MeasuredOutage;
@@ -161,12 +161,15 @@ pub enum SessionProblem {
 }
 
 /// The kind of a reason. Reports, regression files and `--accept` have its [name](Self::name).
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum ReasonKind {
+    #[strum(transparent)]
     Check(CheckId),
     StoppedEarly,
     Unfinished,
     Paused,
+    #[strum(transparent)]
     Limit(LimitKind),
     Missed,
     NoFailover,
@@ -220,25 +223,8 @@ impl ReasonKind {
             ])
     }
 
-    /// Returns the released name.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Check(check) => check.name(),
-            Self::StoppedEarly => "stopped-early",
-            Self::Unfinished => "unfinished",
-            Self::Paused => "paused",
-            Self::Limit(limit) => limit.option(),
-            Self::Missed => "missed",
-            Self::NoFailover => "no-failover",
-            Self::Outage => "outage",
-            Self::NewErrors => "new-errors",
-            Self::BusyLoop => "busy-loop",
-            Self::DroppedJob => "dropped-job",
-            Self::ChangedDatabase => "changed-database",
-            Self::OldDataLost => "old-data-lost",
-            Self::NoRecovery => "no-recovery",
-            Self::Library => "library",
-        }
+        self.into()
     }
 
     pub fn named(name: &str) -> Option<ReasonKind> {
@@ -366,8 +352,13 @@ impl TrialReason {
 
     /// Returns the index of the run that shows it.
     pub fn run(&self) -> usize {
-        if let Self::SlowRecovery { run, .. } | Self::Limit(UnmetLimit { run, .. }) = self {
+        if let Self::SlowRecovery { run, .. } = self {
             return *run;
+        }
+        if let Self::Limit(unmet) = self
+            && let LimitEvidence::HighCountInLongerRun { run, .. } = unmet.evidence
+        {
+            return run;
         }
         self.fact().map_or(0, |fact| fact.run)
     }

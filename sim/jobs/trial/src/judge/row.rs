@@ -114,7 +114,7 @@ impl RowJudgement {
     }
 
     /// Returns the names of the checks, rules and limits that a row gives after its result.
-    pub(super) fn deciding_names(&self) -> Vec<&'static str> {
+    pub(crate) fn deciding_names(&self) -> Vec<&'static str> {
         if self.result() == Harm {
             return Vec::new();
         }
@@ -126,8 +126,8 @@ impl RowJudgement {
     }
 
     /// Returns a phrase for the harm in `figures`, and for each harm that has no figure.
-    pub(super) fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
-        let measured = figures.harms().into_iter().map(|harm| harm.to_string());
+    pub(crate) fn harms(&self, figures: &FailoverFigures) -> Vec<String> {
+        let measured = figures.harms().into_iter();
         measured.chain(self.other_harms.clone()).unique().collect()
     }
 

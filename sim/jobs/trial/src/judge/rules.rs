@@ -6,7 +6,6 @@ use super::recovery::unshown_recovery;
 use super::{TrialPolicy, TrialReason, TrialResult, UnknownFigure};
 use crate::facts::{HiddenOutage, ProgramOutcome, ServerOutcome, TrialFacts, TrialMiss};
 use crate::figures::OutageLength;
-use crate::harm::FailoverHarm;
 use crate::output::{MessageHarm, NewMessage};
 use crate::rhythm::RequestSilence;
 
@@ -256,27 +255,20 @@ fn limits(facts: &TrialFacts, policy: &TrialPolicy) -> Vec<TrialReason> {
 
 /// Nobody expects a failover to lose data or to leave the service down, so these need no limit.
 fn grave_harm(facts: &TrialFacts, _: &TrialPolicy) -> Vec<TrialReason> {
-    let reason_of = |harm| match harm {
-        FailoverHarm::OldDataLost(_) => Some(TrialReason::OldDataLost),
-        FailoverHarm::RecentWritesLost(_) => Some(TrialReason::RecentWritesLost {
-            is_unavoidable: facts.unavoidable.loss,
-        }),
-        FailoverHarm::NoRecovery(_) => Some(TrialReason::NoRecovery {
-            is_unavoidable: facts.unavoidable.outage,
-        }),
-        FailoverHarm::WritesAtRisk
-        | FailoverHarm::EndsUnrecovered
-        | FailoverHarm::RepeatedWrites(_)
-        | FailoverHarm::LostMessages(_)
-        | FailoverHarm::LongOutage(_)
-        | FailoverHarm::ClientDelay(_) => None,
-    };
-    facts
-        .figures
-        .harms()
-        .into_iter()
-        .filter_map(reason_of)
-        .collect()
+    let mut reasons = Vec::new();
+
+    if facts.figures.loses_writes() && facts.figures.loses_old_data {
+        reasons.push(TrialReason::OldDataLost);
+    } else if facts.figures.loses_writes() {
+        let is_unavoidable = facts.unavoidable.loss;
+        reasons.push(TrialReason::RecentWritesLost { is_unavoidable });
+    }
+    if facts.figures.outage().needs_repair() {
+        let is_unavoidable = facts.unavoidable.outage;
+        reasons.push(TrialReason::NoRecovery { is_unavoidable });
+    }
+
+    reasons
 }
 
 /// Clients that never had to find a new primary have not shown that they can.

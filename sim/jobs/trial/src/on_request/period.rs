@@ -3,17 +3,19 @@
 use itertools::Itertools;
 use rebound_diagnosis::report::{ExplainedOutage, ObstacleId, OutagePhaseCause};
 use rebound_engine::{Duration, Time};
-use rebound_scenario::results::{Cause, CheckId, Finding, Harm, Owner, RunHarm, UnjudgedRepeat};
+use rebound_scenario::results::{
+    Cause, CheckId, Finding, Harm, JudgedExtent, Owner, RunHarm, UnjudgedRepeat,
+};
 use rebound_scenario::scenario::programs::control::{ControlledTest, RequestedFailover};
 use rebound_server::valkey::NodeId;
 
 use super::{ControlledRun, session, shard_of};
 use crate::catalogue::FailoverKind;
-use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, TrialFacts};
-use crate::figures::OutageLength;
+use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, TrialFacts};
+use crate::figures::{FailoverFigures, OutageLength};
 use crate::measure::spans;
 use crate::stall::{STALL_TIME, StallTimeouts};
-use crate::tally::{HarmTally, MeasuredOutage, ObservedCount};
+use crate::tally::{MeasuredOutage, count_duplicates, is_old_loss, known_count};
 
 /// One failover of one test.
 pub(super) struct FailoverPeriod<'a> {
@@ -27,12 +29,15 @@ pub(super) struct FailoverPeriod<'a> {
 }
 
 impl FailoverPeriod<'_> {
-    /// `whole` has the counts of the whole run, which say whether a check could count at all.
-    pub(super) fn facts(&self, whole: &HarmTally) -> TrialFacts {
+    pub(super) fn facts(&self) -> TrialFacts {
         let run = self.session.run;
         let outages = self.outages();
         let findings = self.findings();
-        let tally = self.tally(whole, &outages, &findings);
+        let counts = self.counts(&outages, &findings);
+        let own = RunFacts {
+            outages: outages.iter().map(|outage| self.measure(outage)).collect(),
+            lost_writes: counts.harm.lost_writes,
+        };
 
         let mut hidden_outages = Vec::new();
         if outages.iter().any(|outage| self.outlasts_fault(outage)) {
@@ -42,7 +47,7 @@ impl FailoverPeriod<'_> {
             hidden_outages.push(HiddenOutage::DialsOldPrimary);
         }
 
-        // The tally has counted them all, so the first of each kind is enough.
+        // The figures count them all, so the first of each kind is enough.
         let mut examples: Vec<FindingFact> = Vec::new();
         for finding in findings {
             let mut known = examples.iter();
@@ -54,8 +59,8 @@ impl FailoverPeriod<'_> {
         }
 
         TrialFacts {
-            figures: tally.figures(),
-            runs: vec![tally.into()],
+            figures: counts.with_outages(&own.outages, self.failover.recovery == Some(Ok(()))),
+            runs: vec![own],
             findings: examples,
             checks_off: run.report.checks_off.clone(),
             churn: run.churn(&outages, |time| self.owns(time)),
@@ -82,25 +87,17 @@ impl FailoverPeriod<'_> {
         self.session.run.timeouts_in(start..start + STALL_TIME)
     }
 
-    fn tally(
-        &self,
-        whole: &HarmTally,
-        outages: &[ExplainedOutage],
-        findings: &[&Finding],
-    ) -> HarmTally {
+    /// Returns the figures that do not depend on the length of an outage.
+    fn counts(&self, outages: &[ExplainedOutage], findings: &[&Finding]) -> FailoverFigures {
         let session = self.session;
-
-        // Writes can still be lost until the old primary has rejoined.
-        let is_repaired = matches!(self.test.repair, Some(Ok(_)));
-        let is_loss_judged = whole.lost_writes.is_exact || session.requests.is_empty();
-        let losses = findings
-            .iter()
-            .filter(|finding| finding.check == CheckId::LostWrite);
+        let report = &session.run.report;
+        let began_at = self.failover.began_at;
 
         let count = |cause: Cause| {
             let all = findings.iter().filter_map(|finding| finding.data.as_ref());
             all.filter(|data| data.cause == cause).count() as u64
         };
+        let has_unjudged_repeats = self.unjudged_repeats().next().is_some();
 
         // A call that fails in the instant of the fault is its first victim.
         let failed_calls = session
@@ -110,28 +107,31 @@ impl FailoverPeriod<'_> {
 
         let unanswered = session.run.unanswered_requests().into_iter();
 
-        HarmTally {
-            harm: self.harm(&whole.harm, outages, findings),
-            began_at: self.failover.began_at,
-            is_complete: self.failover.recovery == Some(Ok(())),
-            outages: outages.iter().map(|outage| self.measure(outage)).collect(),
-            lost_writes: ObservedCount {
-                seen: losses.clone().count() as u64,
-                is_exact: is_repaired && is_loss_judged,
-            },
-            lost_by_probes: 0,
-            oldest_loss: losses.map(|loss| Time(loss.at_ns)).min(),
-            lost_messages: self.share_of(session.run.lost_messages()),
+        FailoverFigures {
+            harm: self.harm(outages, findings),
+            failed_calls: report.calls.as_ref().map(|_| failed_calls.count() as u64),
+            lost_messages: self.share_of(&report.lost_messages),
             unanswered_requests: unanswered.filter(|time| self.owns(*time)).count() as u64,
-            has_unjudged_repeats: self.unjudged_repeats().next().is_some(),
-            duplicates: ObservedCount::of_duplicates(&session.run.report, count),
-            failed_calls: whole.failed_calls.and(Some(failed_calls.count() as u64)),
+            duplicates: count_duplicates(report, count, has_unjudged_repeats),
             bounces: self.share_of(&session.bounces),
+            loses_old_data: findings.iter().any(|found| is_old_loss(found, began_at)),
+            ..FailoverFigures::default()
         }
     }
 
-    /// Returns this failover's part of the `whole` record. The tally adds the losses and the outage.
-    fn harm(&self, whole: &RunHarm, outages: &[ExplainedOutage], findings: &[&Finding]) -> RunHarm {
+    /// Returns this failover's part of the run's record, without its outage.
+    fn harm(&self, outages: &[ExplainedOutage], findings: &[&Finding]) -> RunHarm {
+        let report = &self.session.run.report;
+
+        // Writes can still be lost until the old primary has rejoined.
+        let is_repaired = matches!(self.test.repair, Some(Ok(_)));
+        let is_loss_judged = JudgedExtent::of_run(CheckId::LostWrite, report)
+            == JudgedExtent::Whole
+            || self.session.requests.is_empty();
+        let losses = findings
+            .iter()
+            .filter(|finding| finding.check == CheckId::LostWrite);
+
         let causes = || {
             findings
                 .iter()
@@ -140,6 +140,7 @@ impl FailoverPeriod<'_> {
         let wrong_data = causes().filter(|cause| cause.harm() == Harm::WrongData);
         let endless = outages.iter().filter(|outage| outage.is_without_recovery());
         let mut harm = RunHarm {
+            lost_writes: known_count(losses.count() as u64, is_repaired && is_loss_judged),
             unrecovered_clients: endless.unique_by(|outage| &outage.client).count() as u64,
             wrong_data: wrong_data.count() as u64,
             ..RunHarm::default()
@@ -149,7 +150,7 @@ impl FailoverPeriod<'_> {
             harm.repeated_redirects = self.share_of(&self.session.bounces).max(1);
         }
         // Only the end of a session can leave a write at risk, and a repair has not.
-        if !matches!(self.test.repair, Some(Ok(_))) {
+        if !is_repaired && let Some(whole) = &report.harm {
             harm.writes_at_risk = whole.writes_at_risk;
             harm.risk.clone_from(&whole.risk);
         }

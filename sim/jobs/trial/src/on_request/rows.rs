@@ -9,9 +9,10 @@ use serde::Serialize;
 
 use super::ControlledRun;
 use super::period::FailoverPeriod;
-use crate::facts::TrialFacts;
 use crate::figures::FailoverFigures;
-use crate::judge::{SessionProblem, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge};
+use crate::judge::{
+    RowJudgement, SessionProblem, TrialPolicy, TrialReason, TrialRemark, TrialResult, judge,
+};
 
 /// A source of remedies for one reason why the named failover does not pass.
 type RemedySource<'a> = &'a dyn Fn(&'static str, &TrialReason) -> Vec<String>;
@@ -99,7 +100,6 @@ pub struct RequestResult {
 impl ControlledRun<'_> {
     /// Returns a row for each failover, in order.
     pub fn results(&self, policy: &TrialPolicy, remedies: RemedySource<'_>) -> Vec<RequestResult> {
-        let whole = self.run.tally();
         let mut rows = Vec::new();
 
         for (test_index, test) in self.log.tests.iter().enumerate() {
@@ -111,7 +111,7 @@ impl ControlledRun<'_> {
                     test_index,
                     index,
                 };
-                rows.push(period.row(&period.facts(&whole), policy, remedies));
+                rows.push(period.row(policy, remedies));
             }
 
             if let Some((failover, why)) = &test.unfired {
@@ -143,13 +143,10 @@ impl ControlledRun<'_> {
 }
 
 impl FailoverPeriod<'_> {
-    fn row(
-        &self,
-        facts: &TrialFacts,
-        policy: &TrialPolicy,
-        remedies: RemedySource<'_>,
-    ) -> RequestResult {
-        let judgement = judge(facts, policy);
+    fn row(&self, policy: &TrialPolicy, remedies: RemedySource<'_>) -> RequestResult {
+        let facts = self.facts();
+        let judgement = judge(&facts, policy);
+        let row = RowJudgement::from(&judgement);
         let outages = self.outages();
 
         let mut remarks = vec![RequestRemark::note(self.describe_fault())];
@@ -179,8 +176,8 @@ impl FailoverPeriod<'_> {
             figures: Some(facts.figures.clone()),
             outage,
             remarks,
-            harms: judgement.harms(&facts.figures),
-            checks: judgement.deciding_names().into_iter().map_into().collect(),
+            harms: row.harms(&facts.figures),
+            checks: row.deciding_names().into_iter().map_into().collect(),
             remedies,
         }
     }

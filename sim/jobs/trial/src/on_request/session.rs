@@ -40,7 +40,7 @@ impl ControlledRun<'_> {
 
     /// Returns whether the model has rejected a command that real servers have.
     pub fn lacks_command(&self) -> bool {
-        self.run.count(Cause::UnsimulatedCommand) > 0
+        self.run.report.count_findings(Cause::UnsimulatedCommand) > 0
     }
 
     fn failures(&self) -> Vec<SessionProblem> {

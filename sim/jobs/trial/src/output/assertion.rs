@@ -7,7 +7,7 @@ use rebound_diagnosis::harm_change::HarmChange;
 use rebound_scenario::results::Harm;
 use rebound_scenario::scenario::programs::key_patterns::{MAX_DEPTH, key_pattern};
 
-use super::vocabulary;
+use super::vocabulary::{self, TIME_AND_PLACE_WORDS, TIME_UNITS, is_listed};
 
 /// The most words after a number that can say what it counts.
 const MAX_FOLLOWING_WORDS: usize = 5;
@@ -126,7 +126,7 @@ impl<'a> Number<'a> {
         }
 
         let next = following.first().copied().unwrap_or_default();
-        if vocabulary::precedes_time_or_place(label) || vocabulary::is_unit_of_time(next) {
+        if is_listed(label, TIME_AND_PLACE_WORDS) || is_listed(next, TIME_UNITS) {
             return None;
         }
         Some(Number {

@@ -39,7 +39,7 @@ impl FailoverCourse {
             began_at: run.began_at(),
             recovered_at: recovered_at(run),
             load_until: run.plan.limits.load_until,
-            leaves_node_down: !run.stopped_nodes.is_empty(),
+            leaves_node_down: !run.events.stopped_nodes.is_empty(),
             // A client can wait for the end of a brief stall.
             needs_no_error: needs_no_error(run) || run.brief_stall().is_some(),
         }
@@ -62,10 +62,10 @@ pub(crate) fn recovered_at(run: &TrialRun) -> Option<Time> {
     let waits = phases
         .filter(|phase| is_unavoidable(phase))
         .map(|phase| Time(phase.since_ns + phase.length_ns));
-    let steps = run.step_times.values().copied();
+    let steps = run.events.step_times.values().copied();
     let events = steps
-        .chain(run.promoted_at)
-        .chain(run.last_fault_at)
+        .chain(run.events.promoted_at)
+        .chain(run.events.last_fault_at)
         .chain(replica_dropped_at(run));
 
     Some(events.chain(waits).max()? + REACTION_TIME)
@@ -74,11 +74,11 @@ pub(crate) fn recovered_at(run: &TrialRun) -> Option<Time> {
 /// Returns the time by which the servers stop offering a lost replica to its readers.
 fn replica_dropped_at(run: &TrialRun) -> Option<Time> {
     let plan = &run.plan;
-    let mut dead_hosts = run.dead_hosts.iter();
+    let mut dead_hosts = run.events.dead_hosts.iter();
     if !dead_hosts.any(|node| plan.root_of(*node) != *node) {
         return None;
     }
-    Some(run.last_fault_at? + failover_time(plan)?)
+    Some(run.events.last_fault_at? + failover_time(plan)?)
 }
 
 /// Returns whether the servers did no more than redirect the program. After a refusal, a closed
@@ -97,5 +97,5 @@ fn needs_no_error(run: &TrialRun) -> bool {
     let mut requests = clients.flat_map(|clients| clients.program_requests());
     let was_refused = requests.any(|request| REFUSALS.iter().any(|code| request.failed_with(code)));
 
-    !run.has_fault && is_brief && !has_lost_connection && !was_refused
+    !run.events.has_fault && is_brief && !has_lost_connection && !was_refused
 }

@@ -8,7 +8,10 @@ use rebound_scenario::scenario::programs::PrintedLine;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::vocabulary::{self, LogLevel};
+use super::vocabulary::{
+    self, COUNTER_WORDS, EMPTY_VALUES, LogLevel, PROBLEM_WORDS, RECOVERY_WORDS, STANDBY_WORDS,
+    SURRENDER_WORDS, is_listed,
+};
 
 /// The longest pause between two lines of one message.
 const LINE_GAP: Duration = Duration::millis(50);
@@ -116,7 +119,7 @@ pub(super) fn names_server(text: &str) -> bool {
         .split(|letter: char| !letter.is_ascii_digit() && letter != '.')
         .any(|number| number.trim_matches('.').parse::<Ipv4Addr>().is_ok());
 
-    names_address || fixed_words(text).any(vocabulary::names_standby)
+    names_address || fixed_words(text).any(|word| is_listed(word, STANDBY_WORDS))
 }
 
 /// The lines of one message.
@@ -258,8 +261,8 @@ fn kind_of(text: &str, level: Option<LogLevel>) -> MessageKind {
         return MessageKind::Tally;
     }
 
-    let is_handled = words.iter().any(|word| vocabulary::is_recovery_word(word))
-        && !words.iter().any(|word| vocabulary::is_surrender_word(word));
+    let is_handled = words.iter().any(|word| is_listed(word, RECOVERY_WORDS))
+        && !words.iter().any(|word| is_listed(word, SURRENDER_WORDS));
     if is_handled || level == Some(LogLevel::Info) {
         MessageKind::Warning
     } else {
@@ -273,10 +276,10 @@ fn states_failure(words: &[&str], index: usize, text: &str) -> bool {
     let previous = index.checked_sub(1).map_or("", |index| words[index]);
     let next = words.get(index + 1).copied().unwrap_or_default();
 
-    if ["no", "without"].contains(&previous) || vocabulary::is_empty_value(next) {
+    if ["no", "without"].contains(&previous) || is_listed(next, EMPTY_VALUES) {
         return false;
     }
-    if !vocabulary::is_counter_word(word) {
+    if !is_listed(word, COUNTER_WORDS) {
         return vocabulary::is_error_word(word);
     }
 
@@ -296,9 +299,9 @@ fn states_problem(words: &[&str], index: usize) -> bool {
         return next.eq_ignore_ascii_case("false");
     }
 
-    let is_denial = vocabulary::is_error_word(next) || vocabulary::is_counter_word(next);
+    let is_denial = vocabulary::is_error_word(next) || is_listed(next, COUNTER_WORDS);
 
-    vocabulary::is_problem_word(words[index]) && !is_denial && !vocabulary::is_empty_value(next)
+    is_listed(words[index], PROBLEM_WORDS) && !is_denial && !is_listed(next, EMPTY_VALUES)
 }
 
 /// Returns whether the error word at `index` belongs to statistics, such as `errors={…}`, `failed=3`
@@ -310,7 +313,7 @@ fn is_counted(words: &[&str], index: usize, text: &str) -> bool {
         is_number(value) && word == "failed" && text.contains(&format!("{word}={value}"))
     });
 
-    vocabulary::is_counter_word(word) || is_remembered || is_assigned_number
+    is_listed(word, COUNTER_WORDS) || is_remembered || is_assigned_number
 }
 
 fn is_number(word: &str) -> bool {

@@ -30,35 +30,36 @@ const ERROR_PHRASES: [&str; 6] = [
 ];
 
 /// The words that state a problem, but no failure.
-const PROBLEM_WORDS: &str = "not no skip skipping skipped drop dropping dropped lost stale stuck \
+pub(super) const PROBLEM_WORDS: &str = "not no skip skipping skipped drop dropping dropped lost stale stuck \
     down disconnected degraded fallback invalid unknown unexpected wrong";
 
 /// The words for the servers beside the primary.
-const STANDBY_WORDS: &str = "replica replicas slave slaves sentinel sentinels node nodes";
+pub(super) const STANDBY_WORDS: &str =
+    "replica replicas slave slaves sentinel sentinels node nodes";
 
 /// The words with which a program counts its errors.
-const COUNTER_WORDS: &str = "errors errs failures exceptions timeouts";
+pub(super) const COUNTER_WORDS: &str = "errors errs failures exceptions timeouts";
 
 /// The words with which a program says that it handles a failure, or has done so.
-const RECOVERY_WORDS: &str = "retry retrying attempt reconnect reconnecting resubscribing backoff \
+pub(super) const RECOVERY_WORDS: &str = "retry retrying attempt reconnect reconnecting resubscribing backoff \
     backing reconnected recovered restored resumed succeeded";
 
 /// The words with which it says that its retries are over.
-const SURRENDER_WORDS: &str = "giving gave exhausted exceeded final permanently";
+pub(super) const SURRENDER_WORDS: &str = "giving gave exhausted exceeded final permanently";
 
 /// The values of a field such as `err=<nil>` that deny an error.
-const EMPTY_VALUES: &str = "0 nil null none false undefined";
+pub(super) const EMPTY_VALUES: &str = "0 nil null none false undefined";
 
 /// The words with which an assertion names a harm, beside those of a failure or a problem.
 const HARM_WORDS: &str = "never twice duplicate duplicates duplicated repeated missed loss stranded \
     extra bad";
 
 /// The words before a number that says when or where, and not how many.
-const TIME_AND_PLACE_WORDS: &str = "at after in elapsed took line ts status";
+pub(super) const TIME_AND_PLACE_WORDS: &str = "at after in elapsed took line ts status";
 
-const TIME_UNITS: &str = "s ms sec secs seconds minutes";
+pub(super) const TIME_UNITS: &str = "s ms sec secs seconds minutes";
 
-fn is_listed(word: &str, list: &str) -> bool {
+pub(super) fn is_listed(word: &str, list: &str) -> bool {
     list.split(' ')
         .any(|listed| word.eq_ignore_ascii_case(listed))
 }
@@ -80,17 +81,13 @@ pub(super) fn has_error_phrase(text: &str) -> bool {
     ERROR_PHRASES.iter().any(|phrase| text.contains(phrase))
 }
 
-pub(super) fn is_problem_word(word: &str) -> bool {
-    is_listed(word, PROBLEM_WORDS)
-}
-
 /// Returns whether a word, or a part of a name such as `lost_jobs`, names a harm.
 pub(super) fn is_harm_word(word: &str) -> bool {
     word.split(['_', '-']).any(|part| {
         is_listed(part, HARM_WORDS)
             || is_listed(part, ERROR_WORDS)
-            || is_problem_word(part)
-            || is_counter_word(part)
+            || is_listed(part, PROBLEM_WORDS)
+            || is_listed(part, COUNTER_WORDS)
     })
 }
 
@@ -104,40 +101,12 @@ pub(super) fn labels_count(word: &str) -> bool {
     is_harm_word(word) || is_plural(word) || word.ends_with("ed") || word.ends_with("count")
 }
 
-pub(super) fn precedes_time_or_place(word: &str) -> bool {
-    is_listed(word, TIME_AND_PLACE_WORDS)
-}
-
-pub(super) fn is_unit_of_time(word: &str) -> bool {
-    is_listed(word, TIME_UNITS)
-}
-
 pub(super) fn is_comparison(word: &str) -> bool {
     is_listed(word, "== != !== expected want wanted only")
 }
 
 pub(super) fn is_success_word(word: &str) -> bool {
     is_listed(word, "ok success healthy ready connected valid")
-}
-
-pub(super) fn names_standby(word: &str) -> bool {
-    is_listed(word, STANDBY_WORDS)
-}
-
-pub(super) fn is_counter_word(word: &str) -> bool {
-    is_listed(word, COUNTER_WORDS)
-}
-
-pub(super) fn is_recovery_word(word: &str) -> bool {
-    is_listed(word, RECOVERY_WORDS)
-}
-
-pub(super) fn is_surrender_word(word: &str) -> bool {
-    is_listed(word, SURRENDER_WORDS)
-}
-
-pub(super) fn is_empty_value(word: &str) -> bool {
-    is_listed(word, EMPTY_VALUES)
 }
 
 /// Returns whether `text` begins with an empty list or map, as the common languages print one.

@@ -13,7 +13,7 @@ use serde_json::{from_value, json};
 use super::TrialResult::{Failed, Harm, Inconclusive, NotTested, Ok};
 use super::*;
 use crate::facts::{FindingFact, HiddenOutage, ProgramOutcome, RunFacts, ServerOutcome, TrialMiss};
-use crate::figures::OutageLength;
+use crate::figures::{FailoverFigures, OutageLength};
 use crate::limits::HarmLimits;
 use crate::output::{MessageHarm, MessageKind, NewMessage, NewOutput};
 use crate::rhythm::RequestSilence::{self, Paused, Stopped};
@@ -251,7 +251,8 @@ fn all_harm_of_a_test_has_a_phrase() {
         let facts = facts_with(*edit);
         let judgement = judge(&facts, &TrialPolicy::test(HarmLimits::default()));
         if *result == Harm {
-            assert!(!judgement.harms(&facts.figures).is_empty(), "{name}");
+            let harms = RowJudgement::from(&judgement).harms(&facts.figures);
+            assert!(!harms.is_empty(), "{name}");
         }
     }
 }
@@ -274,7 +275,10 @@ fn a_tolerated_stuck_client_hides_no_unknown_figure() {
     );
 
     let judgement = judge(&facts, &TrialPolicy::test(limits));
-    assert_eq!(judgement.deciding_names(), ["stuck-client"]);
+    assert_eq!(
+        RowJudgement::from(&judgement).deciding_names(),
+        ["stuck-client"]
+    );
     assert_eq!(judgement.reasons(Inconclusive).count(), 0);
 }
 

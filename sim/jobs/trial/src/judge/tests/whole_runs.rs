@@ -15,7 +15,7 @@ use crate::judge::TrialResult::{self, Failed, Harm, Inconclusive, NotTested};
 use crate::judge::{TrialPolicy, judge};
 use crate::limits::HarmLimits;
 use crate::measure::{MeasuredTrial, Trial};
-use crate::observation::TrialRun;
+use crate::observation::{FailoverEvents, TrialRun};
 use crate::whole_run::ProgramHabits;
 use Owner::{Client, Scenario, Servers, Unknown};
 
@@ -87,21 +87,15 @@ fn measure(edit: Edit) -> MeasuredTrial {
             plan,
             report: from_value(report.clone()).unwrap(),
             outages: Vec::new(),
-            extent: Default::default(),
-            step_times: [(0, Time(10 * SECOND))].into(),
-            promoted_at: Some(Time(12 * SECOND)),
-            restarted_at: None,
-            has_fault: true,
-            last_fault_at: None,
-            stopped_nodes: Default::default(),
-            dead_hosts: Vec::new(),
-            dials: Vec::new(),
+            events: FailoverEvents {
+                step_times: [(0, Time(10 * SECOND))].into(),
+                promoted_at: Some(Time(12 * SECOND)),
+                has_fault: true,
+                ..FailoverEvents::default()
+            },
             idle_periods: Vec::new(),
-            timeouts: Vec::new(),
             has_struck_unused_sentinel: false,
             has_leftover_pause: false,
-            detached_successor: None,
-            roles: Vec::new(),
         };
         edit(&mut run, end);
         Ok::<_, ()>(run)
@@ -150,7 +144,7 @@ fn each_rule_gives_its_result() {
         ("a failure before the promotion", |run, _| _ = exit(lose(run, Scenario), 11), [Failed; 2]),
         ("a failure after the client's loss", |run, _| _ = exit(lose(run, Client), 20), [Failed; 2]),
         ("a failure without a recovery", |run, _| outage(exit(lose(run, Scenario), 13), 13, Scenario).ended = false, [Failed; 2]),
-        ("no promotion", |run, _| run.promoted_at = None, [NotTested, Inconclusive]),
+        ("no promotion", |run, _| run.events.promoted_at = None, [NotTested, Inconclusive]),
         ("a rejected step", |run, _| run.report.steps.push(StepReport::new(0, "".into(), StepOutcome::Rejected)), [NotTested; 2]),
         ("an exhausted budget", |run, _| run.report.stopped = Some(BudgetExhaustion::new(Time(1), Time(2), "", 1)), [NotTested; 2]),
     ];
