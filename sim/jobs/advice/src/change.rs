@@ -206,12 +206,7 @@ impl Situation<'_> {
         }
 
         let list = |text: fn(ProposedRule) -> &'static str| {
-            join_with_and(
-                &rules
-                    .iter()
-                    .map(|rule| text(*rule).to_owned())
-                    .collect_vec(),
-            )
+            join_with_and(&rules.iter().copied().map(text).collect_vec())
         };
         change.sentence += &format!(": with `{names}`, {}.", list(ProposedRule::summary));
         change
@@ -452,7 +447,7 @@ impl ChangeSet {
     pub fn describe(&self, plan: &Plan) -> SuggestedScenarioChange {
         let mut runbooks = Vec::new();
         let mut recipes = Vec::new();
-        let mut behaviour = None;
+        let mut version_name = None;
         for change in &self.changes {
             if change.remedy.is_for_operators() {
                 runbooks.push(change.remedy.runbook(plan));
@@ -467,7 +462,7 @@ impl ChangeSet {
                 } else {
                     version.name
                 };
-                behaviour = Some(option.to_owned());
+                version_name = Some(option.to_owned());
             }
         }
 
@@ -478,7 +473,7 @@ impl ChangeSet {
             recommended: false,
             is_trade_off: false,
             overrides: override_texts(&self.patch.settings),
-            version: behaviour,
+            version: version_name,
             timeline: self.patch.timeline.clone(),
             nodes: self.patch.nodes.clone(),
             closes_sessions: self.patch.closes_sessions,

@@ -5,12 +5,11 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::setting_edit::{SettingEdit, override_texts};
+use crate::setting_edit::SettingEdit;
 
 /// An edit of a timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "StepReplacement")]
 pub struct TimelineStepEdit {
     /// The index of a step in the unchanged `timeline`.
     pub index: usize,
@@ -60,11 +59,6 @@ impl ScenarioPatch {
         }
     }
 
-    /// Returns the settings, as `KEY=VALUE` for `--set`.
-    pub(crate) fn overrides(&self) -> Vec<String> {
-        override_texts(&self.settings)
-    }
-
     /// Returns whether options alone cannot apply it.
     pub(crate) fn edits_file(&self) -> bool {
         let edits_proxies = self.closes_sessions || self.proxy_rise.is_some();
@@ -92,7 +86,10 @@ impl ScenarioPatch {
 
     /// Returns the edited scenario, unless it is invalid.
     pub(crate) fn apply(&self, plan: &Plan) -> Option<Plan> {
-        let overrides = self.overrides().into_iter().map(|text| text.parse().ok());
+        let overrides = self
+            .settings
+            .iter()
+            .map(|edit| edit.to_string().parse().ok());
         let overrides: Vec<ScenarioOverride> = overrides.collect::<Option<_>>()?;
         self.apply_to_file(plan)?.with_overrides(&overrides).ok()
     }

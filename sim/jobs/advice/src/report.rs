@@ -107,7 +107,6 @@ pub struct FixReruns {
 /// A change that an operator can make.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SuggestedChange")]
 pub struct SuggestedScenarioChange {
     /// The change, in a sentence.
     pub description: String,

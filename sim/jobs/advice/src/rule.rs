@@ -329,7 +329,6 @@ fn lasts_longer(before: OutageLength, after: OutageLength) -> bool {
 #[cfg(test)]
 mod tests {
     use rebound_engine::Duration;
-    use rebound_sim::results::RunHarm;
 
     use super::HarmKind::{Loss, Outage};
     use super::OutageLength::{AtLeastNs, NeverEnds, UntilHealed, UntilRestarted};
@@ -340,15 +339,7 @@ mod tests {
     }
 
     fn harm(lost: impl Into<Option<u64>>, outage: OutageLength) -> FailoverFigures {
-        FailoverFigures {
-            harm: RunHarm {
-                lost_writes: lost.into(),
-                ..RunHarm::default()
-            },
-            write_outage: Some(outage),
-            read_outage: Some(outage),
-            ..FailoverFigures::default()
-        }
+        FailoverFigures::new(lost.into(), outage)
     }
 
     fn wiped(lost: u64) -> FailoverFigures {

@@ -7,7 +7,6 @@ use rebound_diagnosis::report::{
 };
 use rebound_engine::{CompactSort, Duration};
 use rebound_sim::results::{Cause, CheckId, Finding, FindingDetail};
-use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::ErrorKind;
 
 /// Whatever aborts an attempt, Sentinel waits for twice its `failover-timeout` before the next. A
@@ -37,13 +36,6 @@ pub enum Symptom {
     LossInFailover,
     /// One fault led to several failovers.
     RepeatedFailovers,
-
-    // The shape of a deployment can rule out a failover before any run.
-    FewVoters,
-    NoReplica,
-    NoSentinelMajority,
-    SharedHost,
-    NoVolume,
 
     // The rest are [hints](Self::is_hint).
     /// Any harm but a loss in a restart, which no client or failover has a part in.
@@ -91,14 +83,6 @@ pub struct HarmSymptoms {
 }
 
 impl HarmSymptoms {
-    /// Begins the symptoms of a harm that all clients of `plan` may have suffered.
-    pub(crate) fn of_all_clients(plan: &Plan) -> HarmSymptoms {
-        HarmSymptoms {
-            harmed_groups: (0..plan.groups.len()).collect(),
-            ..HarmSymptoms::default()
-        }
-    }
-
     pub fn has(&self, symptom: Symptom) -> bool {
         self.found.contains(&symptom)
     }

@@ -10,6 +10,7 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::requests::RequestRisk;
 use rebound_sim::scenario::programs::{ProgramDependencies, StallKind};
 use rebound_trial::observation::TrialRun;
+use rebound_trial::rhythm::RequestLog;
 use serde::{Deserialize, Serialize};
 
 use super::timeouts::{describe_overdue_wait, settings_in_place};
@@ -52,14 +53,10 @@ impl ClientProfile {
 
     fn observe(&mut self, plan: &Plan, used: &ProgramDependencies, healthy_until: Time) {
         let mut queues = BTreeSet::new();
-        for request in plan
-            .visit
-            .iter()
-            .flat_map(|clients| clients.program_requests())
-        {
+        for request in RequestLog::of(plan).requests() {
             self.usage.subscribes |= request.risk == RequestRisk::Subscribes;
             if request.risk == RequestRisk::Consumes {
-                queues.insert(request.key);
+                queues.insert(request.key.clone());
             }
         }
 

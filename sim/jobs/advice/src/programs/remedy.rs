@@ -13,6 +13,7 @@ use rebound_trial::facts::FindingFact;
 use rebound_trial::judge::{ReasonKind, TrialReason};
 use rebound_trial::limits::LimitKind;
 use rebound_trial::observation::TrialRun;
+use rebound_trial::rhythm::RequestLog;
 use rebound_trial::site::replicas_of;
 
 use super::ClientProfile;
@@ -281,11 +282,8 @@ fn is_exit(reason: &TrialReason) -> bool {
 /// Returns whether the program's last refused request got this error, and its node has served no
 /// such command since. An error that the program has overcome explains no later failure.
 pub fn was_last_refused_with(plan: &Plan, code: &str) -> bool {
-    let requests: Vec<_> = plan
-        .visit
-        .iter()
-        .flat_map(|clients| clients.program_requests())
-        .collect();
+    let log = RequestLog::of(plan);
+    let requests = log.requests();
     let Some(index) = requests.iter().rposition(|request| request.is_refused) else {
         return false;
     };

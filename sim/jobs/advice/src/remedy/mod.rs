@@ -104,6 +104,8 @@ pub enum Steps {
     /// The same, for a setting that no reply of a Sentinel shows.
     SetUnseenOnSentinels,
     HandOver(HandOverProcedure),
+    /// The same, and then the restart of the old primary.
+    HandOverBeforeStop(HandOverProcedure),
     Topology(TopologyChange),
 }
 

@@ -105,8 +105,9 @@ impl Remedy {
                 }
                 PendingRollout::of(site)
             }
-            Steps::HandOver(procedure) => {
-                procedure.add_all_steps(plan, site, runbook);
+            Steps::HandOver(procedure) | Steps::HandOverBeforeStop(procedure) => {
+                let precedes_stop = self.steps == Steps::HandOverBeforeStop(procedure);
+                procedure.add_all_steps(precedes_stop, plan, site, runbook);
                 PendingRollout::default()
             }
             Steps::Topology(topology) => topology.add_steps(plan, site, runbook),

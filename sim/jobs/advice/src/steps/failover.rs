@@ -3,6 +3,7 @@
 //! `docs/procedures.md` prints these steps too, and a test keeps its tables equal to them.
 
 use itertools::Itertools;
+use rebound_sim::scenario::Plan;
 use rebound_trial::fitness::{PromotionMode, SuccessorSetting};
 
 use super::checks::DeploymentCheck;
@@ -13,10 +14,11 @@ use super::runbook::RunbookTarget::{
 use super::runbook::{
     Runbook, RunbookAction, await_replication, await_reply, confirm, inspect, manual, run,
 };
+use super::site::ChangeSite;
 
 /// The commands with which a replica takes the primary's role.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(super) enum RoleMove {
+#[derive(Copy, Clone, Debug, PartialEq, Eq)]
+pub enum HandOverProcedure {
     Coordinated,
     /// The old primary stays a paused primary, so it must be stopped at once.
     Paused,
@@ -24,7 +26,33 @@ pub(super) enum RoleMove {
     Cluster,
 }
 
-impl RoleMove {
+impl HandOverProcedure {
+    /// Adds the checks, the move, and the old primary's restart if the move `precedes_stop`.
+    pub(crate) fn add_all_steps(
+        self,
+        precedes_stop: bool,
+        plan: &Plan,
+        site: &ChangeSite,
+        runbook: &mut Runbook,
+    ) {
+        let check = DeploymentCheck::of(plan);
+        prepare(check, runbook);
+        self.add_steps(plan.sentinel_service(), runbook);
+
+        if precedes_stop {
+            let how = "as usual".to_owned();
+            let restart = RunbookAction::Restart { how };
+            runbook.add(OldPrimary, [restart, await_replication()]);
+            if site.has_sidecar_sentinels == Some(true) {
+                check.add_links(runbook);
+                check.add_reset(runbook);
+            }
+        }
+        if self != Self::Cluster {
+            keep_role(runbook);
+        }
+    }
+
     pub(crate) fn add_steps(self, service: &str, runbook: &mut Runbook) {
         match self {
             Self::Coordinated => coordinate(service, runbook),
@@ -74,7 +102,7 @@ pub(super) fn prepare(check: DeploymentCheck<'_>, runbook: &mut Runbook) {
 
 /// Adds the step that makes a Sentinel's failover last. Sentinel edits the new primary's file, but an
 /// argument overrides that.
-pub(super) fn keep_role(runbook: &mut Runbook) {
+fn keep_role(runbook: &mut Runbook) {
     let edit =
         manual("Remove `replicaof` from its configuration. Stop if it stays in the start command.");
     runbook.add_step(Primary, [edit]);

@@ -10,10 +10,11 @@ pub(crate) mod setting;
 mod site;
 mod topology;
 
+pub use failover::HandOverProcedure;
+pub use procedure::COORDINATION_PERMISSIONS;
 pub(crate) use procedure::{
     AFTER_DEMOTION, DISCONNECT, FAILOVER_TIMEOUT, PAUSE, REDISCOVERY_SECONDS, REWRITE,
 };
-pub use procedure::{COORDINATION_PERMISSIONS, HandOverProcedure};
 pub use rollout::PendingRollout;
 pub(crate) use runbook::{MODULE_CAVEAT, await_replication, manual};
 pub use runbook::{Runbook, RunbookAction, RunbookStep, RunbookTarget};

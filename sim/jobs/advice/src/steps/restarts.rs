@@ -3,7 +3,7 @@
 use rebound_sim::scenario::Plan;
 
 use super::checks::DeploymentCheck;
-use super::failover::{self, RoleMove};
+use super::failover::{self, HandOverProcedure};
 use super::procedure::{DEMOTE, DISCONNECT};
 use super::rollout::PendingRollout;
 use super::runbook::RunbookTarget::{
@@ -212,9 +212,9 @@ impl RestartOrder<'_> {
 
     fn add_hand_over(&self, runbook: &mut Runbook) {
         let hand_over = if self.plan.cluster.is_some() {
-            RoleMove::Cluster
+            HandOverProcedure::Cluster
         } else {
-            RoleMove::PausedAndDemoted
+            HandOverProcedure::PausedAndDemoted
         };
         hand_over.add_steps(self.plan.sentinel_service(), runbook);
     }

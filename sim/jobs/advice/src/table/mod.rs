@@ -13,7 +13,6 @@ pub(crate) use releases::LATER_RELEASE;
 pub use settings::{MAX_LAG_SECONDS, SAFE_DETECTION};
 
 use crate::remedy::{Edit, Remedy, Steps, Text};
-use crate::symptom::Symptom;
 
 /// The rows, by the thing that they change.
 static PARTS: [&[Remedy]; 5] = [
@@ -50,16 +49,5 @@ impl Remedy {
     pub fn named(name: &str) -> &'static Remedy {
         let found = Remedy::all().find(|remedy| remedy.name == name);
         found.unwrap_or_else(|| panic!("no remedy is named {name}"))
-    }
-
-    /// Returns the change that removes `symptom` by definition, for when no run could measure one.
-    pub fn in_words(symptom: Symptom) -> Option<&'static str> {
-        let remedy = Remedy::all().find(|remedy| {
-            matches!(remedy.edit, Edit::InWords) && remedy.causes.contains(&symptom)
-        })?;
-        match remedy.sentence {
-            Text::Fixed(sentence) => Some(sentence),
-            Text::Built(_) => None,
-        }
     }
 }

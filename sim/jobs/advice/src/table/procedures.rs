@@ -68,7 +68,7 @@ pub(super) const ROWS: &[Remedy] = &[
             "Pause the primary's writes for the failover, and make it a replica before they resume.",
         ),
         price: "Writes block during the failover, and their connections are then closed.",
-        steps: Steps::HandOver(HandOverProcedure::PauseAndDemote),
+        steps: Steps::HandOver(HandOverProcedure::PausedAndDemoted),
         properties: &[SuitsDeployments],
         ..ROW
     },
@@ -78,9 +78,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: can_coordinate,
         edit: Edit::Timeline {
             label: "coordinated failover instead of the script",
-            edits: |plan| role_steps::coordinate_moves(plan).edits,
+            edits: |plan| role_steps::coordinate_moves(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::coordinate_moves(plan).instructions),
+        sentence: Built(|plan| role_steps::coordinate_moves(plan).instructions()),
         price: "It needs a majority of the Sentinels, which choose the replica, and it closes the \
                 clients' connections.",
         steps: Steps::HandOver(HandOverProcedure::Coordinated),
@@ -92,12 +92,12 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: |at| has_sentinels(at) && !can_coordinate(at),
         edit: Edit::Timeline {
             label: "paused failover instead of the script",
-            edits: |plan| role_steps::pause_for_move(plan).edits,
+            edits: |plan| role_steps::pause_for_move(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::pause_for_move(plan).instructions),
+        sentence: Built(|plan| role_steps::pause_for_move(plan).instructions()),
         price: "Sentinel chooses the replica. Writes block during the failover, and their \
                 connections are then closed.",
-        steps: Steps::HandOver(HandOverProcedure::PauseAndDemote),
+        steps: Steps::HandOver(HandOverProcedure::PausedAndDemoted),
         ..ROW
     },
     Remedy {
@@ -143,7 +143,7 @@ pub(super) const ROWS: &[Remedy] = &[
         },
         sentence: Fixed("Run SENTINEL FAILOVER with COORDINATED before stopping the primary."),
         price: HAND_OVER_PRICE,
-        steps: Steps::HandOver(HandOverProcedure::CoordinatedBeforeStop),
+        steps: Steps::HandOverBeforeStop(HandOverProcedure::Coordinated),
         properties: &[SuitsDeployments, NeedsValkey9],
         ..ROW
     },
@@ -160,7 +160,7 @@ pub(super) const ROWS: &[Remedy] = &[
              replica is promoted.",
         ),
         price: "Writes to the old primary block until its clients move, for up to 25s.",
-        steps: Steps::HandOver(HandOverProcedure::PausedBeforeStop),
+        steps: Steps::HandOverBeforeStop(HandOverProcedure::Paused),
         properties: &[SuitsDeployments],
         ..ROW
     },
@@ -193,7 +193,7 @@ pub(super) const ROWS: &[Remedy] = &[
              replica.",
         ),
         price: HAND_OVER_PRICE,
-        steps: Steps::HandOver(HandOverProcedure::ClusterBeforeStop),
+        steps: Steps::HandOverBeforeStop(HandOverProcedure::Cluster),
         properties: &[SuitsDeployments],
         ..ROW
     },
@@ -317,9 +317,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: |at| !is_cluster(at),
         edit: Edit::Timeline {
             label: "REPLICAOF an address instead of a name",
-            edits: |plan| role_steps::follow_addresses(plan).edits,
+            edits: |plan| role_steps::follow_addresses(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::follow_addresses(plan).instructions),
+        sentence: Built(|plan| role_steps::follow_addresses(plan).instructions()),
         price: "Redirects then name that address, so the clients must be able to reach it.",
         ..ROW
     },
@@ -338,9 +338,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: is_standalone,
         edit: Edit::Timeline {
             label: "FAILOVER instead of REPLICAOF",
-            edits: |plan| role_steps::fail_over_for_replicaof(plan).edits,
+            edits: |plan| role_steps::fail_over_for_replicaof(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::fail_over_for_replicaof(plan).instructions),
+        sentence: Built(|plan| role_steps::fail_over_for_replicaof(plan).instructions()),
         price: ABORT_PRICE,
         caution: NEEDS_FIT_REPLICA,
         ..ROW
@@ -357,9 +357,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: is_standalone,
         edit: Edit::Timeline {
             label: "repoint the other replicas",
-            edits: |plan| role_steps::repoint_replicas(plan).edits,
+            edits: |plan| role_steps::repoint_replicas(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::repoint_replicas(plan).instructions),
+        sentence: Built(|plan| role_steps::repoint_replicas(plan).instructions()),
         price: "A replica that is repointed reconnects and resyncs.",
         ..ROW
     },
@@ -394,9 +394,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: |at| !is_cluster(at) && !lacks_volume(at.plan),
         edit: Edit::Timeline {
             label: "CONFIG REWRITE after a change of roles",
-            edits: |plan| role_steps::rewrite_configs(plan).edits,
+            edits: |plan| role_steps::rewrite_configs(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::rewrite_configs(plan).instructions),
+        sentence: Built(|plan| role_steps::rewrite_configs(plan).instructions()),
         price: "Each node needs a writable configuration file, and no `--replicaof` in its start \
                 command.",
         caution: Some(MODULE_CAVEAT),
@@ -408,9 +408,9 @@ pub(super) const ROWS: &[Remedy] = &[
         applies: |at| !is_cluster(at),
         edit: Edit::Timeline {
             label: "FAILOVER ABORT",
-            edits: |plan| role_steps::abort_failovers(plan).edits,
+            edits: |plan| role_steps::abort_failovers(plan).into_edits(),
         },
-        sentence: Built(|plan| role_steps::abort_failovers(plan).instructions),
+        sentence: Built(|plan| role_steps::abort_failovers(plan).instructions()),
         price: "If the target is running after all, it can become a second primary.",
         caution: Some(
             "You follow \"Stalled failovers\" in docs/procedures.md. If the target is a primary \

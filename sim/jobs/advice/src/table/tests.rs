@@ -32,8 +32,15 @@ fn situation<'a>(plan: &'a Plan, symptoms: &'a HarmSymptoms) -> Situation<'a> {
     }
 }
 
+/// Begins the symptoms of a harm that all clients of `plan` may have suffered.
+fn of_all_clients(plan: &Plan) -> HarmSymptoms {
+    let mut symptoms = HarmSymptoms::default();
+    symptoms.harmed_groups.extend(0..plan.groups.len());
+    symptoms
+}
+
 fn fit(name: &str, plan: &Plan) -> Option<Change> {
-    let symptoms = HarmSymptoms::of_all_clients(plan);
+    let symptoms = of_all_clients(plan);
     situation(plan, &symptoms).fit(Remedy::named(name)).pop()
 }
 
@@ -53,7 +60,7 @@ fn apply(change: Change, plan: &Plan) -> Plan {
 }
 
 fn candidates(plan: &Plan, found: &[Symptom]) -> Vec<Change> {
-    let mut symptoms = HarmSymptoms::of_all_clients(plan);
+    let mut symptoms = of_all_clients(plan);
     for symptom in found {
         symptoms.add(*symptom);
     }
@@ -128,7 +135,7 @@ fn each_row_has_its_own_name_a_cause_and_its_words() {
             !remedy.name.is_empty() && !remedy.causes.is_empty(),
             "{remedy:?}"
         );
-        let is_free = matches!(remedy.edit, Edit::Upgrade(_) | Edit::InWords);
+        let is_free = matches!(remedy.edit, Edit::Upgrade(_));
         assert!(
             is_free || remedy.price.ends_with('.'),
             "{remedy:?} has no price"

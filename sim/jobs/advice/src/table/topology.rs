@@ -233,48 +233,6 @@ pub(super) const ROWS: &[Remedy] = &[
         price: "Clients must be able to reach those addresses, and certificates must cover them.",
         ..ROW
     },
-    // A drill names one of the rest if no run could measure a change. Each completes "Untested fix:".
-    Remedy {
-        name: "untested-voters",
-        causes: &[FewVoters],
-        sentence: Fixed("spread the slots over three primaries, each with a replica"),
-        ..ROW
-    },
-    Remedy {
-        name: "untested-replica",
-        causes: &[NoReplica],
-        sentence: Fixed(
-            "add a new, empty server as a replica. Without a cluster, it also takes three Sentinels",
-        ),
-        ..ROW
-    },
-    Remedy {
-        name: "untested-sentinels",
-        causes: &[NoSentinelMajority],
-        sentence: Fixed("run three Sentinels with a quorum of 2"),
-        ..ROW
-    },
-    Remedy {
-        name: "untested-detection",
-        causes: &[RepeatedFailovers],
-        sentence: Fixed("raise that time to 5s or more, once the servers restart with their data"),
-        ..ROW
-    },
-    Remedy {
-        name: "untested-hosts",
-        causes: &[SharedHost],
-        sentence: Fixed("spread the processes over three hosts, in different zones"),
-        ..ROW
-    },
-    Remedy {
-        name: "untested-volumes",
-        causes: &[NoVolume],
-        sentence: Fixed(
-            "give each server a persistent volume, and keep an AOF on it. That restarts the server \
-             empty, so back up the data first",
-        ),
-        ..ROW
-    },
 ];
 
 /// Returns the edit of a change that only a newly generated scenario can have.

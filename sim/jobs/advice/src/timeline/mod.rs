@@ -11,7 +11,8 @@ use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
 use rebound_sim::sentinel::FailoverMode;
-use rebound_sim::valkey::{AddressBook, NodeId};
+use rebound_sim::valkey::NodeId;
+use rebound_trial::site::host_and_port;
 use serde_json::{Value, json};
 
 use crate::patch::TimelineStepEdit;
@@ -39,14 +40,6 @@ struct ActionInsertedBeforeStep {
 }
 
 impl ActionInsertedBeforeStep {
-    fn new(action: Value, duration: Duration) -> ActionInsertedBeforeStep {
-        ActionInsertedBeforeStep {
-            action,
-            duration,
-            demotes: None,
-        }
-    }
-
     fn until_demoted(self, node: &str) -> ActionInsertedBeforeStep {
         let demotes = Some(node.to_owned());
         ActionInsertedBeforeStep { demotes, ..self }
@@ -58,7 +51,11 @@ fn command_step(node: &str, text: &str) -> Value {
 }
 
 fn command(node: &str, text: &str, duration: Duration) -> ActionInsertedBeforeStep {
-    ActionInsertedBeforeStep::new(command_step(node, text), duration)
+    ActionInsertedBeforeStep {
+        action: command_step(node, text),
+        duration,
+        demotes: None,
+    }
 }
 
 fn pause(node: &str) -> ActionInsertedBeforeStep {
@@ -306,8 +303,7 @@ impl<'a> TimelineJson<'a> {
     }
 
     fn demotion(&self, old: NodeId, new: NodeId) -> Value {
-        let address = self.plan.addresses.entry(AddressBook::of(new));
-        let mut commands = vec![format!("REPLICAOF {} {}", address.host, address.port)];
+        let mut commands = vec![format!("REPLICAOF {}", host_and_port(self.plan, new))];
         commands.extend(AFTER_DEMOTION.map(str::to_owned));
 
         json!({

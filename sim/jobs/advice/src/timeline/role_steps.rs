@@ -8,10 +8,11 @@ use rebound_sim::scenario::steps::{FailoverStateName, RoleName, StepSpec, Trigge
 use rebound_sim::scenario::{Action, Plan, SentinelAction, StepTiming};
 use rebound_sim::sentinel::SentinelCommand;
 use rebound_sim::valkey::{Command, NodeId};
+use rebound_trial::site::host_and_port;
 
 use super::role_moves::{RoleMove, name_index, new_primary, peers, restart_times, stops};
 use super::script::{
-    OperatorCommand, ScriptEditor, command_action, host_and_port, operator_commands, timed_actions,
+    OperatorCommand, ScriptEditor, command_action, operator_commands, timed_actions,
 };
 use super::{CATCH_UP, PROMOTION};
 use crate::patch::TimelineStepEdit;
@@ -21,13 +22,7 @@ use crate::steps::{AFTER_DEMOTION, FAILOVER_TIMEOUT, PAUSE, REWRITE};
 const ABORT_DELAY: Duration = Duration::secs(2);
 
 /// The edits of a timeline, and the same change as instructions with the scenario's own names.
-pub(crate) struct ScriptChange {
-    pub edits: Vec<TimelineStepEdit>,
-    pub instructions: String,
-}
-
-/// A [`ScriptChange`] in the making.
-struct RoleScript<'a> {
+pub(crate) struct RoleScript<'a> {
     plan: &'a Plan,
     editor: ScriptEditor<'a>,
     sentences: Vec<String>,
@@ -151,11 +146,12 @@ impl<'a> RoleScript<'a> {
         ));
     }
 
-    fn finish(self) -> ScriptChange {
-        ScriptChange {
-            edits: self.editor.into_edits(),
-            instructions: self.sentences.join(" "),
-        }
+    pub fn into_edits(self) -> Vec<TimelineStepEdit> {
+        self.editor.into_edits()
+    }
+
+    pub fn instructions(&self) -> String {
+        self.sentences.join(" ")
     }
 }
 
@@ -179,7 +175,7 @@ fn is_replicaof(operator: &OperatorCommand<'_>) -> bool {
 
 /// Replaces the `REPLICAOF` commands of each planned move with one `FAILOVER` at the time of the first.
 /// It then repoints the replicas that the script forgets, and saves the roles if a node restarts.
-pub(crate) fn fail_over_for_replicaof(plan: &Plan) -> ScriptChange {
+pub(crate) fn fail_over_for_replicaof(plan: &Plan) -> RoleScript<'_> {
     let mut script = RoleScript::new(plan);
     let mut remaining = operator_commands(plan);
     remaining.retain(is_replicaof);
@@ -226,12 +222,12 @@ pub(crate) fn fail_over_for_replicaof(plan: &Plan) -> ScriptChange {
     if !saved.is_empty() {
         script.say_saved(saved);
     }
-    script.finish()
+    script
 }
 
 /// Makes the other replicas of a primary follow the one that is promoted. Where any of them can be
 /// that one, each gets steps that only its promotion triggers.
-pub(crate) fn repoint_replicas(plan: &Plan) -> ScriptChange {
+pub(crate) fn repoint_replicas(plan: &Plan) -> RoleScript<'_> {
     // A command at a fixed time may come too late, so only the others count.
     let mut reactions = operator_commands(plan);
     reactions.retain(|command| !matches!(plan.timeline[command.step].occasion, StepTiming::At(_)));
@@ -247,12 +243,12 @@ pub(crate) fn repoint_replicas(plan: &Plan) -> ScriptChange {
             script.repoint(&role_move, successor, replicas, false);
         }
     }
-    script.finish()
+    script
 }
 
 /// Adds `CONFIG REWRITE` after each change of a node's role or primary, if a node restarts before the
 /// script has saved that change.
-pub(crate) fn rewrite_configs(plan: &Plan) -> ScriptChange {
+pub(crate) fn rewrite_configs(plan: &Plan) -> RoleScript<'_> {
     let commands = operator_commands(plan);
     let is_unsaved = |node: NodeId, change: OperatorCommand<'_>| {
         let Some(restart) = next_restart(plan, node, change.at) else {
@@ -285,12 +281,12 @@ pub(crate) fn rewrite_configs(plan: &Plan) -> ScriptChange {
     }
 
     script.say_saved(saved);
-    script.finish()
+    script
 }
 
 /// Replaces the name in each `REPLICAOF` with the address of the node that it stands for. A replica
 /// redirects to the text that it was given, which a client may still resolve to that replica.
-pub(crate) fn follow_addresses(plan: &Plan) -> ScriptChange {
+pub(crate) fn follow_addresses(plan: &Plan) -> RoleScript<'_> {
     let mut script = RoleScript::new(plan);
     for operator in operator_commands(plan) {
         if let Command::ReplicaOf(Some(address)) = operator.command
@@ -308,12 +304,12 @@ pub(crate) fn follow_addresses(plan: &Plan) -> ScriptChange {
                 .replace(operator, vec![(operator.node, follow)]);
         }
     }
-    script.finish()
+    script
 }
 
 /// Aborts each `FAILOVER` whose target a step ends, before that target returns. The abort of a
 /// hand-over to a running target can leave two primaries.
-pub(crate) fn abort_failovers(plan: &Plan) -> ScriptChange {
+pub(crate) fn abort_failovers(plan: &Plan) -> RoleScript<'_> {
     let actions = timed_actions(plan);
     let stays_down = |node: NodeId| {
         actions.iter().any(|(at, action)| {
@@ -342,7 +338,7 @@ pub(crate) fn abort_failovers(plan: &Plan) -> ScriptChange {
             script.names([old])
         ));
     }
-    script.finish()
+    script
 }
 
 /// Returns the planned moves among the nodes that the Sentinels monitor. Commands beside a
@@ -393,7 +389,7 @@ fn replaced_command(role_move: &RoleMove<'_>) -> &'static str {
 }
 
 /// Replaces each move that bypasses the Sentinels with a coordinated failover.
-pub(crate) fn coordinate_moves(plan: &Plan) -> ScriptChange {
+pub(crate) fn coordinate_moves(plan: &Plan) -> RoleScript<'_> {
     let mut script = RoleScript::new(plan);
     let moves = moves_behind_sentinel(plan);
     remove_moves(&mut script, &moves);
@@ -408,17 +404,17 @@ pub(crate) fn coordinate_moves(plan: &Plan) -> ScriptChange {
             replaced_command(role_move)
         ));
     }
-    script.finish()
+    script
 }
 
 /// Replaces the only move that bypasses the Sentinels with a pause, a failover and a demotion.
-pub(crate) fn pause_for_move(plan: &Plan) -> ScriptChange {
+pub(crate) fn pause_for_move(plan: &Plan) -> RoleScript<'_> {
     let mut script = RoleScript::new(plan);
     let moves = moves_behind_sentinel(plan);
 
     // A second failover would trigger the demotion of the first.
     let [role_move] = &moves[..] else {
-        return script.finish();
+        return script;
     };
     remove_moves(&mut script, &moves);
 
@@ -449,7 +445,7 @@ pub(crate) fn pause_for_move(plan: &Plan) -> ScriptChange {
          Sentinel. Once the Sentinels name the new primary, run {} on {old}, followed by {}.",
         replaced_command(role_move),
         demotions.join(" or "),
-        join_with_and(&AFTER_DEMOTION.map(str::to_owned))
+        join_with_and(&AFTER_DEMOTION)
     ));
-    script.finish()
+    script
 }

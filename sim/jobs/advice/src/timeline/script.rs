@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rebound_engine::{CompactSort, Duration, Time};
 use rebound_sim::scenario::steps::{self, ActionSpec, StepSpec};
 use rebound_sim::scenario::{Action, Plan, StepTiming};
-use rebound_sim::valkey::{AddressBook, Command, NodeId};
+use rebound_sim::valkey::{Command, NodeId};
 
 use crate::patch::TimelineStepEdit;
 
@@ -87,11 +87,6 @@ pub(super) fn operator_commands(plan: &Plan) -> Vec<OperatorCommand<'_>> {
         }
     }
     all
-}
-
-pub(super) fn host_and_port(plan: &Plan, node: NodeId) -> String {
-    let address = plan.addresses.entry(AddressBook::of(node));
-    format!("{} {}", address.host, address.port)
 }
 
 pub(super) fn command_action(process: &str, run: Vec<String>) -> ActionSpec {
