@@ -28,7 +28,7 @@ static FIRST_SIGNAL: OnceLock<(i32, Instant)> = OnceLock::new();
 const ECHO_TIME: Duration = Duration::from_millis(250);
 
 /// By the shell's convention, the exit code after a signal is this plus the signal's number.
-const SIGNAL_EXIT_BASE: i32 = 128;
+pub const SIGNAL_EXIT_BASE: i32 = 128;
 
 /// Returns whether Ctrl-C was pressed.
 pub fn interrupted() -> bool {

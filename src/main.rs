@@ -9,7 +9,6 @@ mod hints;
 mod interrupts;
 mod library;
 mod output;
-mod panic;
 mod progress;
 mod render;
 mod saved_runs;
@@ -17,6 +16,8 @@ mod writer;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+
+use rebound_batch::panics;
 
 use cli::CliCommand;
 use exit::{Exit, Failure};
@@ -34,11 +35,12 @@ fn main() -> ExitCode {
         Err(code) => return code,
     };
 
-    panic::install_hook();
+    // A panic becomes one message and exit code 70. With `RUST_BACKTRACE` set, it is also printed.
+    panics::install_hook(std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0"));
     let mut out = Output::new(&cli.global);
     let git_bisect = cli.global.git_bisect;
     let inputs = cli.input_files();
-    let outcome = panic::catch(
+    let outcome = panics::catch_with_context(
         || "outside of any run".to_owned(),
         || {
             cli.check_format()?;
@@ -46,7 +48,7 @@ fn main() -> ExitCode {
             dispatch(cli.command, &mut out)
         },
     )
-    .and_then(|outcome| outcome);
+    .unwrap_or_else(|panic| Err(panic.into()));
 
     // Output printed before a failure is still useful.
     let flushed = out.finish(outcome.is_ok());

@@ -4,7 +4,7 @@ use std::sync::Once;
 
 use rebound_sim::valkey::Architecture;
 
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// The digits of a hash in a printed command.
 const PRINTED_DIGITS: usize = 8;
@@ -25,8 +25,8 @@ pub fn warn_if_foreign(origin: Option<Architecture>) -> bool {
         return false;
     };
     WARNING.call_once(|| {
-        print_message(&format!(
-            "warning: {mismatch}; to find a seed for this machine, repeat the test or the sweep here"
+        print_warning(&format!(
+            "{mismatch}; to find a seed for this machine, repeat the test or the sweep here"
         ));
     });
     true

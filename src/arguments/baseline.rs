@@ -3,14 +3,13 @@
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
-use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, check_scenario, follow};
+use rebound_batch::baseline::{FindingsOfReport, check_scenario};
 use rebound_batch::program_test::TestReport;
 use rebound_drill::baseline::DrillBaseline;
-use rebound_sim::results::SweepReport;
 use rebound_sim::scenario::Plan;
 use rebound_trial::judge::Tolerance;
 
-use super::input::{ReportInput, read_document, read_expecting};
+use super::input::{ReportInput, read_document, read_input};
 use crate::exit::Failure;
 use crate::render::report::ReportDocument;
 
@@ -71,7 +70,7 @@ impl BaselineArguments {
     /// If a file is not a test of `deployment`, or `=known` is given without `--since`.
     pub fn load_tests(&self, deployment: &str) -> Result<Vec<TestReport>, Failure> {
         let expected = "expected the output of `rebound test --format json`";
-        let read = |path: &PathBuf| match read_expecting(path, expected)? {
+        let read = |path: &PathBuf| match read_input(path, expected)? {
             ReportInput::Document(ReportDocument::Test(report))
                 if report.deployment() == deployment =>
             {
@@ -129,32 +128,22 @@ impl BaselineArguments {
     }
 }
 
-/// Labels each finding as new, ongoing, regressed or resolved. The result is empty if there is no
-/// earlier report.
-pub fn classify(earlier: &[FindingsOfReport], report: &SweepReport) -> Vec<FindingWithStatus> {
-    match earlier {
-        [] => Vec::new(),
-        earlier => follow(earlier, &FindingsOfReport::of_sweep(report)),
-    }
-}
-
 fn read_findings(path: &Path) -> Result<FindingsOfReport, Failure> {
     let expected = "expected the output of `rebound sweep --format json`";
-    match read_expecting(path, expected)? {
-        ReportInput::Document(document) => findings_of(&document, path).and_then(|findings| {
-            if findings.is_incomplete {
-                return Err(Failure::usage(format!(
-                    "--since {}: that sweep was stopped before its last seed: expected a finished one",
-                    path.display()
-                )));
-            }
-            Ok(findings)
-        }),
-        ReportInput::Scenario | ReportInput::Folder => Err(Failure::usage(format!(
-            "{} is not a report: {expected}",
-            path.display()
-        ))),
+    let shown = path.display();
+    let ReportInput::Document(document) = read_input(path, expected)? else {
+        return Err(Failure::usage(format!(
+            "{shown} is not a report: {expected}"
+        )));
+    };
+
+    let findings = findings_of(&document, path)?;
+    if findings.is_incomplete {
+        return Err(Failure::usage(format!(
+            "--since {shown}: that sweep was stopped before its last seed: expected a finished one"
+        )));
     }
+    Ok(findings)
 }
 
 /// Returns the findings of a run or a sweep. Any other document is an error.

@@ -6,62 +6,51 @@ use rebound_sim::text::mask_secrets;
 
 use super::baseline::BaselineArguments;
 use super::stdin;
-use crate::output::mask_passwords;
+use crate::output::{mask_passwords, typed_words};
+use crate::render::text::baseline;
 
 /// The options that the commands set themselves, and that take a value.
 const REPLACED_OPTIONS: [&str; 4] = ["--since", "--format", "--max-time", "--extra-runs"];
 /// The same for flags.
 const REPLACED_FLAGS: [&str; 2] = ["--json", "--exit-zero-on-findings"];
 
-/// A command that records the known failures, and one that fails only for others.
-pub struct BaselineRecipe {
-    pub record: String,
-    pub compare: String,
+/// Returns the text that offers a baseline for this invocation. `size` has the options that select
+/// its runs.
+pub fn offer_baseline(
+    arguments: &BaselineArguments,
+    default_file: &str,
+    size: &[String],
+) -> String {
+    let given = arguments
+        .latest_file()
+        .map(|path| path.display().to_string());
+    let given = given.filter(|file| file != stdin::ARGUMENT);
+    let file = given.as_deref().unwrap_or(default_file);
+
+    let (record, compare) = commands(&typed_words(), file, size);
+    baseline::offer(&record, &compare)
 }
 
-impl BaselineRecipe {
-    /// Returns the commands for this invocation. `size` has the options that select its runs.
-    pub fn new(
-        baseline: &BaselineArguments,
-        default_file: &str,
-        size: &[String],
-    ) -> BaselineRecipe {
-        let given = baseline
-            .latest_file()
-            .map(|path| path.display().to_string());
-        let file = given.filter(|file| file != stdin::ARGUMENT);
+/// Returns a command that records the known failures, and one that fails only for others.
+fn commands(words: &[String], file: &str, size: &[String]) -> (String, String) {
+    let end = words
+        .iter()
+        .position(|word| word == "--")
+        .unwrap_or(words.len());
+    let (options, program) = words.split_at(end);
+    let options = kept_options(options);
 
-        let words = std::env::args_os()
-            .skip(1)
-            .map(|word| word.display().to_string());
-        Self::of_words(
-            &words.collect_vec(),
-            file.as_deref().unwrap_or(default_file),
-            size,
-        )
-    }
+    let command = |added: &str| {
+        let quoted = |word: &String| shell_word(&mask_secrets(&mask_passwords(word)));
+        let before = chain!(&options, size).map(quoted);
+        let mut all = chain!(before, [added.to_owned()], program.iter().map(quoted));
+        escape(&format!("rebound {}", all.join(" ")))
+    };
 
-    fn of_words(words: &[String], file: &str, size: &[String]) -> BaselineRecipe {
-        let end = words
-            .iter()
-            .position(|word| word == "--")
-            .unwrap_or(words.len());
-        let (options, program) = words.split_at(end);
-        let options = kept_options(options);
-
-        let command = |added: &str| {
-            let quoted = |word: &String| shell_word(&mask_secrets(&mask_passwords(word)));
-            let before = chain!(&options, size).map(quoted);
-            let mut all = chain!(before, [added.to_owned()], program.iter().map(quoted));
-            escape(&format!("rebound {}", all.join(" ")))
-        };
-
-        let file = escape(&shell_path(file));
-        BaselineRecipe {
-            record: format!("{} > {file}", command("--format json")),
-            compare: command(&format!("--since {file} --exit-zero-on-findings=known")),
-        }
-    }
+    let file = escape(&shell_path(file));
+    let record = format!("{} > {file}", command("--format json"));
+    let compare = command(&format!("--since {file} --exit-zero-on-findings=known"));
+    (record, compare)
 }
 
 /// Drops the replaced options, and the value of each `--env`, which is a secret.
@@ -97,15 +86,15 @@ mod tests {
                     --mode sentinel -- sh job.sh --json";
         let words = line.split_whitespace().map(String::from).collect_vec();
         let size = ["--extra-runs", "4"].map(String::from);
-        let recipe = BaselineRecipe::of_words(&words, "my base.json", &size);
+        let (record, compare) = commands(&words, "my base.json", &size);
 
         let start = "rebound test --env KEY --mode sentinel --extra-runs 4";
         assert_eq!(
-            recipe.record,
+            record,
             format!("{start} --format json -- sh job.sh --json > 'my base.json'")
         );
         assert_eq!(
-            recipe.compare,
+            compare,
             format!(
                 "{start} --since 'my base.json' --exit-zero-on-findings=known -- sh job.sh --json"
             )

@@ -41,18 +41,6 @@ pub struct CiArguments {
     annotations: bool,
 }
 
-impl CiArguments {
-    /// Returns whether any format was requested.
-    pub fn is_given(&self) -> bool {
-        self.output_files().next().is_some() || self.annotations
-    }
-
-    /// Returns whether `--html` was given.
-    pub fn has_page(&self) -> bool {
-        self.html.is_some()
-    }
-}
-
 impl CiSummaryArgument {
     /// Writes the summary. `text` is called only if `--summary` was given.
     pub fn write(&self, text: impl FnOnce() -> String) -> Result<(), Failure> {
@@ -68,6 +56,16 @@ impl CiSummaryArgument {
 }
 
 impl CiArguments {
+    /// Returns whether any format was requested.
+    pub fn is_given(&self) -> bool {
+        self.output_files().next().is_some() || self.annotations
+    }
+
+    /// Returns whether `--html` was given.
+    pub fn has_page(&self) -> bool {
+        self.html.is_some()
+    }
+
     /// Returns `--summary`, or an error if another format was requested: a comparison has no
     /// verdict to put in one.
     pub fn summary_only(&self) -> Result<&CiSummaryArgument, Failure> {

@@ -11,44 +11,17 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Value;
 use strum::IntoEnumIterator;
 
-use crate::arguments::session;
-use crate::arguments::stdin;
 use crate::arguments::stored::{find_scenario, warn_if_other_model};
+use crate::arguments::{session, stdin};
 use crate::exit::Failure;
 use crate::render::report::run::RunPageData;
 use crate::render::report::{ReportDocument, ReportPageKind, SweepPageNotes, SweepWithFix};
 
-/// Rebound's other JSON formats, each with a description for error messages.
-const OTHER_SCHEMAS: [(&str, &str); 10] = [
-    (
-        "rebound.audit-state",
-        "the checkpoint of an audit (--resume)",
-    ),
-    (
-        "rebound.serve",
-        "the output of serve (`serve --html` writes its page)",
-    ),
-    ("rebound.choices", "a schedule (run --record)"),
-    ("rebound.regressions", "a file of regression seeds"),
-    (
-        "rebound.sweep-state",
-        "the checkpoint of a sweep (--resume)",
-    ),
-    (
-        "rebound.compare-state",
-        "the checkpoint of a comparison (--resume)",
-    ),
-    ("rebound.conform", "the output of conform"),
-    ("rebound.behaviours", "the output of versions"),
-    ("rebound.report", "the output of report --format json"),
-    ("rebound.recording", "a recording of real servers"),
-];
-
 /// The size limit of a scenario. A larger text is not parsed to see whether it resembles one.
 const MAX_SCENARIO_BYTES: usize = 16 << 20;
 
-/// The end of most error messages.
-const EXPECTED: &str = "expected a scenario, or JSON that run, sweep, compare, check or audit wrote with --format json";
+/// The end of the errors of `report`, which accepts every input.
+pub const EXPECTED: &str = "expected a scenario, or JSON that run, sweep, compare, check or audit wrote with --format json";
 
 /// The contents of an input path.
 pub enum ReportInput {
@@ -63,14 +36,8 @@ pub enum ReportInput {
 /// Reads `path`, or standard input for `-`.
 ///
 /// # Errors
-/// If it is neither a result nor a scenario. The message says what it is instead.
-pub fn read_input(path: &Path) -> Result<ReportInput, Failure> {
-    read_expecting(path, EXPECTED)
-}
-
-/// Like [`read_input`], for a caller that accepts less. Its errors end with `expected`.
-pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failure> {
-    let piped = path == Path::new(stdin::ARGUMENT);
+/// If it is neither a result nor a scenario. The message says what it is, and ends with `expected`.
+pub fn read_input(path: &Path, expected: &str) -> Result<ReportInput, Failure> {
     if path.is_dir() {
         return Ok(ReportInput::Folder);
     }
@@ -79,7 +46,7 @@ pub fn read_expecting(path: &Path, expected: &str) -> Result<ReportInput, Failur
         return Ok(ReportInput::Scenario);
     }
 
-    let name = if piped {
+    let name = if path == Path::new(stdin::ARGUMENT) {
         "standard input".to_owned()
     } else {
         path.display().to_string()
@@ -162,7 +129,6 @@ type JsonFieldNames = BTreeMap<String, IgnoredAny>;
 
 /// The field that names the format of a JSON document.
 #[derive(Deserialize)]
-#[serde(rename = "SchemaField")]
 struct JsonSchemaTag {
     schema: Option<Value>,
 }
@@ -195,9 +161,7 @@ fn detect_format(text: &str, expected: &str) -> Result<ReportInput, String> {
         {
             Ok(ReportInput::Scenario)
         }
-        None if object.contains_key("words") && object.contains_key("at_ns") => {
-            Err(describe_replay_output(expected))
-        }
+        None if is_replay_event(&object) => Err(describe_replay_output(expected)),
         None if object.contains_key("$schema") && object.contains_key("properties") => {
             Err(format!("is a JSON Schema: {expected}"))
         }
@@ -234,7 +198,7 @@ fn parse_by_schema(text: &str, schema: &str, expected: &str) -> Result<ReportInp
         });
     }
 
-    if let Some((_, what)) = OTHER_SCHEMAS.into_iter().find(|(known, _)| *known == stem) {
+    if let Some(what) = describe_other_format(stem) {
         let hint = match stem {
             "rebound.choices" => {
                 "; `rebound run SCENARIO --schedule FILE --format json` produces a report"
@@ -252,6 +216,23 @@ fn parse_by_schema(text: &str, schema: &str, expected: &str) -> Result<ReportInp
     let near =
         nearest(schema, &names).map_or(String::new(), |near| format!(" (nearest: {near:?})"));
     Err(format!("has schema {shown:?}{near}: {expected}"))
+}
+
+/// Describes a JSON format of Rebound that has no page.
+fn describe_other_format(stem: &str) -> Option<&'static str> {
+    Some(match stem.strip_prefix("rebound.")? {
+        "audit-state" => "the checkpoint of an audit (--resume)",
+        "sweep-state" => "the checkpoint of a sweep (--resume)",
+        "compare-state" => "the checkpoint of a comparison (--resume)",
+        "serve" => "the output of serve (`serve --html` writes its page)",
+        "choices" => "a schedule (run --record)",
+        "regressions" => "a file of regression seeds",
+        "conform" => "the output of conform",
+        "behaviours" => "the output of versions",
+        "report" => "the output of report --format json",
+        "recording" => "a recording of real servers",
+        _ => return None,
+    })
 }
 
 fn parse(text: &str, kind: ReportPageKind) -> Result<ReportDocument, String> {
@@ -300,10 +281,7 @@ fn describe_syntax_error(text: &str, error: &serde_json::Error, expected: &str) 
     // `replay --format json` prints a sequence of values.
     let mut values = serde_json::Deserializer::from_str(text).into_iter::<JsonFieldNames>();
     let first = values.next().and_then(Result::ok);
-    if let Some(first) = &first
-        && first.contains_key("words")
-        && first.contains_key("at_ns")
-    {
+    if first.as_ref().is_some_and(is_replay_event) {
         return describe_replay_output(expected);
     }
 
@@ -319,6 +297,10 @@ fn describe_syntax_error(text: &str, error: &serde_json::Error, expected: &str) 
         return format!("is truncated at line {line}, column {column}: write it again");
     }
     format!("is not JSON: {error}: {expected}")
+}
+
+fn is_replay_event(object: &JsonFieldNames) -> bool {
+    object.contains_key("words") && object.contains_key("at_ns")
 }
 
 fn describe_replay_output(expected: &str) -> String {
@@ -394,12 +376,8 @@ mod tests {
 
     #[test]
     fn regressions_are_known_by_their_schema() {
-        let stem = rebound_sim::results::RegressionSeedFile::SCHEMA.rsplit_once('/');
-        assert!(
-            OTHER_SCHEMAS
-                .iter()
-                .any(|(known, _)| Some(*known) == stem.map(|(known, _)| known))
-        );
+        let stem = rebound_batch::check::RegressionFile::SCHEMA.rsplit_once('/');
+        assert!(describe_other_format(stem.unwrap().0).is_some());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::overrides::check_modelled;
 use super::{OverrideArguments, session, stdin};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
-use crate::output::{print_failure, print_message};
+use crate::output::{print_failure, print_warning};
 use crate::writer::recognise;
 
 /// The directory that is searched first for a scenario given by its bare name.
@@ -47,7 +47,7 @@ pub fn load_plan(scenario: &Path, overrides: &OverrideArguments) -> Result<Arc<P
 /// Warns of each section that is empty, and so leaves a feature off.
 pub fn warn_of_empty_sections(plan: &Plan) {
     for warning in plan.empty_section_warnings() {
-        print_message(&format!("warning: {warning}"));
+        print_warning(&warning);
     }
 }
 
@@ -79,8 +79,8 @@ pub fn check_runnable(plan: &Plan, version: &'static Behaviour) -> Result<(), Fa
     let default_builds = builds.iter().filter(|build| build.node.is_none()).count();
     match (default_builds, plan.changes_versions()) {
         (2.., false) => return Err(Failure::usage(super::servers::SEVERAL_SERVERS)),
-        (1, true) => print_message(&format!(
-            "warning: {} restarts with another version, but each process keeps its binary; \
+        (1, true) => print_warning(&format!(
+            "{} restarts with another version, but each process keeps its binary; \
              give --server once for each version",
             plan.name
         )),
@@ -180,12 +180,10 @@ impl ScenarioSource {
     /// Also if the file is a session, or an input of `init`.
     pub fn resolve_scenario(argument: &Path) -> Result<ScenarioSource, Failure> {
         let source = ScenarioSource::resolve(argument)?;
-        if let ScenarioSource::File(file) = &source
-            && session::is_session(file)
-        {
-            return Err(session::needs_scenario(&file.to_string_lossy(), "this"));
-        }
         if let ScenarioSource::File(file) = &source {
+            if session::is_session(file) {
+                return Err(session::needs_scenario(&file.to_string_lossy(), "this"));
+            }
             reject_configuration(file)?;
         }
         Ok(source)
@@ -244,12 +242,8 @@ fn suggest_option(word: &str) -> Option<String> {
 fn load_standard_input() -> Result<Plan, Vec<ScenarioError>> {
     const NAME: &str = "standard input";
     let bytes = stdin::bytes().map_err(|why| {
-        vec![ScenarioError {
-            file: NAME.to_owned(),
-            position: None,
-            path: String::new(),
-            message: format!("cannot be read: {why}"),
-        }]
+        let message = format!("cannot be read: {why}");
+        vec![ScenarioError::of_file(NAME, message)]
     })?;
     let mut plan = scenario::read_with_all_errors(bytes, NAME)?;
     stdin::ARGUMENT.clone_into(&mut plan.path);
@@ -285,6 +279,12 @@ fn suggest(stem: &str, directories: &[&Path]) -> String {
         Some((_, file)) => format!(" (nearest: {})", file.display()),
         None => format!(" (nearest: the built-in scenario {near})"),
     }
+}
+
+/// Looks up each name of a list, in which spaces may follow the commas.
+pub fn versions_named(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> {
+    let versions = names.iter().map(|name| version_named(name.trim()));
+    versions.collect()
 }
 
 /// Looks up a behaviour by name, alias or `VERSION+REMEDY` combination.

@@ -34,7 +34,8 @@ pub use checks::{check_parser, one_of};
 pub use jobs::JobsArgument;
 pub use load::{
     SCENARIO_DIRECTORY, ScenarioSource, advise_init, check_model_can_run, check_runnable, load,
-    load_plan, reject_configuration, report_all, version_named, warn_of_empty_sections,
+    load_plan, reject_configuration, report_all, version_named, versions_named,
+    warn_of_empty_sections,
 };
 pub use overrides::{OverrideArguments, check_modelled};
 pub use owners::FailOnArgument;

@@ -28,10 +28,8 @@ pub fn check_modelled(
 ) -> Result<(), Failure> {
     let refusal = overrides.iter().find_map(|change| {
         let why = change.why_not_modelled()?;
-        setting_hints::for_override(option, change).or_else(|| match advice {
-            Some(advice) => Some(format!("{why}; {advice}")),
-            None => change.check_modelled().err(),
-        })
+        let advice = advice.unwrap_or("with --server PATH it is passed to real servers");
+        setting_hints::for_override(option, change).or_else(|| Some(format!("{why}; {advice}")))
     });
     refusal.map_or(Ok(()), |why| {
         Err(Failure::usage(format!("{option}: {why}")))

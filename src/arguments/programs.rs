@@ -20,7 +20,7 @@ use super::variables::{ProgramVariables, ScriptVariableArguments};
 use super::{ScenarioSource, one_of};
 use crate::exit::Failure;
 use crate::interrupts;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 pub(super) const HEADING: &str = "Your programs";
 
@@ -224,14 +224,9 @@ impl ProgramArguments {
 
         let mut set = ProgramSet::default();
         for (group, text) in commands {
-            // A replay command has `${env:NAME}` in place of each secret. The program needs the
-            // value, and the command that is printed needs the placeholder.
-            let text = variables.reveal(text);
-            set.push(
-                group,
-                &variables.conceal(&text),
-                resolve_command(&text, &variables)?.with_listener(self.listener.clone()),
-            );
+            let (printed, command) = resolve_command(text, &variables)?;
+            let command = command.with_listener(self.listener.clone());
+            set.push(group, &printed, command);
         }
 
         set.map_addresses(&self.address_map);
@@ -247,8 +242,8 @@ impl ProgramArguments {
     fn warn_of_other_hashes(&self, plan: &Plan) {
         for (program, expected) in plan.program_reports().iter().zip(&self.program_hash) {
             if is_other_build(expected, &program.hash) {
-                print_message(&format!(
-                    "warning: {} has the hash {}, but this run was recorded with {expected}; a seed \
+                print_warning(&format!(
+                    "{} has the hash {}, but this run was recorded with {expected}; a seed \
                      gives the same run only with the same program",
                     quoted(&program.command),
                     program.short_hash()
@@ -304,19 +299,22 @@ fn split_target(argument: &str) -> Result<(&str, &str), Failure> {
 /// Warns, once, if this system's limits can change the traces of real processes.
 pub(super) fn warn_of_address_limits() {
     static WARNED: Once = Once::new();
-    let warning = "warning: virtual memory and the stack both have limits, so a seed may give \
+    let warning = "virtual memory and the stack both have limits, so a seed may give \
         another trace than without them. Remove `ulimit -v`, or limit the stack with `ulimit -S -s`";
     if rebound_host::limits_change_addresses() {
-        WARNED.call_once(|| print_message(warning));
+        WARNED.call_once(|| print_warning(warning));
     }
 }
 
 /// Finds the program of a command in the shell's syntax. As in `make`, a shell runs the command only
-/// if it is more than a list of words.
+/// if it is more than a list of words. Also returns the command as reports print it.
 pub(super) fn resolve_command(
     text: &str,
     variables: &ProgramVariables,
-) -> Result<ProgramCommand, Failure> {
+) -> Result<(String, ProgramCommand), Failure> {
+    // A replay command has `${env:NAME}` in place of each secret. The program needs the value, and
+    // the command that is printed needs the placeholder.
+    let text = &*variables.reveal(text);
     let mut words = shell_words::split(text).map_err(|why| {
         Failure::usage(format!("the command {} is malformed: {why}", quoted(text)))
     })?;
@@ -348,5 +346,6 @@ pub(super) fn resolve_command(
     if variables.inherits_all {
         command.inherit_environment();
     }
-    Ok(command.with_plain_variables(variables.plain.clone()))
+    let command = command.with_plain_variables(variables.plain.clone());
+    Ok((variables.conceal(text), command))
 }

@@ -57,14 +57,9 @@ impl ScriptArguments {
                 )));
             }
 
-            // A replay command has `${env:NAME}` in place of each secret. The script needs the
-            // value, and the command that is printed needs the placeholder.
-            let text = variables.reveal(text);
-            selection.scripts.push(NodeScript::new(
-                kind,
-                &variables.conceal(&text),
-                resolve_command(&text, &variables)?,
-            ));
+            let (printed, command) = resolve_command(text, &variables)?;
+            let script = NodeScript::new(kind, &printed, command);
+            selection.scripts.push(script);
         }
 
         if let Some(path) = &self.folder {

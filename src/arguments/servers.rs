@@ -20,7 +20,7 @@ use super::programs::warn_of_address_limits;
 use super::scripts::ScriptArguments;
 use crate::exit::Failure;
 use crate::interrupts;
-use crate::output::{print_message, print_multiline};
+use crate::output::{print_multiline, print_warning};
 
 /// Real server binaries.
 #[derive(Args, Clone, Default)]
@@ -115,14 +115,11 @@ impl RealServerArguments {
     /// Returns the behaviour of the server `name`, if that is in `PATH`.
     pub fn installed(name: &str) -> Result<Option<&'static Behaviour>, Failure> {
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let exists = std::env::split_paths(&path).any(|folder| folder.join(name).is_file());
-        let servers = if exists {
-            vec![name.into()]
-        } else {
-            Vec::new()
-        };
+        if !std::env::split_paths(&path).any(|folder| folder.join(name).is_file()) {
+            return Ok(None);
+        }
         RealServerArguments {
-            servers,
+            servers: vec![name.into()],
             ..RealServerArguments::default()
         }
         .together()
@@ -210,7 +207,7 @@ impl RealServerArguments {
             let from_last = defaults.len().div_ceil(group) - number;
             selection.watched_lines = self.watched_lines.get(from_last).cloned();
             self.scripts.add_to(&mut selection)?;
-            selection.warn = |warning| print_message(&format!("warning: {warning}"));
+            selection.warn = print_warning;
             // With several behaviours, each logs to a folder of its own.
             selection.logs = self
                 .logs
@@ -238,8 +235,8 @@ impl RealServerArguments {
         for launcher in versions.iter().filter_map(|version| version.binaries()) {
             for (build, expected) in launcher.builds().iter().zip(&mut recorded) {
                 if is_other_build(&expected, &build.hash) {
-                    print_message(&format!(
-                        "warning: the server is {}, but this run was recorded with build {expected}; \
+                    print_warning(&format!(
+                        "the server is {}, but this run was recorded with build {expected}; \
                          a seed gives the same run only with the same binary",
                         build.label()
                     ));
@@ -248,8 +245,8 @@ impl RealServerArguments {
 
             for (label, expected) in launcher.script_labels().iter().zip(&mut recorded) {
                 if let Some(kind) = kind_if_hash_differs(label, &expected) {
-                    print_message(&format!(
-                        "warning: the {kind} is {label}, but this run was recorded with {expected}; \
+                    print_warning(&format!(
+                        "the {kind} is {label}, but this run was recorded with {expected}; \
                          a seed gives the same run only with the same {kind}"
                     ));
                 }

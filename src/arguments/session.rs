@@ -1,7 +1,5 @@
 //! Loading of client traffic recorded by `rebound serve --record`, in place of a scenario.
 
-use std::fs::File;
-use std::io::Read;
 use std::path::Path;
 
 use rebound_batch::files;
@@ -9,20 +7,18 @@ use rebound_batch::verify::RunSpec;
 use rebound_serve::{ClientRecordingFile, RealClientRecording, WireTrafficReport};
 use rebound_sim::results::MODEL;
 use rebound_sim::scenario::quoted;
-use rebound_stored::decode;
 
 use crate::exit::Failure;
 use crate::output::print_message;
+use crate::writer::read_head;
 
 /// Returns whether `path` starts like a session file of any version. Pipes are not inspected,
 /// because that would consume their bytes.
 pub fn is_session(path: &Path) -> bool {
-    let mut start = Vec::new();
-    let read = |file: File| file.take(400).read_to_end(&mut start);
-    if !path.is_file() || File::open(path).and_then(read).is_err() {
+    if !path.is_file() {
         return false;
     }
-    let compact: String = decode(&start).unchecked().split_whitespace().collect();
+    let compact: String = read_head(path, 400).split_whitespace().collect();
     compact.starts_with(r#"{"schema":"rebound.session/"#)
 }
 

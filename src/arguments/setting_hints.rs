@@ -85,7 +85,7 @@ fn fields_of<'s>(schema: &'s Value, section: &'s Value) -> Option<&'s Map<String
 /// Returns what the user probably meant by an override that the model lacks. `option` is the
 /// command-line option that gave it.
 pub fn for_override(option: &str, change: &ScenarioOverride) -> Option<String> {
-    if change.check_modelled().is_ok() {
+    if change.is_modelled() {
         return None;
     }
 
@@ -113,7 +113,9 @@ fn for_other_name(option: &str, change: &ScenarioOverride) -> Option<String> {
     let name = change.name();
     let target = name.strip_suffix(written)?;
     let meant: ScenarioOverride = format!("{target}{key}={}", change.value()).parse().ok()?;
-    meant.check_modelled().ok()?;
+    if !meant.is_modelled() {
+        return None;
+    }
 
     Some(format!(
         "there is no setting \"{written}\"; replace `{option} {}` with `{option} {}`",

@@ -26,12 +26,6 @@ pub struct TraceHashArgument {
     trace_hash: Option<String>,
 }
 
-/// The result of comparing a run with the saved one.
-pub struct TraceComparison {
-    saved: String,
-    found: String,
-}
-
 fn parse_hash(text: &str) -> Result<String, &'static str> {
     let (digits, _) = split_hash(text);
     if (8..=32).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
@@ -55,8 +49,8 @@ impl TraceHashArgument {
     }
 
     /// Like [`verify`](Self::verify), but without the option it uses the records beside the scenario.
-    /// Returns `None` if no saved run is known.
-    pub fn compare(&self, case: &RunSpec) -> Result<Option<TraceComparison>, Failure> {
+    /// Returns a sentence with the result, or `None` if no saved run is known.
+    pub fn compare(&self, case: &RunSpec) -> Result<Option<String>, Failure> {
         let mut records = Vec::new();
         if case.plan.programs().is_some() {
             records = saved_runs::load(Path::new(&case.plan.path));
@@ -73,26 +67,25 @@ impl TraceHashArgument {
         let inputs = RunInputs::of(&case.plan, case.version, case.seed);
 
         let record = closest(&records, &found, &inputs);
-        let saved = match record {
-            Some(record) => record.trace_hash.clone(),
-            None => digits.to_owned(),
-        };
-        let comparison = TraceComparison { saved, found };
-
-        if !comparison.is_same() {
-            let saved_inputs = record.and_then(|record| record.inputs.as_ref());
-            let origin = saved_inputs
-                .map(|saved| saved.architecture)
-                .or(named_origin);
-            let is_real = case.plan.programs().is_some() || case.version.binaries().is_some();
-            if is_real && warn_if_foreign(origin) {
-                return Ok(Some(comparison));
-            }
-
-            let lines = explain(&saved_runs::complete(&inputs), saved_inputs);
-            print_multiline(&format!("warning: {comparison}\n  {}", lines.join("\n  ")));
+        let saved = record.map_or(digits, |record| &record.trace_hash);
+        let short = SavedTrace::shorten(&found);
+        if found.starts_with(saved) {
+            let same = format!("This is the same run as the saved one: trace {short}.");
+            return Ok(Some(same));
         }
-        Ok(Some(comparison))
+
+        let saved = escape(SavedTrace::shorten(saved));
+        let difference =
+            format!("This run differs from the saved one: its trace is {short}, and not {saved}.");
+        let saved_inputs = record.and_then(|record| record.inputs.as_ref());
+        let origin = saved_inputs.map(|saved| saved.architecture);
+        let is_real = case.plan.programs().is_some() || case.version.binaries().is_some();
+        let is_foreign = is_real && warn_if_foreign(origin.or(named_origin));
+        if !is_foreign {
+            let lines = explain(&saved_runs::complete(&inputs), saved_inputs);
+            print_multiline(&format!("warning: {difference}\n  {}", lines.join("\n  ")));
+        }
+        Ok(Some(difference))
     }
 }
 
@@ -110,27 +103,6 @@ fn closest<'a>(
             command.is_none(),
         )
     })
-}
-
-impl TraceComparison {
-    fn is_same(&self) -> bool {
-        self.found.starts_with(&self.saved)
-    }
-}
-
-impl std::fmt::Display for TraceComparison {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let found = SavedTrace::shorten(&self.found);
-        if self.is_same() {
-            return write!(f, "This is the same run as the saved one: trace {found}.");
-        }
-
-        let saved = escape(SavedTrace::shorten(&self.saved));
-        write!(
-            f,
-            "This run differs from the saved one: its trace is {found}, and not {saved}."
-        )
-    }
 }
 
 /// Returns a line for each kind of input that differs. Any of them may be the cause.

@@ -12,7 +12,7 @@ use rebound_sim::text::{MIN_SECRET_BYTES, possible_url_passwords, register_secre
 
 use super::url_passwords;
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// The ID of the group of options that run scripts.
 pub(super) const SCRIPT_OPTIONS: &str = "script_options";
@@ -137,8 +137,8 @@ impl ProgramVariables {
 
             if password.len() < MIN_SECRET_BYTES {
                 WARNING.call_once(|| {
-                    print_message(&format!(
-                        "warning: reports show the password in the program's URL, because a value of \
+                    print_warning(&format!(
+                        "reports show the password in the program's URL, because a value of \
                          fewer than {MIN_SECRET_BYTES} bytes is not masked; use a longer one, or pass \
                          the whole URL with --env"
                     ));
@@ -171,8 +171,8 @@ impl ProgramVariables {
             .join(", ");
         if !names.is_empty() {
             WARNING.call_once(|| {
-                print_message(&format!(
-                    "warning: --env {names}: a value of fewer than {MIN_SECRET_BYTES} bytes is not \
+                print_warning(&format!(
+                    "--env {names}: a value of fewer than {MIN_SECRET_BYTES} bytes is not \
                      masked; use a longer value, or --plain-env if it is no secret"
                 ));
             });

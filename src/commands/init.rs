@@ -95,8 +95,8 @@ impl Arguments {
             },
             installed: OnceLock::new(),
         };
-        let prepared = DrillPreparation::new(&rehearsal, selection.as_slice())
-            .map_err(|error| Failure::usage(error.to_string()))?;
+        let prepared =
+            DrillPreparation::new(&rehearsal, selection.as_slice()).map_err(Failure::usage)?;
 
         let mut report = InitReport::new(&rehearsal, &prepared);
         report.file = scenario_file.map(|path| path.display().to_string());

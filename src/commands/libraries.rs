@@ -36,7 +36,6 @@ pub struct ClientPolicyList {
 /// A preset that models a client library.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "PolicyEntry")]
 struct ClientPolicyEntry {
     /// The name in scenarios.
     name: &'static str,
@@ -61,7 +60,6 @@ struct ClientPolicyEntry {
 /// A parameter of a policy.
 #[derive(Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ParameterEntry")]
 struct PolicyParameterEntry {
     /// The field in a scenario's `policy`. Nested fields are dotted, as in `cluster.every`.
     name: String,

@@ -87,10 +87,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
             warn_if_other_model("the result", &sweep.report.model);
             let earlier = arguments.since.load(&sweep.report.scenario);
             earlier.and_then(|earlier| {
-                let finished = FinishedSweep {
-                    fail_on: arguments.fail_on.owners(),
-                    ..FinishedSweep::stored(&sweep, &earlier)
-                };
+                let plan = sweep.plan.as_ref();
+                let mut finished =
+                    FinishedSweep::new(plan, sweep.version, &sweep.seeds, &sweep.report, &earlier);
+                finished.fail_on = arguments.fail_on.owners();
                 let finished = finished.with_growths(&earlier)?;
                 let wants_fix = arguments.advice.is_wanted(out, formats.is_given());
                 finished.print(wants_fix, &mut ci_report, out)?;

@@ -7,7 +7,7 @@ use rebound_batch::program_test::SavedTrace;
 use serde_json::Value;
 
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 use crate::{saved_runs, writer};
 
 /// Saves a scenario under a name that has a hash of its contents, so an existing file stays.
@@ -26,8 +26,8 @@ pub fn save_or_warn<'a>(scenarios: impl IntoIterator<Item = (&'a str, &'a Value)
         .into_iter()
         .try_for_each(|(file, scenario)| save(file, scenario));
     if let Err(failure) = saved {
-        print_message(&format!(
-            "warning: {}; the replay commands lack their scenarios",
+        print_warning(&format!(
+            "{}; the replay commands lack their scenarios",
             failure.message
         ));
     }
@@ -42,8 +42,8 @@ pub fn record_runs<'a>(runs: impl IntoIterator<Item = (&'a str, &'a SavedTrace)>
         .filter(|(file, _)| Path::new(file).exists())
         .try_for_each(|(file, trace)| saved_runs::save(Path::new(file), trace));
     if let Err(failure) = saved {
-        print_message(&format!(
-            "warning: {}; a replay that differs cannot name the reason",
+        print_warning(&format!(
+            "{}; a replay that differs cannot name the reason",
             failure.message
         ));
     }

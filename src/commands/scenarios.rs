@@ -6,6 +6,7 @@ use rebound_sim::scenario::{Action, ActionClass, Plan, nearest, quoted, truncate
 use rebound_sim::valkey::Command;
 use schemars::JsonSchema;
 use serde::Serialize;
+use strum::Display;
 
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
@@ -48,21 +49,26 @@ struct ScenarioEntry {
 }
 
 /// The subject of a scenario, derived from its topology and timeline.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema, Display)]
 #[serde(rename_all = "kebab-case")]
-#[schemars(rename = "Topic")]
 enum ScenarioTopic {
     /// `FAILOVER` with no injected fault.
+    #[strum(to_string = "FAILOVER")]
     Failover,
     /// `FAILOVER` with a network fault.
+    #[strum(to_string = "FAILOVER with network faults")]
     FailoverNetworkFault,
     /// `FAILOVER` with a server that crashes, restarts or stalls.
+    #[strum(to_string = "FAILOVER with server faults")]
     FailoverServerFault,
     /// `FAILOVER ABORT`.
+    #[strum(to_string = "FAILOVER ABORT")]
     FailoverAbort,
     /// A manual switchover with `REPLICAOF`.
+    #[strum(to_string = "Manual switchover with REPLICAOF")]
     Replicaof,
     /// Standalone servers with no planned failover.
+    #[strum(to_string = "Replication and retries")]
     Replication,
     /// Servers monitored by Sentinel.
     Sentinel,
@@ -96,19 +102,6 @@ impl ScenarioTopic {
             ScenarioTopic::Replicaof
         } else {
             ScenarioTopic::Replication
-        }
-    }
-
-    const fn heading(self) -> &'static str {
-        match self {
-            ScenarioTopic::Failover => "FAILOVER",
-            ScenarioTopic::FailoverNetworkFault => "FAILOVER with network faults",
-            ScenarioTopic::FailoverServerFault => "FAILOVER with server faults",
-            ScenarioTopic::FailoverAbort => "FAILOVER ABORT",
-            ScenarioTopic::Replicaof => "Manual switchover with REPLICAOF",
-            ScenarioTopic::Replication => "Replication and retries",
-            ScenarioTopic::Sentinel => "Sentinel",
-            ScenarioTopic::Cluster => "Cluster",
         }
     }
 }
@@ -163,7 +156,7 @@ fn render(list: &ScenarioList, out: &Output) -> String {
     }
     let mut text = String::new();
     for group in list.scenarios.chunk_by(|a, b| a.topic == b.topic) {
-        text.push_str(&out.paint(Style::Bold, group[0].topic.heading()));
+        text.push_str(&out.paint(Style::Bold, &group[0].topic.to_string()));
         text.push('\n');
         let names = group.iter().map(|entry| entry.name.len());
         let name_width = names.max().unwrap_or(0);

@@ -6,7 +6,7 @@ use crate::arguments::{SeededRunArguments, TimeWindowArguments};
 use crate::commands::cause;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::render::tui::{self, RecordedTraceWindow};
+use crate::render::tui;
 
 /// Arguments of `rebound tui`.
 #[derive(Args)]
@@ -36,12 +36,11 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     let chosen = chosen.map(|client| case.names().client_named(client));
     let chosen = chosen.transpose().map_err(Failure::usage)?;
     let (from, until) = arguments.window.times()?;
-    let window = RecordedTraceWindow { from, until };
     tui::check_terminal()?;
     let marks = if arguments.cause {
         cause::of(&case, out)?.marks()
     } else {
         Vec::new()
     };
-    tui::open(&case, chosen, window, marks, out)
+    tui::open(&case, chosen, from..until, marks, out)
 }

@@ -89,7 +89,7 @@ fn to_override(option: &TypedOption<'_>) -> Option<ScenarioOverride> {
     let change: ScenarioOverride = format!("{key}={}", option.value.unwrap_or_default())
         .parse()
         .ok()?;
-    change.check_modelled().is_ok().then_some(change)
+    change.is_modelled().then_some(change)
 }
 
 fn as_setting(line: &RejectedLine<'_>, option: &TypedOption<'_>) -> Option<String> {

@@ -61,7 +61,7 @@ pub fn for_bare_value(line: &RejectedLine<'_>) -> Option<String> {
 /// Returns the options of which `word` could be the value.
 fn options_for(word: &str) -> &'static [&'static str] {
     let is_plain_setting = |change: ScenarioOverride| {
-        change.check_modelled().is_ok() && word.ends_with(&format!("={}", change.value()))
+        change.is_modelled() && word.ends_with(&format!("={}", change.value()))
     };
 
     if word.parse().is_ok_and(is_plain_setting) {
@@ -92,16 +92,12 @@ pub fn for_missing_command(word: &str) -> Option<String> {
     if recognise(path).describes_deployment() {
         return Some(advise_init(&[path]));
     }
-    if !path.is_file()
-        && !matches!(
-            ScenarioSource::resolve(path),
-            Ok(ScenarioSource::BuiltIn(_))
-        )
-    {
+    let source = ScenarioSource::resolve(path).ok()?;
+    if !path.is_file() && !matches!(source, ScenarioSource::BuiltIn(_)) {
         return None;
     }
 
-    ScenarioSource::resolve(path).ok()?.load().ok()?;
+    source.load().ok()?;
     Some(format!(
         "this is a scenario: use `rebound run {}`",
         shell_path(word)

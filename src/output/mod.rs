@@ -255,15 +255,15 @@ fn messages_have_color() -> bool {
         .is_some_and(|mode| mode.applies(io::stderr().is_terminal()))
 }
 
+/// Returns the command line, without the program's name.
+pub fn typed_words() -> Vec<String> {
+    let words = std::env::args_os().skip(1);
+    words.map(|word| word.display().to_string()).collect()
+}
+
 /// Masks the passwords of the command line. Any message may quote an argument that was misplaced.
 pub fn mask_passwords(message: &str) -> String {
-    static MASK: LazyLock<PasswordMask> = LazyLock::new(|| {
-        let words: Vec<_> = std::env::args_os()
-            .skip(1)
-            .map(|word| word.display().to_string())
-            .collect();
-        PasswordMask::of_words(&words)
-    });
+    static MASK: LazyLock<PasswordMask> = LazyLock::new(|| PasswordMask::of_words(&typed_words()));
     MASK.apply(message)
 }
 
@@ -293,6 +293,11 @@ pub fn print_usage_error(error: &StyledStr) {
 pub fn print_message(message: &str) {
     let message = sanitize::message(&mask_passwords(message));
     let _ = writeln!(io::stderr(), "rebound: {message}");
+}
+
+/// Like [`print_message`], for a warning.
+pub fn print_warning(warning: &str) {
+    print_message(&format!("warning: {warning}"));
 }
 
 /// Prints the error that ends the program. An internal error is never shortened, because it may

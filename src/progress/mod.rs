@@ -6,14 +6,14 @@ use indicatif::{HumanDuration, ProgressBar};
 use rebound_batch::audit::{AuditOptions, AuditProgress, AuditResult};
 use rebound_batch::benchmark::{BenchmarkOptions, BenchmarkReport};
 use rebound_batch::cause::{DelaySearchProgress, RootCauseOptions, RootCauseReport, cause};
-use rebound_batch::check::{RegressionCheckError, RegressionCheckProgress, RegressionCheckResults};
+use rebound_batch::check::RegressionCheckProgress;
 use rebound_batch::compare::{CompareProgress, CompareResult};
 use rebound_batch::swarm::FaultSearchResult;
 use rebound_batch::trials::TrialProgress;
 use rebound_batch::{
     CompareOptions, FaultSearchOptions, MutateOptions, MutateProgress, MutateReport,
-    ProgressListener, RegressionCheckOptions, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport,
-    SweepOptions, SweepProgress, SweepResult,
+    ProgressListener, Seeds, ShrinkOptions, ShrinkProgress, ShrinkReport, SweepOptions,
+    SweepProgress, SweepResult,
 };
 use rebound_explore::{ExploreOptions, ExploreProgress, ExploreReport};
 use rebound_sim::scenario::escape;
@@ -242,23 +242,8 @@ pub fn mutate(options: &MutateOptions, out: &Output) -> Result<MutateReport, Fai
     Ok(rebound_batch::mutate(options, &mut observer)?)
 }
 
-/// Checks a scenario folder against the subject of `options`.
-pub fn check(
-    options: &RegressionCheckOptions,
-    out: &Output,
-) -> Result<RegressionCheckResults, RegressionCheckError> {
-    rebound_batch::check::check(options, &mut check_progress(out))
-}
-
-/// Runs the kept seeds on other software.
-pub fn retest(
-    options: &RegressionCheckOptions,
-    out: &Output,
-) -> Result<RegressionCheckResults, RegressionCheckError> {
-    rebound_batch::check::retest(options, &mut check_progress(out))
-}
-
-fn check_progress(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProgress> {
+/// Returns the listener of a check or a retest.
+pub fn of_check(out: &Output) -> ProgressBarUpdater<'static, RegressionCheckProgress> {
     fn show(bar: &ProgressBar, progress: &RegressionCheckProgress) -> (u64, u64) {
         bar.set_length(progress.of as u64);
         for item in &progress.failed {

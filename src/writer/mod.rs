@@ -12,7 +12,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::exit::Failure;
-pub use recognition::{FileContent, recognise, recognise_text};
+pub use recognition::{FileContent, read_head, recognise, recognise_text};
 pub use stopped_search::path_of_stopped_search;
 
 /// The kind of an output, which decides what it may replace.

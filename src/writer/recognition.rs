@@ -133,6 +133,13 @@ pub fn recognise_text(text: &str) -> FileContent {
     by_text(text.trim()).unwrap_or(FileContent::Unknown)
 }
 
+/// Returns the first `length` bytes of a file as text, which is empty if the file is unreadable.
+pub fn read_head(path: &Path, length: u64) -> String {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(length).read_to_end(&mut bytes));
+    read.map_or(String::new(), |_| decode(&bytes).unchecked().into())
+}
+
 /// Returns the start of a file, and then the later lines that begin with a telling key.
 fn read_telling_text(path: &Path) -> io::Result<String> {
     let mut file = BufReader::new(File::open(path)?);

@@ -12,7 +12,7 @@ use rebound_sim::scenario::shell_path;
 use crate::arguments::patch::{read_diff, source_files};
 use crate::exit::Failure;
 use crate::interrupts;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// The builds of an audit.
 #[derive(Args)]
@@ -52,8 +52,8 @@ impl BuildArguments {
             let baseline = binary_selection(program).behaviour();
             let baseline = baseline.map_err(|why| Failure::usage(format!("--baseline: {why}")))?;
             if baseline.name == options.server.name {
-                print_message(&format!(
-                    "warning: --server and --baseline are the same build, {}; was the patch compiled?",
+                print_warning(&format!(
+                    "--server and --baseline are the same build, {}; was the patch compiled?",
                     baseline.name
                 ));
             }
@@ -77,6 +77,6 @@ impl BuildArguments {
 
 fn binary_selection(program: &Path) -> ServerBinarySelection {
     let mut selection = ServerBinarySelection::new(program);
-    selection.warn = |warning| print_message(&format!("warning: {warning}"));
+    selection.warn = print_warning;
     selection
 }

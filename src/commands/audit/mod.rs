@@ -19,7 +19,7 @@ use crate::arguments::{
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
-use crate::output::{Output, print_message};
+use crate::output::{Output, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
 use builds::BuildArguments;
@@ -188,8 +188,8 @@ pub fn print(
     out: &mut Output,
 ) -> Result<Exit, Failure> {
     if let Some(Err(error)) = folder.map(|folder| report.save_scenarios(folder)) {
-        print_message(&format!(
-            "warning: {error}; the report has the scenarios, and --keep DIR saves them elsewhere"
+        print_warning(&format!(
+            "{error}; the report has the scenarios, and --keep DIR saves them elsewhere"
         ));
     }
     cases::add(ci_report, report);

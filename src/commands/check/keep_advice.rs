@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use rebound_batch::check::{KeptSeedChange, RetestedSeed};
 use rebound_sim::scenario::shell_path;
 
+use super::next::check_command;
 use crate::arguments::SCENARIO_DIRECTORY;
 
 /// A kept seed that does not have its recorded result.
@@ -20,18 +21,11 @@ pub fn for_folder(
     scenarios: &[PathBuf],
     changes: Vec<Option<KeptSeedChange>>,
 ) -> Vec<Option<KeepAdvice>> {
-    let is_default_folder = folder == Path::new(SCENARIO_DIRECTORY);
     let folder_option = format!(" --scenarios {}", shell_path(&folder.to_string_lossy()));
 
-    let mut keep_all = "rebound check".to_owned();
-    for scenario in scenarios {
-        keep_all += &format!(" {}", shell_path(&scenario.to_string_lossy()));
-    }
     // Without the option, `--keep` would write beside a named scenario.
-    if !is_default_folder || !scenarios.is_empty() {
-        keep_all += &folder_option;
-    }
-    keep_all += " --keep";
+    let names_folder = folder != Path::new(SCENARIO_DIRECTORY) || !scenarios.is_empty();
+    let keep_all = check_command(scenarios, names_folder.then_some(folder)) + " --keep";
 
     // A plain `--keep` records every seed. With real software it also adds newly flagged ones.
     let can_keep_all = (changes.iter().flatten())

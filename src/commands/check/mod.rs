@@ -15,7 +15,7 @@ use clap::Args;
 use itertools::Itertools;
 use rebound_batch::check::{
     CheckReport, CheckSubject, ProgramAttacher, RegressionCheckError, RegressionCheckResults,
-    RegressionFile, RegressionTaskKind, regression_file,
+    RegressionFile, RegressionTaskKind, check, regression_file,
 };
 use rebound_batch::{Error, RegressionCheckOptions};
 use rebound_sim::results::Verdict;
@@ -30,7 +30,7 @@ use crate::arguments::{
 };
 use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
-use crate::output::{Output, print_message};
+use crate::output::{Output, print_message, print_warning};
 use crate::progress;
 use crate::render::ci::CiReport;
 use crate::render::report::{ReportDocument, check_heading, page};
@@ -172,8 +172,8 @@ fn check_folder(
     out: &Output,
 ) -> Result<RegressionCheckResults, Failure> {
     let checks = match mode {
-        CheckMode::Recorded => progress::check(options, out),
-        CheckMode::Retest => progress::retest(options, out),
+        CheckMode::Recorded => check(options, &mut progress::of_check(out)),
+        CheckMode::Retest => rebound_batch::check::retest(options, &mut progress::of_check(out)),
     };
     let mut checks = checks.map_err(|error| report_broken(error, ci_report))?;
 
@@ -382,14 +382,14 @@ fn print_warnings(arguments: &Arguments, checks: &RegressionCheckResults) {
             .chain(task.plan.empty_section_warnings())
     });
     for warning in warnings.unique() {
-        print_message(&format!("warning: {warning}"));
+        print_warning(&warning);
     }
     for wanted in &arguments.seeds_to_keep {
         if !tasks()
             .any(|task| matches!(task.what, RegressionTaskKind::Seed(seed, _) if seed == *wanted))
         {
-            print_message(&format!(
-                "warning: seed {wanted} flags no scenario, so it was not kept"
+            print_warning(&format!(
+                "seed {wanted} flags no scenario, so it was not kept"
             ));
         }
     }

@@ -1,5 +1,7 @@
 //! The commands that `rebound check` suggests as the next step.
 
+use std::path::{Path, PathBuf};
+
 use itertools::Itertools;
 use rebound_batch::check::{RegressionTask, RegressionTaskResult, RetestedSeed};
 use rebound_sim::scenario::shell_path;
@@ -23,13 +25,12 @@ pub fn for_flagged_seeds(
         is_modelled && is_still_flagged(&result.item)
     });
 
+    let same_check = check_command(&arguments.paths, arguments.scenarios.as_deref());
     let mut retests = Vec::new();
     let mut searches = Vec::new();
     for (task, _) in flagged {
         match newer_release(task.version) {
-            Some(release) => {
-                retests.push(format!("{} {}", same_check(arguments), release.options()))
-            }
+            Some(release) => retests.push(format!("{same_check} {}", release.options())),
             None => searches.push(format!(
                 "rebound compare {} --suggest --versions {}",
                 task.plan.arguments(),
@@ -47,13 +48,13 @@ pub fn for_retest(seeds: &[RetestedSeed]) -> Vec<String> {
     fixed.map(|seed| seed.wider_command.clone()).collect()
 }
 
-/// Returns the command that checks the same scenarios and folders.
-fn same_check(arguments: &Arguments) -> String {
+/// Returns the command that checks `paths`, with `folder` as its `--scenarios`.
+pub fn check_command(paths: &[PathBuf], folder: Option<&Path>) -> String {
     let mut command = "rebound check".to_owned();
-    for path in &arguments.paths {
+    for path in paths {
         command += &format!(" {}", shell_path(&path.to_string_lossy()));
     }
-    if let Some(folder) = &arguments.scenarios {
+    if let Some(folder) = folder {
         command += &format!(" --scenarios {}", shell_path(&folder.to_string_lossy()));
     }
     command

@@ -21,7 +21,6 @@ pub struct HistoriesReport {
 
 /// Histories by verdict.
 #[derive(Default, Serialize, JsonSchema)]
-#[schemars(rename = "Totals")]
 pub struct HistoryTotals {
     /// Histories that are linearizable.
     pub linearizable: u64,
@@ -66,7 +65,6 @@ pub struct HistoryReport {
 
 /// Operations by their outcome.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Operations")]
 pub struct OperationCounts {
     /// All operations.
     pub total: u64,
@@ -80,7 +78,6 @@ pub struct OperationCounts {
 
 /// An operation that no linearization of the preceding history explains.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "MisfitReport")]
 pub struct NonLinearizableOperation {
     /// The operation's keys, in EDN; empty if the history has a single object.
     pub keys: Vec<String>,

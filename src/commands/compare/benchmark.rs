@@ -16,14 +16,13 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::coverage::watch_patch;
 use super::{Arguments, TableFormat};
 use crate::arguments::{
-    RealServerArguments, check_runnable, load_plan, parse_wall_time, version_named,
+    RealServerArguments, check_runnable, load_plan, parse_wall_time, versions_named,
 };
 use crate::commands::replay_files;
 use crate::exit::{Exit, Failure};
-use crate::output::{Output, print_message};
-use crate::progress;
+use crate::output::{Output, print_warning};
 use crate::render::{report, text};
-use crate::writer;
+use crate::{progress, writer};
 
 /// The time of all threads together for each build, unless the user limits the time or the seeds.
 const DEFAULT_TIME: Duration = Duration::from_secs(240);
@@ -207,11 +206,7 @@ fn builds(
     arguments: &Arguments,
     servers: &RealServerArguments,
 ) -> Result<Vec<&'static Behaviour>, Failure> {
-    let modelled = arguments
-        .versions
-        .iter()
-        .map(|name| version_named(name.trim()));
-    let mut builds: Vec<_> = modelled.try_collect()?;
+    let mut builds = versions_named(&arguments.versions)?;
     builds.extend(servers.each()?);
 
     if builds.len() < 2 {
@@ -226,8 +221,8 @@ fn builds(
         && arguments.benchmark.diff.is_some()
         && old.name == new.name
     {
-        print_message(&format!(
-            "warning: both servers are the same build, {}; was the patch compiled?",
+        print_warning(&format!(
+            "both servers are the same build, {}; was the patch compiled?",
             new.name
         ));
     }

@@ -9,7 +9,7 @@ use rebound_host::coverage::{ChangedLines, CoverageError, LineSelection, Watched
 use crate::arguments::RealServerArguments;
 use crate::arguments::patch::{read_diff, source_files};
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// Returns the `servers` with coverage of the patch in `diff`, and the lines that they watch.
 pub fn watch_patch(
@@ -52,8 +52,8 @@ fn watch_deletions(baseline: &str, changed: &ChangedLines) -> Option<Arc<Watched
     match load(baseline, changed.deletions()?) {
         Ok(lines) => Some(lines),
         Err(error) => {
-            print_message(&format!(
-                "warning: a deletion counts as the nearest line of the patched build ({error})"
+            print_warning(&format!(
+                "a deletion counts as the nearest line of the patched build ({error})"
             ));
             None
         }

@@ -102,11 +102,7 @@ fn render_block(
             line += &TextAlign::Left.pad(label, width);
         }
         for index in columns.clone() {
-            let align = if grid.columns[index].is_numeric {
-                TextAlign::Right
-            } else {
-                TextAlign::Left
-            };
+            let align = grid.columns[index].align;
             line += &gap;
             line += &align.pad(&cell(index), layout.widths[index]);
         }

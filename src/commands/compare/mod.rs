@@ -23,17 +23,16 @@ use rebound_sim::valkey::Behaviour;
 use crate::arguments::ci::CiSummaryArgument;
 use crate::arguments::{
     JobsArgument, OverrideArguments, ProgramArguments, RealServerArguments, SeedArguments,
-    check_runnable, load_plan, version_named,
+    check_runnable, load_plan, versions_named,
 };
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
-use crate::progress;
 use crate::render::html::with_notice;
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::comparison::rows;
 use crate::render::text::programs;
 use crate::render::text::summary::warnings::{self, SimulatedVersions};
-use crate::writer;
+use crate::{progress, writer};
 
 /// Arguments of `rebound compare`.
 #[derive(Args)]
@@ -102,6 +101,10 @@ impl Arguments {
         self.suggest || self.vary.is_some()
     }
 
+    fn plans(&self, versions: &[&'static Behaviour]) -> Result<Vec<Arc<Plan>>, Failure> {
+        plans(&self.scenarios, &self.overrides, &self.programs, versions)
+    }
+
     /// Prints the report, writes the requested files and returns the exit code.
     fn finish(
         &self,
@@ -145,9 +148,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     }
 
     if arguments.changes_scenario() || arguments.side_by_side {
-        let chosen = names.iter().map(|name| version_named(name.trim()));
-        let chosen: Vec<_> = chosen.try_collect()?;
-        let (comparison, warnings) = variants::run(arguments, &chosen, out)?;
+        let (comparison, warnings) = variants::run(arguments, &versions_named(&names)?, out)?;
         return arguments.finish(comparison, &warnings, None, out);
     }
 
@@ -158,12 +159,7 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
 /// servers itself, so they form one behaviour together.
 fn real_servers(arguments: &Arguments) -> Result<Vec<&'static Behaviour>, Failure> {
     if arguments.servers.is_given() {
-        let plans = plans(
-            &arguments.scenarios,
-            &arguments.overrides,
-            &arguments.programs,
-            &[],
-        )?;
+        let plans = arguments.plans(&[])?;
         if plans.iter().any(|plan| plan.changes_versions()) {
             return Ok(arguments.servers.together()?.into_iter().collect());
         }
@@ -187,12 +183,7 @@ fn compare_versions(
     } else {
         versions(names)?
     };
-    let plans = plans(
-        &arguments.scenarios,
-        &arguments.overrides,
-        &arguments.programs,
-        &named,
-    )?;
+    let plans = arguments.plans(&named)?;
     let behaviours = if named.is_empty() {
         default_versions(&plans)?
     } else {
@@ -346,14 +337,8 @@ impl TableFormatArgument {
 }
 
 /// Looks up the named behaviours and checks that they can be compared.
-pub fn versions(
-    names: impl IntoIterator<Item: AsRef<str>>,
-) -> Result<Vec<&'static Behaviour>, Failure> {
-    let find = |name: &str| version_named(name.trim());
-    let versions: Vec<_> = names
-        .into_iter()
-        .map(|name| find(name.as_ref()))
-        .try_collect()?;
+pub fn versions(names: &[String]) -> Result<Vec<&'static Behaviour>, Failure> {
+    let versions = versions_named(names)?;
     check_versions(&versions)?;
     Ok(versions)
 }

@@ -4,6 +4,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use itertools::Itertools;
+use rebound_batch::panics::catch_with_context;
 use rebound_conform::confirmation::judge_findings_by_runs;
 use rebound_conform::report::{ConformResults, LiveUnsupportedFeature, LiveVsModelStatistics};
 use rebound_conform::seed::with_faults_of_seed;
@@ -13,12 +15,10 @@ use rebound_sim::trace::NoTrace;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::runs::CachedRealServerRuns;
 use super::servers::VirtualTimeServerBinaries;
 use super::{Arguments, defects};
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::panic::catch;
 
 pub const PROGRESS: &str = "{bar:24} {pos}/{len} scenarios  {msg}";
 
@@ -31,11 +31,11 @@ pub struct VirtualTimeCompareOptions<'a> {
     pub servers: &'a VirtualTimeServerBinaries,
     /// The values of `--version`.
     pub requested_versions: &'a [&'static Behaviour],
-    seeds: Range<u64>,
+    pub seeds: Range<u64>,
 }
 
 /// Returns the seeds of the runs, and checks that there are enough to find a difference.
-fn checked_seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
+pub fn checked_seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
     let Some(seeds) = &arguments.seeds else {
         let first = arguments.seed.unwrap_or(0).min(u64::MAX - SEEDS);
         return Ok(first..first + SEEDS);
@@ -49,21 +49,7 @@ fn checked_seeds(arguments: &Arguments) -> Result<Range<u64>, Failure> {
     Ok(seeds.0.clone())
 }
 
-impl<'a> VirtualTimeCompareOptions<'a> {
-    /// Fails if `--seeds` has too few seeds.
-    pub fn new(
-        arguments: &'a Arguments,
-        servers: &'a VirtualTimeServerBinaries,
-        requested_versions: &'a [&'static Behaviour],
-    ) -> Result<Self, Failure> {
-        Ok(VirtualTimeCompareOptions {
-            arguments,
-            servers,
-            requested_versions,
-            seeds: checked_seeds(arguments)?,
-        })
-    }
-
+impl VirtualTimeCompareOptions<'_> {
     /// Returns the behaviours that a server is compared with.
     pub fn versions_to_compare(&self, server: usize) -> Vec<&'static Behaviour> {
         match self.requested_versions {
@@ -100,19 +86,17 @@ impl<'a> VirtualTimeCompareOptions<'a> {
     ) -> Result<(), Failure> {
         let servers = self.servers.binaries.len();
         let bar = out.progress((servers * plans.len()) as u64, PROGRESS);
-        let mut pairs = (0..servers).flat_map(|server| plans.iter().map(move |p| (server, p)));
-        let outcome = pairs.try_for_each(|(server, plan)| {
+        for (server, plan) in (0..servers).cartesian_product(plans) {
             bar.set_message(plan.name.clone());
             let outcome = self.compare_scenario(server, plan, results);
             bar.inc(1);
             if self.arguments.all {
-                self.skip_if_unsupported(outcome, &plan.name, server, results)
+                self.skip_if_unsupported(outcome, &plan.name, server, results)?;
             } else {
-                outcome
+                outcome?;
             }
-        });
-        bar.finish_and_clear();
-        outcome
+        }
+        Ok(())
     }
 
     /// Compares one scenario on one server with each behaviour. All share the real runs.
@@ -140,8 +124,9 @@ impl<'a> VirtualTimeCompareOptions<'a> {
             if let Some(seed) = arguments.seed {
                 let simulate =
                     || ScenarioRunner::new(plan.clone(), version).run(seed, &mut NoTrace);
-                let report = catch(|| format!("while running {}", plan.path), simulate)?;
-                run.findings = judge_findings_by_runs(&report, plan, trial.real.executed());
+                let report =
+                    catch_with_context(|| format!("while running {}", plan.path), simulate)?;
+                run.findings = judge_findings_by_runs(&report, plan, &trial.real.runs);
             }
             if arguments.repeat > 1 {
                 results.together.push(LiveVsModelStatistics::of(&run));
@@ -149,14 +134,5 @@ impl<'a> VirtualTimeCompareOptions<'a> {
             results.runs.push(run);
         }
         Ok(())
-    }
-
-    pub fn real_server_trial(
-        &self,
-        server: usize,
-        plan: &Plan,
-    ) -> Result<CachedRealServerRuns<'_>, Failure> {
-        let jobs = usize::from(self.arguments.jobs);
-        CachedRealServerRuns::new(self.servers, server, plan, self.seeds.clone(), jobs)
     }
 }

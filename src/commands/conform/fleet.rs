@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use rebound_batch::Seeds;
+use rebound_batch::panics::catch_with_context;
 use rebound_conform::report::{
     ConformResults, ConformRun, MinimisedMismatchScenario, RandomScenarioResult,
     ScenariosByMismatchKind,
@@ -22,7 +23,6 @@ use super::comparisons::{PROGRESS, VirtualTimeCompareOptions};
 use super::text;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
-use crate::panic::catch;
 use crate::writer;
 
 /// A random scenario on one server, against one behaviour.
@@ -42,17 +42,15 @@ impl VirtualTimeCompareOptions<'_> {
         out: &Output,
     ) -> Result<(), Failure> {
         let bar = out.progress(seeds.count(), PROGRESS);
-        let outcome = seeds.0.clone().try_for_each(|seed| {
+        for seed in seeds.0.clone() {
             bar.set_message(name(seed));
-            let outcome = self.random_scenario(seed, results);
+            self.random_scenario(seed, results).map_err(|mut failure| {
+                failure.message += &format!("; continue with --random {seed}..{}", seeds.0.end);
+                failure
+            })?;
             bar.inc(1);
-            outcome.map_err(|Failure { exit, message }| Failure {
-                exit,
-                message: format!("{message}; continue with --random {seed}..{}", seeds.0.end),
-            })
-        });
-        bar.finish_and_clear();
-        outcome
+        }
+        Ok(())
     }
 
     /// Returns the indices of the servers that run the scenario of `seed`.
@@ -155,7 +153,7 @@ impl VirtualTimeCompareOptions<'_> {
             )
         };
         let mut smallest = MinimisedMismatchScenario {
-            stories: catch(|| format!("while running {}", name(seed)), stories)?,
+            stories: catch_with_context(|| format!("while running {}", name(seed)), stories)?,
             scenario,
             file: None,
         };

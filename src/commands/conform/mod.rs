@@ -8,13 +8,11 @@ mod scenarios;
 mod servers;
 mod text;
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use rebound_batch::Seeds;
-use rebound_conform::ServerBinary;
 use rebound_conform::report::{ConformReport, ConformResults};
-use rebound_sim::valkey::Behaviour;
 
 use comparisons::VirtualTimeCompareOptions;
 use servers::VirtualTimeServerBinaries;
@@ -85,8 +83,13 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         std::fs::create_dir_all(folder).map_err(failed)?;
     }
 
-    let servers = find_servers(&arguments.server, forced.first().copied())?;
-    let comparisons = VirtualTimeCompareOptions::new(arguments, &servers, &forced)?;
+    let servers = VirtualTimeServerBinaries::find(&arguments.server, forced.first().copied())?;
+    let comparisons = VirtualTimeCompareOptions {
+        arguments,
+        servers: &servers,
+        requested_versions: &forced,
+        seeds: comparisons::checked_seeds(arguments)?,
+    };
     let plans = scenarios::load_selected(arguments)?;
     interrupts::enable_graceful_stop()?;
 
@@ -114,27 +117,4 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     } else {
         Exit::Clean
     })
-}
-
-/// Finds the `given` binaries, and checks that they can run in virtual time.
-fn find_servers(
-    given: &[PathBuf],
-    forced: Option<&'static Behaviour>,
-) -> Result<VirtualTimeServerBinaries, Failure> {
-    let paths = given.iter().map(|given| locate_server(given));
-    let paths = paths.collect::<Result<Vec<_>, _>>()?;
-    let binaries = paths
-        .iter()
-        .map(|path| ServerBinary::find(path, forced).map_err(Failure::usage))
-        .collect::<Result<Vec<_>, _>>()?;
-    VirtualTimeServerBinaries::probe(&paths, &binaries)
-}
-
-/// Looks up a bare name in `PATH`, unless this directory has such a file.
-fn locate_server(given: &Path) -> Result<PathBuf, Failure> {
-    if given.exists() {
-        return Ok(given.to_owned());
-    }
-    rebound_host::find_server(given)
-        .map_err(|why| Failure::usage(format!("--server {}: the program {why}", given.display())))
 }

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use rebound_batch::panics::catch_with_context;
 use rebound_batch::pool::{Pool, ResultOrder, break_if};
 use rebound_conform::ServerBinary;
 use rebound_conform::agreement::ModelAgreement;
@@ -14,10 +15,9 @@ use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::world::ScenarioRunner;
 
-use super::servers::VirtualTimeServerBinaries;
+use super::comparisons::VirtualTimeCompareOptions;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::interrupted;
-use crate::panic::catch;
 
 /// The runs of a plan under one behaviour, which are executed in parallel when first needed.
 pub struct LazySeedRuns {
@@ -25,14 +25,8 @@ pub struct LazySeedRuns {
     pub version: &'static Behaviour,
     pub seeds: Range<u64>,
     jobs: usize,
-    runs: Vec<ComparedRunMetrics>,
-}
-
-impl LazySeedRuns {
-    /// Returns all runs so far.
-    pub fn executed(&self) -> &[ComparedRunMetrics] {
-        &self.runs
-    }
+    /// All runs so far.
+    pub runs: Vec<ComparedRunMetrics>,
 }
 
 impl RunMetricsSource for LazySeedRuns {
@@ -49,7 +43,7 @@ impl RunMetricsSource for LazySeedRuns {
             let path = &plan.plan().path;
             let name = version.name;
             let what = || format!("while running seed {seed} of {path} under {name}");
-            catch(what, || {
+            catch_with_context(what, || {
                 let new = || ScenarioRunner::new(plan.plan().clone(), version);
                 plan.measure(runner.get_or_insert_with(new), seed)
             })
@@ -73,29 +67,27 @@ pub struct CachedRealServerRuns<'a> {
     left_out: Vec<LiveUnsupportedFeature>,
 }
 
-impl<'a> CachedRealServerRuns<'a> {
+impl VirtualTimeCompareOptions<'_> {
     /// Prepares `plan` for the binary with the index `server`.
     ///
     /// # Errors
     /// If the model cannot run the scenario as real servers do.
-    pub fn new(
-        servers: &'a VirtualTimeServerBinaries,
+    pub fn real_server_trial(
+        &self,
         server: usize,
         plan: &Plan,
-        seeds: Range<u64>,
-        jobs: usize,
-    ) -> Result<CachedRealServerRuns<'a>, Failure> {
-        let binary = &servers.binaries[server];
+    ) -> Result<CachedRealServerRuns<'_>, Failure> {
+        let binary = &self.servers.binaries[server];
         let mut plan = plan.clone();
-        let (version, left_out) = servers.assign_binaries(server, &mut plan)?;
+        let (version, left_out) = self.servers.assign_binaries(server, &mut plan)?;
 
         let incomparable =
             |why| Failure::usage(format!("{}: cannot be compared: {why}", plan.path));
         let real = LazySeedRuns {
             plan: ModelVsRealPlan::new(&plan, &binary.label).map_err(incomparable)?,
             version,
-            seeds,
-            jobs,
+            seeds: self.seeds.clone(),
+            jobs: self.arguments.jobs.into(),
             runs: Vec::new(),
         };
         Ok(CachedRealServerRuns {
@@ -104,7 +96,9 @@ impl<'a> CachedRealServerRuns<'a> {
             left_out,
         })
     }
+}
 
+impl CachedRealServerRuns<'_> {
     /// Returns the model's side under `version`.
     pub fn model(&self, version: &'static Behaviour) -> LazySeedRuns {
         LazySeedRuns {

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use itertools::Itertools;
 use rebound_batch::check::scenario_files;
 use rebound_sim::scenario::Plan;
 
@@ -11,11 +12,17 @@ use crate::arguments::{OverrideArguments, SCENARIO_DIRECTORY, load_plan};
 use crate::exit::Failure;
 use crate::library::BuiltInScenario;
 
-/// Loads the `named` scenarios, or else all in `folder`. The built-in library replaces the default
-/// folder if that does not exist.
-fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure> {
-    let files = if !named.is_empty() {
-        named.to_vec()
+/// Loads the scenarios to compare, with `--set` applied. Of a folder it takes only those with
+/// `"live": true`, unless `--all` is given. `--random` has none. The built-in library replaces the
+/// default folder if that does not exist.
+pub fn load_selected(arguments: &Arguments) -> Result<Vec<Arc<Plan>>, Failure> {
+    if arguments.random.is_some() {
+        return Ok(Vec::new());
+    }
+
+    let folder = &arguments.folder;
+    let files = if !arguments.scenarios.is_empty() {
+        arguments.scenarios.clone()
     } else if folder == Path::new(SCENARIO_DIRECTORY) && !folder.exists() {
         BuiltInScenario::all()
             .map(|scenario| scenario.name.into())
@@ -23,20 +30,10 @@ fn load_all(named: &[PathBuf], folder: &Path) -> Result<Vec<Arc<Plan>>, Failure>
     } else {
         scenario_files(folder)?
     };
-    files
-        .iter()
-        .map(|file| load_plan(file, &OverrideArguments::default()))
-        .collect()
-}
 
-/// Loads the scenarios to compare, with `--set` applied. Of a folder it takes only those with
-/// `"live": true`, unless `--all` is given. `--random` has none.
-pub fn load_selected(arguments: &Arguments) -> Result<Vec<Arc<Plan>>, Failure> {
-    if arguments.random.is_some() {
-        return Ok(Vec::new());
-    }
-    let mut plans = load_all(&arguments.scenarios, &arguments.folder)?;
-    plans.retain(|plan| plan.live || arguments.all || !arguments.scenarios.is_empty());
+    let load = |file: &PathBuf| load_plan(file, &OverrideArguments::default());
+    let mut plans: Vec<_> = files.iter().map(load).try_collect()?;
+    plans.retain(|plan| plan.document.live || arguments.all || !arguments.scenarios.is_empty());
     arguments.overrides.parse_modelled()?;
     let apply = |plan: &Arc<Plan>| arguments.overrides.apply(plan).map(Arc::new);
     plans.iter().map(apply).collect()

@@ -2,8 +2,9 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use itertools::Itertools;
 use rebound_conform::ServerBinary;
 use rebound_conform::report::LiveUnsupportedFeature;
 use rebound_host::ServerBinarySelection;
@@ -11,7 +12,7 @@ use rebound_sim::scenario::{Action, Plan, SENTINEL};
 use rebound_sim::valkey::Behaviour;
 
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// The binaries of one comparison, as indices of the values of `--server`.
 #[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,17 +54,13 @@ pub struct VirtualTimeServerBinaries {
 }
 
 impl VirtualTimeServerBinaries {
-    /// Checks that `binaries`, which were found at `paths`, can run in virtual time.
-    ///
-    /// # Errors
-    /// If the platform or a binary does not allow that.
-    pub fn probe(
-        paths: &[PathBuf],
-        binaries: &[ServerBinary],
-    ) -> Result<VirtualTimeServerBinaries, Failure> {
+    /// Finds the `given` binaries, and checks that they can run in virtual time.
+    pub fn find(given: &[PathBuf], forced: Option<&'static Behaviour>) -> Result<Self, Failure> {
+        let paths: Vec<_> = given.iter().map(|given| locate(given)).try_collect()?;
+        let binaries = paths.iter().map(|path| ServerBinary::find(path, forced));
         let absolute = |path: &PathBuf| std::path::absolute(path).unwrap_or_else(|_| path.clone());
         let servers = VirtualTimeServerBinaries {
-            binaries: binaries.to_vec(),
+            binaries: binaries.try_collect().map_err(Failure::usage)?,
             programs: paths.iter().map(absolute).collect(),
             probed: RefCell::default(),
         };
@@ -85,7 +82,7 @@ impl VirtualTimeServerBinaries {
         selection.overrides = overrides.collect();
         selection.alternatives = assignment.restarts.iter().map(program).collect();
         if probed.is_empty() {
-            selection.warn = |warning| print_message(&format!("warning: {warning}"));
+            selection.warn = print_warning;
         }
         let version = selection.behaviour().map_err(Failure::usage)?;
         probed.insert(assignment, version);
@@ -188,6 +185,15 @@ impl VirtualTimeServerBinaries {
                 .is_some_and(|version| version.name == behaviour.name)
         })
     }
+}
+
+/// Looks up a bare name in `PATH`, unless this directory has such a file.
+fn locate(given: &Path) -> Result<PathBuf, Failure> {
+    if given.exists() {
+        return Ok(given.to_owned());
+    }
+    rebound_host::find_server(given)
+        .map_err(|why| Failure::usage(format!("--server {}: the program {why}", given.display())))
 }
 
 /// Returns whether the node at `index` can sync from its primary, and its replicas from it.

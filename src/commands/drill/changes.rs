@@ -14,7 +14,7 @@ use rebound_drill::settings::OUTPUT_FOLDER;
 use super::InitReport;
 use super::fixed_drills::FixTable;
 use crate::exit::Failure;
-use crate::output::{Output, print_message};
+use crate::output::{Output, print_warning};
 use crate::render::ci::{self, markdown};
 use crate::render::html::{Markup, markup};
 use crate::render::report;
@@ -179,7 +179,7 @@ pub fn save(report: &InitReport) -> Option<String> {
         writer::write_report(&path, format!("## rebound drill: changes\n\n{body}"))
     };
     if let Err(failure) = write() {
-        print_message(&format!("warning: {}", failure.message));
+        print_warning(&failure.message);
         return None;
     }
     has_changes.then(|| path.display().to_string())

@@ -13,7 +13,7 @@ use rebound_trial::growth::HarmChangeStatus;
 use rebound_trial::judge::{Objection, ReasonKind, Tolerance, TrialResult, verdict};
 
 use super::InitReport;
-use crate::arguments::baseline_recipe::BaselineRecipe;
+use crate::arguments::baseline_recipe::offer_baseline;
 use crate::render::text::baseline::describe_harm_change;
 
 pub(super) fn has_regressed(row: &DrillOutcome) -> bool {
@@ -276,7 +276,7 @@ impl InitReport {
     }
 
     /// Returns the commands of a baseline, if nothing better remains for the failures.
-    pub(super) fn baseline_recipe(&self) -> Option<BaselineRecipe> {
+    pub(super) fn baseline_offer(&self) -> Option<String> {
         // A baseline must not be the answer to a regression, or to a loss of old data.
         let loses_old_data = self
             .risks
@@ -292,6 +292,6 @@ impl InitReport {
             .filter(|risk| self.is_failure(risk))
             .peekable();
         let is_past_help = failures.peek().is_some() && failures.all(|risk| risk.lacks_fix);
-        is_past_help.then(|| BaselineRecipe::new(&self.since, "drill-baseline.json", &[]))
+        is_past_help.then(|| offer_baseline(&self.since, "drill-baseline.json", &[]))
     }
 }

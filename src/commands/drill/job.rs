@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use rebound_batch::Error;
 use rebound_drill::baseline::{DrillBaseline, label_defects};
 use rebound_drill::fixes::ReportSearch;
-use rebound_drill::preparation::{DrillPreparation, DrillSelection};
+use rebound_drill::preparation::DrillPreparation;
 use rebound_drill::rehearsal::Rehearsal;
 use rebound_drill::settings::RehearsalSettings;
 use rebound_drill::{batch, control, risk};
@@ -19,21 +19,15 @@ use crate::output::Output;
 use crate::progress;
 use crate::render::ci::CiReport;
 
-/// One invocation of `drill`.
-pub(super) struct DrillJob<'a> {
-    pub arguments: &'a Arguments,
-    pub selection: &'a [DrillSelection],
-}
-
 /// An error here leaves the report unfinished, but worth printing.
 type DrillEnding = Result<(), Error>;
 
-impl DrillJob<'_> {
-    pub fn run(&self, out: &mut Output) -> Result<Exit, Failure> {
-        self.arguments.deployment.check_outputs(None)?;
+impl Arguments {
+    pub(super) fn run(&self, out: &mut Output) -> Result<Exit, Failure> {
+        self.deployment.check_outputs(None)?;
 
         // A mistyped input may hold a password.
-        let input = self.arguments.deployment.paths().find(|path| path.exists());
+        let input = self.deployment.paths().find(|path| path.exists());
         let mut ci_report = CiReport::new("rebound drill", input.unwrap_or(".".as_ref()));
 
         let outcome = self.build(out).and_then(|(report, ended)| {
@@ -50,34 +44,31 @@ impl DrillJob<'_> {
                 Err(error) => Err(error.into()),
             }
         });
-        self.arguments.formats.finish(ci_report, outcome, out)
+        self.formats.finish(ci_report, outcome, out)
     }
 
     fn import_options(&self) -> Result<ImportOptions, Failure> {
-        let arguments = self.arguments;
-        let counts_writes = arguments.max_lost_writes > Some(0);
+        let counts_writes = self.max_lost_writes > Some(0);
 
-        let mut options = arguments.deployment.import_options()?;
+        let mut options = self.deployment.import_options()?;
         options.has_light_load = !counts_writes;
-        options.has_scripts |= arguments.servers.scripts.folder.is_some();
+        options.has_scripts |= self.servers.scripts.folder.is_some();
         Ok(options)
     }
 
     fn settings(&self) -> Result<RehearsalSettings, Failure> {
-        let arguments = self.arguments;
         Ok(RehearsalSettings {
-            limits: arguments.limits(),
-            seeds: arguments.seeds,
-            servers: arguments.servers.together()?,
-            ..arguments.deployment.settings(self.selection)
+            limits: self.limits(),
+            seeds: self.seeds,
+            servers: self.servers.together()?,
+            ..self.deployment.settings(self.selection())
         })
     }
 
     fn build(&self, out: &mut Output) -> Result<(InitReport, DrillEnding), Failure> {
-        let arguments = self.arguments;
         let options = self.import_options()?;
         let settings = self.settings()?;
-        let (deployment, notes) = inputs::read_deployment(&arguments.deployment, &options)?;
+        let (deployment, notes) = inputs::read_deployment(&self.deployment, &options)?;
         let rehearsal = Rehearsal {
             deployment: &deployment,
             options: &options,
@@ -86,9 +77,9 @@ impl DrillJob<'_> {
             installed: OnceLock::new(),
         };
 
-        let mut prepared = DrillPreparation::new(&rehearsal, self.selection)
-            .map_err(|error| Failure::usage(error.to_string()))?;
-        if arguments.servers.scripts.folder.is_some() {
+        let mut prepared =
+            DrillPreparation::new(&rehearsal, self.selection()).map_err(Failure::usage)?;
+        if self.servers.scripts.folder.is_some() {
             // The scripts run, so the table has the answers.
             prepared
                 .notes
@@ -96,14 +87,14 @@ impl DrillJob<'_> {
                 .retain(|unknown| unknown.script.is_none());
         }
 
-        let earlier = arguments.since.load_drills(&prepared.plan)?;
+        let earlier = self.since.load_drills(&prepared.plan)?;
 
         let mut report = InitReport::new(&rehearsal, &prepared);
         report.model = Some(MODEL);
-        report.export_scripts(&prepared, &arguments.deployment)?;
+        report.export_scripts(&prepared, &self.deployment)?;
 
         let mut ended = Ok(());
-        if !arguments.only_exports() {
+        if !self.only_exports() {
             ended = self.run_drills(&rehearsal, &prepared, &earlier, &mut report, out)?;
         }
         if ended.is_ok() && self.shows_variations(out) {
@@ -114,8 +105,8 @@ impl DrillJob<'_> {
 
     /// The variations take longer than the table, so they run only for an output that has them.
     fn shows_variations(&self, out: &Output) -> bool {
-        let is_detailed = out.verbose() || self.arguments.formats.has_page();
-        is_detailed && !self.arguments.deployment.no_variations
+        let is_detailed = out.verbose() || self.formats.has_page();
+        is_detailed && !self.deployment.no_variations
     }
 
     /// Adds the table, the risks and the advice to `report`, and prints them.
@@ -133,12 +124,12 @@ impl DrillJob<'_> {
             }
         }
 
-        let resume = self.arguments.resume.as_deref();
+        let resume = self.resume.as_deref();
         let (mut drills, mut ended) = progress::trials("drills", out, |listener| {
             batch::run(rehearsal, &prepared.drills, resume, listener)
         })??;
         for drill in &mut drills {
-            drill.accept(&self.arguments.accept);
+            drill.accept(&self.accept);
         }
         if !earlier.is_empty() {
             for drill in &mut drills {
@@ -160,8 +151,8 @@ impl DrillJob<'_> {
             &prepared.plan,
             earlier.last(),
         ));
-        report.accepted = self.arguments.accept.clone();
-        report.since = self.arguments.since.clone();
+        report.accepted = self.accept.clone();
+        report.since = self.since.clone();
         report.has_model_changed = earlier.last().is_some_and(|last| last.model != MODEL);
         report.worked_without_fault = earlier
             .last()
@@ -180,7 +171,7 @@ impl DrillJob<'_> {
         print_now(&report.table_text(out), out)?;
 
         // The steps of an unfinished search must not replace those of a finished one.
-        if !self.arguments.no_advice {
+        if !self.no_advice {
             report.is_search_interrupted = matches!(ended, Err(Error::Stopped));
             if ended.is_ok() {
                 report.changes_file = changes::save(report);
@@ -197,7 +188,7 @@ impl DrillJob<'_> {
         mut ended: DrillEnding,
         out: &mut Output,
     ) -> Result<DrillEnding, Failure> {
-        let is_wanted = !self.arguments.no_advice && ended.is_ok() && !report.risks.is_empty();
+        let is_wanted = !self.no_advice && ended.is_ok() && !report.risks.is_empty();
         let mut search =
             is_wanted.then(|| ReportSearch::new(rehearsal, &report.drills, &report.risks));
 
@@ -236,7 +227,7 @@ impl DrillJob<'_> {
     fn finish(&self, report: &InitReport, out: &mut Output) -> Result<(), Failure> {
         if out.json_wanted() {
             out.json(report)
-        } else if self.arguments.only_exports() {
+        } else if self.only_exports() {
             out.text(report.next_steps().trim_start())
         } else {
             out.text(&report.closing_text(out))

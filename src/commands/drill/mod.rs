@@ -32,7 +32,6 @@ use crate::arguments::ci::CiArguments;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 pub use inputs::read_deployment;
-use job::DrillJob;
 use options::selection_parser;
 pub use options::{DeploymentArguments, drill_parser};
 pub use report::InitReport;
@@ -72,6 +71,13 @@ pub struct Arguments {
 }
 
 impl Arguments {
+    fn selection(&self) -> &[DrillSelection] {
+        match &self.drill[..] {
+            [] => &[DrillSelection::All],
+            named => named,
+        }
+    }
+
     fn limits(&self) -> HarmLimits {
         HarmLimits {
             outage: self.max_outage,
@@ -99,13 +105,5 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         ));
     }
 
-    let selection = match &arguments.drill[..] {
-        [] => &[DrillSelection::All],
-        named => named,
-    };
-    DrillJob {
-        arguments,
-        selection,
-    }
-    .run(out)
+    arguments.run(out)
 }

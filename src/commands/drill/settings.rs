@@ -39,7 +39,7 @@ fn render_rows(input: &InitInputFileEntry, treatment: SettingTreatment, out: &Ou
         .iter()
         .filter(|setting| setting.treatment == treatment);
     let settings = settings.unique_by(|setting| &setting.name);
-    let row = |text: &str| labelled(&format!("  {}", treatment.label()), COLUMN, text);
+    let row = |text: &str| labelled(&format!("  {treatment}"), COLUMN, text);
 
     if treatment == Unsupported {
         let reason = |setting: &SettingImportReport| {

@@ -15,7 +15,7 @@ use super::{InitReport, changes};
 use crate::output::{Output, Style};
 use crate::render::text::format::{count, in_verdict_colour, labelled, wrap};
 use crate::render::text::row::SharedExplanation;
-use crate::render::text::{baseline, width};
+use crate::render::text::width;
 
 const RISK_INDENT: &str = "   ";
 /// The column at which the text of a warning or an unknown starts.
@@ -96,9 +96,9 @@ impl InitReport {
         }
 
         if !out.quiet()
-            && let Some(recipe) = self.baseline_recipe()
+            && let Some(offer) = self.baseline_offer()
         {
-            text += &baseline::offer(&recipe.record, &recipe.compare);
+            text += &offer;
         }
 
         // A fix is safe only with its steps, so they are printed if they could not be saved.

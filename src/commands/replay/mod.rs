@@ -271,7 +271,7 @@ fn print_story(
     };
 
     let mut sink =
-        NarratingSink::with_focus(&case.plan, case.version, filter.clone(), focus, printer);
+        NarratingSink::new(&case.plan, case.version, filter.clone(), focus, printer);
     let report = case.run(&mut sink);
     let summarized = match sink.focus() {
         Some(focus) if filter.nodes.is_none() => Some(focus.name_others()),

@@ -1,18 +1,17 @@
 //! `rebound report FOLDER` for a folder of HTML reports: finds the pages to index.
 
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use rebound_batch::check::{is_unrelated_file, regression_file};
 use rebound_batch::files;
 use rebound_engine::CompactSort;
 use rebound_sim::scenario::{SCENARIO_EXTENSIONS, shell_path};
-use rebound_stored::decode;
 
 use super::Arguments;
 use crate::exit::Failure;
 use crate::render::report::index::{KIND, ReportIndexEntry, page};
 use crate::render::report::metadata::{ReportIndexColumns, title};
+use crate::writer::read_head;
 
 /// The name that browsers and web servers look for.
 const INDEX_FILE: &str = "index.html";
@@ -37,11 +36,7 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
         let path = entry.map_err(failed)?.path();
         match path.extension().and_then(|extension| extension.to_str()) {
             _ if files::is_special(&path) || is_unrelated_file(&path) => {}
-            Some("html") => {
-                if let Some(page) = read_entry(&path) {
-                    pages.push(page);
-                }
-            }
+            Some("html") => pages.extend(read_entry(&path)),
             Some("json") if path == regression_file(folder) => {}
             Some("json") if is_report(&path) => report = report.max(Some(path)),
             Some(other) if SCENARIO_EXTENSIONS.contains(&other) => {
@@ -86,7 +81,8 @@ pub fn build(arguments: &Arguments, folder: &Path) -> Result<Option<(PathBuf, St
 fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
     let Some(out) = out else {
         let path = folder.join(INDEX_FILE);
-        return if path.exists() && (files::is_special(&path) || !is_index(&path)) {
+        let is_replaceable = !files::is_special(&path) && is_index(&read_head(&path, HEAD_BYTES));
+        return if path.exists() && !is_replaceable {
             Err(Failure::usage(format!(
                 "{} already exists and is not a report index: use --out to name another file in \
                  that folder",
@@ -110,37 +106,24 @@ fn index_path(out: Option<&Path>, folder: &Path) -> Result<PathBuf, Failure> {
 
 /// Returns `None` for an index, and for a page that Rebound did not write.
 fn read_entry(path: &Path) -> Option<ReportIndexEntry> {
-    let head = read_head(path);
-    let metadata = ReportIndexColumns::read(&head);
-    if metadata
-        .as_ref()
-        .is_some_and(|metadata| metadata.kind == KIND)
-    {
+    let head = read_head(path, HEAD_BYTES);
+    if is_index(&head) {
         return None;
     }
     Some(ReportIndexEntry {
         file: path.file_name()?.to_str()?.to_owned(),
         title: title(&head)?,
-        metadata,
+        metadata: ReportIndexColumns::read(&head),
     })
 }
 
-fn is_index(path: &Path) -> bool {
-    ReportIndexColumns::read(&read_head(path)).is_some_and(|metadata| metadata.kind == KIND)
+fn is_index(head: &str) -> bool {
+    ReportIndexColumns::read(head).is_some_and(|metadata| metadata.kind == KIND)
 }
 
 /// Returns whether a JSON file starts with `"schema"`, as all of Rebound's results do.
 fn is_report(path: &Path) -> bool {
-    let head = read_head(path);
-    let json = head.trim_start();
-    let fields = json.strip_prefix('{').map(str::trim_start);
+    let head = read_head(path, HEAD_BYTES);
+    let fields = head.trim_start().strip_prefix('{').map(str::trim_start);
     fields.is_some_and(|fields| fields.starts_with("\"schema\""))
-}
-
-/// Returns the start of a file, or an empty string if it is unreadable.
-fn read_head(path: &Path) -> String {
-    let mut bytes = Vec::new();
-    let file = std::fs::File::open(path);
-    let read = file.and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut bytes));
-    read.map_or(String::new(), |_| decode(&bytes).unchecked().into())
 }

@@ -16,7 +16,7 @@ use rebound_sim::scenario::escape;
 use serde::Serialize;
 
 use crate::arguments::baseline::findings_of;
-use crate::arguments::input::{ReportInput, read_input};
+use crate::arguments::input::{EXPECTED, ReportInput, read_input};
 use crate::arguments::{
     JobsArgument, ModelOrServerArguments, ProgramArguments, ScenarioSource, SeedRange,
     TimeWindowArguments, TraceHashArgument, parse_seed_range, reject_configuration,
@@ -232,7 +232,7 @@ fn read(
             }
         };
         reject_configuration(&path)?;
-        match read_input(&path)? {
+        match read_input(&path, EXPECTED)? {
             ReportInput::Scenario => scenarios.push(path),
             ReportInput::Folder => {
                 return Ok((simulate::check(arguments, &path, out)?, Vec::new()));
@@ -253,7 +253,7 @@ fn read(
             .iter()
             .map(|(path, entry)| findings_of(entry, path))
             .collect::<Result<Vec<_>, Failure>>()?;
-        check_scenario(&earlier, now.scenario())?;
+        check_scenario(&earlier, &now.scenario)?;
         follow(&earlier, &now)
     };
     Ok((add_diagram(arguments, &path, last, out)?, statuses))

@@ -15,9 +15,8 @@ use crate::exit::{Exit, Failure};
 use crate::library::BuiltInScenario;
 use crate::output::Output;
 use crate::progress;
+use crate::render::report::ReportDocument;
 use crate::render::report::run::{RunPageData, SideBySideRuns, capture_verified};
-use crate::render::report::{ReportDocument, SweepPageNotes};
-use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
 
 /// Executes a run, a sweep or a comparison of `scenarios`, depending on the options.
 pub fn run(
@@ -63,19 +62,15 @@ fn sweep_document(
         ..SweepOptions::new(arguments.programs.apply(plan)?, seeds)
     };
     let swept = progress::sweep(&options, out)?;
-    let versions = SimulatedVersions {
-        simulated: &[version],
-        requested: arguments.version.version.as_slice(),
+    let plan = Some(&options.plan);
+    let mut finished = FinishedSweep::new(plan, version, &options.seeds, &swept.report, &[]);
+    finished.requested.clone_from(&arguments.version.version);
+
+    let fix = match FeaturedRun::of(&finished) {
+        Some(run) => run.fix(&finished, out)?,
+        None => None,
     };
-    let finished = FinishedSweep::new(&options, &swept.report, None, &[]);
-    let notes = SweepPageNotes {
-        warning: default_version(&options.plan, versions),
-        fix: finished.fix(FeaturedRun::of(&finished).as_ref(), out)?,
-    };
-    Ok(ReportDocument::Sweep(
-        Box::new(swept.report),
-        Box::new(notes),
-    ))
+    Ok(finished.document(fix))
 }
 
 fn comparison_document(
@@ -164,7 +159,7 @@ pub fn check(
         ..RegressionCheckOptions::new(folder)
     };
 
-    let report = progress::check(&options, out)
+    let report = rebound_batch::check::check(&options, &mut progress::of_check(out))
         .map_err(|error| error.error)?
         .report;
     if report.items.is_empty() {

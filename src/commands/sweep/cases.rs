@@ -10,13 +10,11 @@ use rebound_trial::judge::{Tolerance, verdict};
 use super::finished::FinishedSweep;
 use super::text::{current_plan, seed_to_inspect, seeds_done, verdicts, worst};
 use crate::render::ci::{CiAssertionKind, CiCase, CiReport, Reproducer, SourceLocation};
-use crate::render::report::{ReportDocument, SweepPageNotes, page};
-use crate::render::text::format::judged_checks;
-use crate::render::text::format::model_notice;
-use crate::render::text::format::{RunOrSweepMetrics, count, grouped, share};
-use crate::render::text::summary::model_limits;
-use crate::render::text::summary::warnings::default_version;
-use crate::render::text::summary::{step_count, worst_seed};
+use crate::render::report::page;
+use crate::render::text::format::{
+    RunOrSweepMetrics, count, grouped, judged_checks, model_notice, share,
+};
+use crate::render::text::summary::{model_limits, step_count, worst_seed};
 use crate::render::text::{baseline, fix};
 
 /// Adds the sweep's heading, figures, page and cases to `ci_report`.
@@ -41,15 +39,7 @@ pub fn add(ci_report: &mut CiReport, finished: &FinishedSweep<'_>, fix: Option<&
         ci_report.figures.insert(0, ("warning", warning));
     }
 
-    let report = ReportDocument::Sweep(
-        Box::new(finished.report.clone()),
-        Box::new(SweepPageNotes {
-            warning: finished
-                .plan
-                .and_then(|plan| default_version(plan, finished.versions())),
-            fix: fix.cloned(),
-        }),
-    );
+    let report = finished.document(fix.cloned());
     let followed = finished.followed.clone();
     ci_report.page = Some(Box::new(move || page(&report, &followed)));
 

@@ -60,11 +60,17 @@ impl FeaturedRun {
     }
 
     /// Searches for its fix. A sweep that was stopped must end at once, so it gets no reruns.
-    pub fn fix(&self, finished: &FinishedSweep<'_>) -> Result<Option<FindingFix>, Error> {
+    pub fn fix(
+        &self,
+        finished: &FinishedSweep<'_>,
+        out: &Output,
+    ) -> Result<Option<FindingFix>, Error> {
         let is_complete = finished.report.seeds.done == finished.seeds.count();
         let budget = if is_complete { EVENT_BUDGET } else { 0 };
         let outages = &self.explanation.outages;
-        rebound_batch::fix::find(&self.case, &self.report, &self.harm, outages, budget)
+        let find =
+            || rebound_batch::fix::find(&self.case, &self.report, &self.harm, outages, budget);
+        out.with_spinner("trying changes", find)
     }
 
     /// Adds its main finding, its longest outage, its bounces and the fix. The sweep's table has the

@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use rebound_advice::report::FindingFix;
 use rebound_batch::baseline::FindingBaselineStatus::{Ongoing, Regressed};
-use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport};
-use rebound_batch::stored::SweepFromCheckpoints;
+use rebound_batch::baseline::{FindingWithStatus, FindingsOfReport, follow};
 use rebound_batch::sweep_growth::find_growths;
-use rebound_batch::{Seeds, SweepOptions, SweepProgress};
+use rebound_batch::{Seeds, SweepProgress};
 use rebound_sim::results::{Owner, SweepReport, Verdict};
 use rebound_sim::scenario::programs::{ProgramReport, split_program_option};
 use rebound_sim::scenario::{Plan, replay_command, scenario_arguments, shell_path};
@@ -18,14 +17,14 @@ use rebound_trial::judge::{Objection, verdict};
 
 use super::featured::FeaturedRun;
 use super::{cases, text};
-use crate::arguments::baseline::{self, BaselineArguments};
+use crate::arguments::baseline::BaselineArguments;
 use crate::exit::{Exit, Failure, idle_programs};
 use crate::output::Output;
 use crate::render::ci::CiReport;
-use crate::render::report::SweepWithFix;
+use crate::render::report::{ReportDocument, SweepPageNotes, SweepWithFix};
 use crate::render::text::baseline::describe_harm_change;
 use crate::render::text::format::{is_inconclusive, model_notice, scenario_file};
-use crate::render::text::summary::warnings::SimulatedVersions;
+use crate::render::text::summary::warnings::{SimulatedVersions, default_version};
 
 /// A sweep's result, with its inputs.
 pub struct FinishedSweep<'a> {
@@ -52,42 +51,27 @@ pub struct FinishedSweep<'a> {
 }
 
 impl<'a> FinishedSweep<'a> {
-    /// Wraps a sweep that this process ran. `earlier` holds the findings of the `--since` reports.
+    /// Wraps a sweep. `earlier` holds the findings of the `--since` reports.
     pub fn new(
-        options: &'a SweepOptions,
+        plan: Option<&'a Arc<Plan>>,
+        version: &'static Behaviour,
+        seeds: &'a Seeds,
         report: &'a SweepReport,
-        progress: Option<&'a SweepProgress>,
         earlier: &[FindingsOfReport],
     ) -> FinishedSweep<'a> {
+        let followed = match earlier {
+            [] => Vec::new(),
+            earlier => follow(earlier, &FindingsOfReport::of_sweep(report)),
+        };
         FinishedSweep {
-            plan: Some(&options.plan),
-            version: options.version,
+            plan,
+            version,
             requested: None,
-            seeds: &options.seeds,
+            seeds,
             fail_on: None,
             report,
-            progress,
-            followed: baseline::classify(earlier, report),
-            growths: Vec::new(),
-            has_other_model: false,
-            timing: false,
-        }
-    }
-
-    /// Wraps a sweep that was merged from checkpoints.
-    pub fn stored(
-        sweep: &'a SweepFromCheckpoints,
-        earlier: &[FindingsOfReport],
-    ) -> FinishedSweep<'a> {
-        FinishedSweep {
-            plan: sweep.plan.as_ref(),
-            version: sweep.version,
-            requested: None,
-            seeds: &sweep.seeds,
-            fail_on: None,
-            report: &sweep.report,
             progress: None,
-            followed: baseline::classify(earlier, &sweep.report),
+            followed,
             growths: Vec::new(),
             has_other_model: false,
             timing: false,
@@ -171,16 +155,13 @@ impl<'a> FinishedSweep<'a> {
         }
     }
 
-    /// Searches for the fix of the `featured` run.
-    pub fn fix(
-        &self,
-        featured: Option<&FeaturedRun>,
-        out: &Output,
-    ) -> Result<Option<FindingFix>, Failure> {
-        match featured {
-            Some(run) => Ok(out.with_spinner("trying changes", || run.fix(self))?),
-            None => Ok(None),
-        }
+    /// Returns the contents of the sweep's page.
+    pub fn document(&self, fix: Option<FindingFix>) -> ReportDocument {
+        let warning = self
+            .plan
+            .and_then(|plan| default_version(plan, self.versions()));
+        let notes = SweepPageNotes { warning, fix };
+        ReportDocument::Sweep(Box::new(self.report.clone()), Box::new(notes))
     }
 
     /// Prints the result, and adds its cases to `ci_report`.
@@ -196,7 +177,10 @@ impl<'a> FinishedSweep<'a> {
         } else {
             None
         };
-        let fix = self.fix(featured.as_ref().filter(|_| wants_fix), out)?;
+        let fix = match &featured {
+            Some(run) if wants_fix => run.fix(self, out)?,
+            Some(_) | None => None,
+        };
 
         ci_report.series = format!(
             "{} {} under {}",

@@ -111,7 +111,14 @@ fn sweep_and_print(
         timing: arguments.timing,
         fail_on: arguments.fail_on.owners(),
         requested: arguments.version.version.clone(),
-        ..FinishedSweep::new(&options, &result.report, Some(&result.progress), &earlier)
+        progress: Some(&result.progress),
+        ..FinishedSweep::new(
+            Some(&options.plan),
+            version,
+            &options.seeds,
+            &result.report,
+            &earlier,
+        )
     };
     let finished = finished.with_growths(&earlier)?;
     let wants_fix = arguments

@@ -6,10 +6,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use itertools::Itertools;
 use rebound_batch::swarm::{
-    CoverageReport, FaultSearchFailure, FaultSearchFinding, FaultSearchReport, FaultSearchStrategy,
-    MinimalFaultSet,
+    CoverageReport, FaultSearchFailure, FaultSearchFinding, FaultSearchReport, MinimalFaultSet,
 };
-use rebound_batch::{FaultSearchOptions, Seeds, SweepOptions, files};
+use rebound_batch::{FaultSearchOptions, files};
 use rebound_sim::results::{Owner, SweepReport};
 use rebound_sim::scenario::scenario_arguments;
 
@@ -19,8 +18,7 @@ use super::text::{render_warnings, summary};
 use crate::exit::{Exit, Failure};
 use crate::output::{Output, print_message};
 use crate::progress;
-use crate::render::text::format::server_options;
-use crate::render::text::format::{count, grouped, verdict, wrap, wrapped_row};
+use crate::render::text::format::{count, grouped, server_options, verdict, wrap, wrapped_row};
 use crate::render::text::summary::findings::signature_text;
 use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::{Left, Right};
@@ -61,7 +59,6 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         plan,
         seeds,
         budget: swarm.budget,
-        guide: FaultSearchStrategy::Coverage,
         until_covered: swarm.until_covered,
         threads: arguments.jobs.threads(),
         max_time: arguments.max_time,
@@ -73,12 +70,10 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
         save_finds(&report.finds, folder, result.complete)?;
     }
 
-    let mut sweep = SweepOptions::new(options.plan.clone(), options.seeds.clone());
-    sweep.version = options.version;
+    let mut seeds = options.seeds.clone();
     if result.complete {
         // A search that `--until-covered` ended is complete with the seeds that it ran.
-        let first = options.seeds.0.start;
-        sweep.seeds = Seeds(first..first + report.sweep.seeds.done);
+        seeds.0.end = seeds.0.start + report.sweep.seeds.done;
     }
     let runs = SweepReport {
         owners: report.owners.clone(),
@@ -86,7 +81,8 @@ pub fn run(arguments: &Arguments, out: &mut Output) -> Result<Exit, Failure> {
     };
     let finished = FinishedSweep {
         fail_on: arguments.fail_on.owners(),
-        ..FinishedSweep::new(&sweep, &runs, Some(&result.progress), &earlier)
+        progress: Some(&result.progress),
+        ..FinishedSweep::new(Some(&options.plan), version, &seeds, &runs, &earlier)
     };
 
     // A failure of the search takes precedence, but the seeds before it are still reported.

@@ -10,7 +10,7 @@ use rebound_trial::platform::Platform;
 use super::Arguments;
 use crate::arguments::{RealServerArguments, load_plan};
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// Returns the user's drill or a built-in deployment, with the changes of `--set`.
 pub fn plan(arguments: &Arguments) -> Result<Arc<Plan>, Failure> {
@@ -60,10 +60,7 @@ pub fn servers(arguments: &Arguments) -> Result<Option<&'static Behaviour>, Fail
     }
     // An old Redis that happens to be installed must not keep a test from running.
     RealServerArguments::installed("redis-server").or_else(|failure| {
-        print_message(&format!(
-            "warning: the test uses the model: {}",
-            failure.message
-        ));
+        print_warning(&format!("the test uses the model: {}", failure.message));
         Ok(None)
     })
 }

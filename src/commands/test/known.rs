@@ -8,9 +8,9 @@ use rebound_trial::catalogue::TrialCommand;
 use rebound_trial::judge::{AcceptedFailure, verdict};
 
 use crate::arguments::baseline::BaselineArguments;
-use crate::arguments::baseline_recipe::BaselineRecipe;
+use crate::arguments::baseline_recipe::offer_baseline;
 use crate::exit::{Exit, Failure};
-use crate::output::print_message;
+use crate::output::print_warning;
 
 /// The option `--accept` of `test` and `merge`.
 #[derive(Args)]
@@ -58,7 +58,7 @@ impl<'a> KnownFailures<'a> {
     }
 
     /// Returns the commands of a baseline, if nothing better remains for the failures of `report`.
-    pub(super) fn recipe(&self, report: &TestReport) -> Option<BaselineRecipe> {
+    pub(super) fn baseline_offer(&self, report: &TestReport) -> Option<String> {
         let rows = report.results().map(|(_, row)| row);
         let mut flagged = rows.filter(|row| row.verdict == Verdict::Flagged);
 
@@ -80,11 +80,7 @@ impl<'a> KnownFailures<'a> {
             Some(0) => vec!["--max-time".to_owned(), "0".to_owned()],
             Some(extra) => vec!["--extra-runs".to_owned(), extra.to_string()],
         };
-        Some(BaselineRecipe::new(
-            self.baseline,
-            "test-baseline.json",
-            &size,
-        ))
+        Some(offer_baseline(self.baseline, "test-baseline.json", &size))
     }
 
     /// Marks the known failures in `report`, and returns its exit code.
@@ -100,8 +96,8 @@ impl<'a> KnownFailures<'a> {
             .filter(|value| is_not_run(value.failover))
             .join(",");
         if !values.is_empty() {
-            print_message(&format!(
-                "warning: --accept {values} has no effect, because the test does not run that failover"
+            print_warning(&format!(
+                "--accept {values} has no effect, because the test does not run that failover"
             ));
         }
 

@@ -49,10 +49,10 @@ pub fn run(
     // With `--transparent`, standard output belongs to the command. In an ordinary run it asked for
     // no failover, and its own exit code tells the whole result.
     let mut own_exit = None;
-    if command.is_transparent() {
+    if command.relay.is_transparent {
         out.use_standard_error();
         if report.is_ordinary_run {
-            own_exit = command.exit();
+            own_exit = command.relay.exit();
         }
     }
 
@@ -70,7 +70,7 @@ pub fn run(
     add_cases(ci_report, &report);
     let exit = own_exit.unwrap_or(report.verdict.into());
     ci_report.page = Some(Box::new(move || page(&report)));
-    command.check_delivery()?;
+    command.relay.check_delivery()?;
     Ok(exit)
 }
 
@@ -85,7 +85,7 @@ fn print(
     add_explanation(report, out);
 
     out.report(&*report, |out| {
-        if command.is_transparent() {
+        if command.relay.is_transparent {
             report.explanation.clone()
         } else {
             words::text(out, report)

@@ -11,7 +11,7 @@ use crate::output::{Output, print_message};
 use crate::render::ci::{CiAssertionKind, CiCase, CiCaseStatus, CiReport, SourceLocation, trial};
 use crate::render::report::{ReportDocument, page};
 use crate::render::text::suite::{self, ExplanationDetail};
-use crate::render::text::{baseline, suite_terminal};
+use crate::render::text::suite_terminal;
 
 /// Prints a report, saves the scenarios that its commands name, and adds its cases to `ci_report`.
 pub fn print(
@@ -28,8 +28,9 @@ pub fn print(
     add_cases(ci_report, report);
     let document = ReportDocument::Test(Box::new(report.clone()));
     ci_report.page = Some(Box::new(move || page(&document, &[])));
-    let recipe = known.recipe(report).filter(|_| exit == Exit::Flagged);
-    let offer = recipe.map(|recipe| baseline::offer(&recipe.record, &recipe.compare));
+    let offer = known
+        .baseline_offer(report)
+        .filter(|_| exit == Exit::Flagged);
     out.report(report, |out| {
         suite_terminal::text(out, report, offer.as_deref())
     })?;

@@ -26,6 +26,11 @@ const fn rule(
     VersionRuleRow { key, label, value }
 }
 
+/// Returns a rule whose label is also its key, or which has a field of its own in JSON.
+const fn row(label: &'static str, value: fn(&Behaviour) -> &'static str) -> VersionRuleRow {
+    rule(label, label, value)
+}
+
 impl VersionRuleRow {
     /// Returns the value for the text output, which replaces the JSON values that are cryptic.
     pub fn display(&self, version: &Behaviour) -> &'static str {
@@ -99,62 +104,40 @@ pub fn describe_change(name: &str, from: &str, to: &str) -> String {
 
 /// The features whose absence the tables show only as `-` in other rows.
 const FEATURES: &[VersionRuleRow] = &[
-    rule("gates", "replicas answer REDIRECT", |version| {
+    row("replicas answer REDIRECT", |version| {
         yes_or_no(version.gates.contains(&Gate::StandaloneRedirect))
     }),
-    rule("dual_channel", "dual-channel replication", |version| {
+    row("dual-channel replication", |version| {
         yes_or_no(version.dual_channel)
     }),
 ];
 
 /// The rules of `FAILOVER` and replication in which the listed versions differ.
 pub(super) const STANDALONE: &[VersionRuleRow] = &[
-    rule(
-        "while_in_progress",
-        "redirect in FAILOVER",
-        while_in_progress,
-    ),
-    rule(
-        "redirect_in_multi",
-        "MULTI after redirect",
-        redirect_in_multi,
-    ),
-    rule("blocked_clients", "blocked clients freed", blocked_clients),
-    rule("capa", "CLIENT CAPA", |b| yes_or_no(b.capa)),
-    rule("replconf_version", "REPLCONF version", |b| {
-        yes_or_no(b.replconf_version)
-    }),
-    rule(
-        "postponed_unblock",
-        "CLIENT UNBLOCK in pause",
-        postponed_unblock,
-    ),
-    rule("drops_postponed_timeout", "pause drops timeout", |b| {
+    row("redirect in FAILOVER", while_in_progress),
+    row("MULTI after redirect", redirect_in_multi),
+    row("blocked clients freed", blocked_clients),
+    row("CLIENT CAPA", |b| yes_or_no(b.capa)),
+    row("REPLCONF version", |b| yes_or_no(b.replconf_version)),
+    row("CLIENT UNBLOCK in pause", postponed_unblock),
+    row("pause drops timeout", |b| {
         yes_or_no(b.drops_postponed_timeout)
     }),
-    rule(
-        "dual_channel_reply",
-        "+DUALCHANNELSYNC reply",
-        dual_channel_reply,
-    ),
-    rule("snapshot_load", "RDB loaded", snapshot_load),
-    rule("empty_stream", "PING on empty stream", empty_stream),
-    rule("stale_down_reports", "stale Sentinel reports", |b| {
+    row("+DUALCHANNELSYNC reply", dual_channel_reply),
+    row("RDB loaded", snapshot_load),
+    row("PING on empty stream", empty_stream),
+    row("stale Sentinel reports", |b| {
         yes_or_no(b.stale_down_reports)
     }),
 ];
 
 /// The rules that only remedies change.
 pub(super) const REMEDIED: &[VersionRuleRow] = &[
-    rule("failover_target", "failover target", failover_target),
-    rule("demotion", "demotion", describe_demotion),
-    rule("promotion", "repeated PSYNC FAILOVER", describe_promotion),
-    rule("redirect_epoch", "epoch in redirects", |b| {
-        yes_or_no(redirect_epoch(b))
-    }),
-    rule("client_guard", "client bounce guard", |b| {
-        yes_or_no(client_guard(b))
-    }),
+    row("failover target", failover_target),
+    row("demotion", describe_demotion),
+    row("repeated PSYNC FAILOVER", describe_promotion),
+    row("epoch in redirects", |b| yes_or_no(redirect_epoch(b))),
+    row("client bounce guard", |b| yes_or_no(client_guard(b))),
 ];
 
 /// The rules that changed between Redis 6.2 and 7.0.
@@ -175,7 +158,7 @@ pub(super) const REDIS: &[VersionRuleRow] = &[
     rule("diskless sync", "diskless sync by default", |b| {
         yes_or_no(b.redis.diskless_sync)
     }),
-    rule("CLUSTER FAILOVER", "CLUSTER FAILOVER", |b| {
+    row("CLUSTER FAILOVER", |b| {
         either(
             b.redis.manual_failover_unpauses,
             "unpauses at its end",
@@ -194,30 +177,26 @@ pub(super) const REDIS: &[VersionRuleRow] = &[
     rule("half-moved keys", "partly migrated keys", |b| {
         either(b.redis.half_moved_waits, "TRYAGAIN", "ASK")
     }),
-    rule("cluster hostnames", "cluster hostnames", |b| {
+    row("cluster hostnames", |b| {
         yes_or_no(b.redis.cluster_hostnames)
     }),
 ];
 
 /// The rules of cluster mode.
 pub(super) const CLUSTER: &[VersionRuleRow] = &[
-    rule("election delay", "election delay", |b| {
-        match b.cluster.election_delay {
-            ElectionDelayRule::HalfASecond => "0.5-1 s",
-            ElectionDelayRule::ByNodeTimeout { survives_zero } => {
-                either(survives_zero, "T/30", "T/30 (*)")
-            }
+    row("election delay", |b| match b.cluster.election_delay {
+        ElectionDelayRule::HalfASecond => "0.5-1 s",
+        ElectionDelayRule::ByNodeTimeout { survives_zero } => {
+            either(survives_zero, "T/30", "T/30 (*)")
         }
     }),
-    rule("failed-primary rank", "failed-primary rank", |b| {
+    row("failed-primary rank", |b| {
         yes_or_no(b.cluster.failed_primary_rank)
     }),
     rule("best replica", "best replica asks for votes", |b| {
         either(b.cluster.best_replica_at_once, "at once", "waits")
     }),
-    rule("stale FAIL flag", "stale FAIL flag", |b| {
-        yes_or_no(b.cluster.stale_fail_flag)
-    }),
+    row("stale FAIL flag", |b| yes_or_no(b.cluster.stale_fail_flag)),
     rule("planned", "election scheduled", |b| {
         either(b.cluster.planned_at_fail, "at FAIL", "by the cron")
     }),
@@ -247,9 +226,7 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
             (true, LostElectionRule::ByVoter) => "by voter",
         }
     }),
-    rule("late votes count", "late votes count", |b| {
-        yes_or_no(b.cluster.late_votes)
-    }),
+    row("late votes count", |b| yes_or_no(b.cluster.late_votes)),
     rule("restarted: votes", "votes right after restart", |b| {
         yes_or_no(b.cluster.restarted_votes)
     }),
@@ -308,14 +285,12 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     rule("slots move", "slot move announced by", |b| {
         either(b.cluster.slots_by_old_primary, "by either", "by winner")
     }),
-    rule("stale packets", "stale packets", |b| {
-        match b.cluster.stale_packets {
-            StalePacketRule::Believed => "half read",
-            StalePacketRule::DroppedByPrimary => "dropped",
-            StalePacketRule::DroppedByEither => "dropped (2)",
-        }
+    row("stale packets", |b| match b.cluster.stale_packets {
+        StalePacketRule::Believed => "half read",
+        StalePacketRule::DroppedByPrimary => "dropped",
+        StalePacketRule::DroppedByEither => "dropped (2)",
     }),
-    rule("keyless redirect", "keyless redirect", |b| {
+    row("keyless redirect", |b| {
         yes_or_no(b.cluster.keyless_redirect)
     }),
     rule("scripts ask for", "first check in scripts", |b| {
@@ -330,7 +305,7 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     rule("forgotten greets", "forgotten node sends MEET", |b| {
         yes_or_no(b.cluster.greets_again)
     }),
-    rule("MIGRATESLOTS", "MIGRATESLOTS", |b| {
+    row("MIGRATESLOTS", |b| {
         match (
             b.cluster.atomic_slot_migration,
             b.cluster.slots_told_at_once,
@@ -364,7 +339,7 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     rule("new shard saved", "new shard saves nodes.conf", |b| {
         yes_or_no(b.cluster.saves_new_shard)
     }),
-    rule("sub-replica moves", "sub-replica moves", |b| {
+    row("sub-replica moves", |b| {
         either(
             b.cluster.sub_replica_waits_for_claim,
             "at a claim",
@@ -386,18 +361,16 @@ pub(super) const CLUSTER: &[VersionRuleRow] = &[
     rule("REPLICATE broadcast", "REPLICATE is broadcast", |b| {
         yes_or_no(b.cluster.broadcasts_replicate)
     }),
-    rule(
-        "replica migration broadcast",
-        "replica migration broadcast",
-        |b| yes_or_no(b.cluster.broadcasts_replica_migration),
-    ),
+    row("replica migration broadcast", |b| {
+        yes_or_no(b.cluster.broadcasts_replica_migration)
+    }),
     rule("light header waits", "light header awaits a PONG", |b| {
         yes_or_no(b.cluster.light_header_awaits_pong)
     }),
     rule("MEET checks support", "MEET checks peer's support", |b| {
         yes_or_no(b.cluster.checks_multi_meet)
     }),
-    rule("SHUTDOWN FAILOVER", "SHUTDOWN FAILOVER", |b| {
+    row("SHUTDOWN FAILOVER", |b| {
         yes_or_no(b.cluster.shutdown_failover)
     }),
     rule("MEET reopens link", "MEET reopens outbound link", |b| {

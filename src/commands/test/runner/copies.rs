@@ -9,7 +9,7 @@ use rebound_sim::text::mask_secrets;
 
 use super::absolute;
 use crate::exit::Failure;
-use crate::output::print_message;
+use crate::output::print_warning;
 use crate::writer::{self, OutputKind};
 
 /// The files and folders that the command may change on the real disk.
@@ -71,8 +71,8 @@ impl CopiedPaths {
     pub fn warn_of_unwritten(&self) {
         for root in &self.0 {
             if root.is_awaited.load(Ordering::Relaxed) {
-                print_message(&format!(
-                    "warning: --write: the command wrote nothing to {}",
+                print_warning(&format!(
+                    "--write: the command wrote nothing to {}",
                     root.canonical.display()
                 ));
             }

@@ -11,13 +11,8 @@ use std::path::{Path, PathBuf};
 
 use rebound_sim::text::mask_secrets;
 
-/// Prints lines there, if `go` has started this process. The report has them too, so an error is
-/// ignored.
-pub fn print(lines: &[String]) {
-    let _ = try_print(lines);
-}
-
-fn try_print(lines: &[String]) -> io::Result<()> {
+/// Prints lines there, if `go` has started this process.
+pub fn print(lines: &[String]) -> io::Result<()> {
     let parent = PathBuf::from(format!("/proc/{}", parent_id()));
     if fs::read_to_string(parent.join("comm"))?.trim() != "go" {
         return Ok(());

@@ -16,7 +16,7 @@ use self::copies::CopiedPaths;
 use self::relay::ProgramRelay;
 use crate::arguments::ProgramArguments;
 use crate::exit::{Exit, Failure};
-use crate::output::print_message;
+use crate::output::print_warning;
 
 #[derive(Args)]
 pub struct TestRunnerArguments {
@@ -32,7 +32,7 @@ pub struct TestRunnerArguments {
 /// The command of `test --on-request`, with its connections to the world outside the simulation.
 pub struct WrappedCommand {
     pub programs: ProgramArguments,
-    relay: Arc<ProgramRelay>,
+    pub relay: Arc<ProgramRelay>,
 }
 
 impl WrappedCommand {
@@ -51,23 +51,9 @@ impl WrappedCommand {
         Ok(WrappedCommand { programs, relay })
     }
 
-    pub fn is_transparent(&self) -> bool {
-        self.relay.is_transparent
-    }
-
-    /// Returns the command's own exit code, if it has ended by itself.
-    pub fn exit(&self) -> Option<Exit> {
-        self.relay.exit()
-    }
-
-    /// Fails if any of the command's output or files has not reached its place.
-    pub fn check_delivery(&self) -> Result<(), Failure> {
-        self.relay.check_delivery()
-    }
-
     /// Returns the advice for a command that failed at its runner's own time limit.
     pub fn timeout_advice(&self, output: &[String]) -> Option<&'static str> {
-        if self.exit() == Some(Exit::Clean) {
+        if self.relay.exit() == Some(Exit::Clean) {
             return None;
         }
         toolchains::timeout_advice(output)
@@ -76,7 +62,8 @@ impl WrappedCommand {
     /// Shows the warnings of a passed run to a user of `go test`, which discards the report.
     pub fn show_hidden_warnings(&self, warnings: &[String]) {
         if !warnings.is_empty() && toolchains::is_quiet_go_test(&self.programs.trailing) {
-            go_console::print(warnings);
+            // The report has them too, so an error is ignored.
+            let _ = go_console::print(warnings);
         }
     }
 
@@ -84,13 +71,13 @@ impl WrappedCommand {
     /// its test binary. Go and Cargo start each binary in the directory of its package.
     pub fn detach_replay(&self, options: &TestOptions, report: &mut OnRequestReport) {
         let is_temporary = toolchains::is_temporary(&self.programs.trailing[0]);
-        if !is_temporary && !self.is_transparent() {
+        if !is_temporary && !self.relay.is_transparent {
             return;
         }
 
         if let Err(failure) = self.rewrite_replay(options, report, is_temporary) {
-            print_message(&format!(
-                "warning: {}; the replay command may not work",
+            print_warning(&format!(
+                "{}; the replay command may not work",
                 failure.message
             ));
         }

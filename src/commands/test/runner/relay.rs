@@ -10,10 +10,8 @@ use rebound_sim::text::mask_secret_bytes;
 use super::copies::CopiedPaths;
 use super::repeats::RepeatedLines;
 use crate::exit::{Exit, Failure};
+use crate::interrupts::SIGNAL_EXIT_BASE;
 use crate::output::ignore_broken_pipe;
-
-/// A shell reports a death by a signal as this code plus the signal's number.
-const SIGNAL_EXIT_BASE: i32 = 128;
 
 pub struct ProgramRelay {
     pub is_transparent: bool,
@@ -35,6 +33,7 @@ impl ProgramRelay {
         }
     }
 
+    /// Returns the command's own exit code, if it has ended by itself.
     pub fn exit(&self) -> Option<Exit> {
         Some(match *self.exit.get()? {
             ProgramExit::Code(0) => Exit::Clean,
@@ -43,6 +42,7 @@ impl ProgramRelay {
         })
     }
 
+    /// Fails if any of the command's output or files has not reached its place.
     pub fn check_delivery(&self) -> Result<(), Failure> {
         self.copies.warn_of_unwritten();
         match self.first_error.get() {
