@@ -11,7 +11,7 @@
 //! let plan = scenario::load("scenarios/handover-slow.json".as_ref())?;
 //! let behaviour = ServerBinarySelection::new("src/valkey-server").behaviour()?;
 //! let report = ScenarioRunner::try_new(plan.into(), behaviour)?.try_run(417, &mut NoTrace)?;
-//! println!("{}: {}", report.behaviour, report.verdict.name());
+//! println!("{}: {}", report.version, report.verdict.name());
 //! # Ok(())
 //! # }
 //! ```

@@ -55,11 +55,11 @@ impl Resp {
         Some(items)
     }
 
-    pub(crate) fn to_u16(&self) -> Option<u16> {
+    pub(crate) fn to_integer<T: TryFrom<i64>>(&self) -> Option<T> {
         let Resp::Int(number) = self else {
             return None;
         };
-        u16::try_from(*number).ok()
+        T::try_from(*number).ok()
     }
 }
 
@@ -148,13 +148,13 @@ pub fn topology(
 ) -> Option<Vec<ClusterSlotsEntry>> {
     let node = |node: &Resp| {
         let [host, port] = node.items()?.first_chunk()?;
-        address(&host.text()?, port.to_u16()?)
+        address(&host.text()?, port.to_integer()?)
     };
     let range = |range: &Resp| {
         let ([first, last, primary], replicas) = range.items()?.split_first_chunk()?;
         Some(ClusterSlotsEntry {
-            first: HashSlot(first.to_u16()?),
-            last: HashSlot(last.to_u16()?),
+            first: HashSlot(first.to_integer()?),
+            last: HashSlot(last.to_integer()?),
             primary: node(primary)?,
             replicas: replicas.iter().map(node).collect::<Option<_>>()?,
         })
@@ -185,16 +185,20 @@ fn parse_encoding(bytes: &[u8]) -> Option<Encoding> {
 
 /// Returns a field of a reply that alternates names and values.
 pub fn field(fields: &[Resp], name: &str) -> Option<String> {
-    let mut pairs = fields.chunks_exact(2);
-    let pair = pairs.find(|pair| pair[0].text().as_deref() == Some(name))?;
-    pair[1].text()
+    field_value(fields, name)?.text()
 }
 
 /// Returns the array that follows `name` in a flat list of names and values.
 #[cfg(virtual_time)]
 pub(crate) fn field_items<'a>(fields: &'a [Resp], name: &str) -> Option<&'a [Resp]> {
+    field_value(fields, name)?.items()
+}
+
+/// Returns the value that follows `name` in a flat list of names and values.
+pub(crate) fn field_value<'a>(fields: &'a [Resp], name: &str) -> Option<&'a Resp> {
     let mut pairs = fields.chunks_exact(2);
-    pairs.find(|pair| pair[0].text().as_deref() == Some(name))?[1].items()
+    let pair = pairs.find(|pair| pair[0].text().as_deref() == Some(name))?;
+    pair.get(1)
 }
 
 /// Parses a Sentinel's reply: the primary's address, its state, or an event.

@@ -74,7 +74,7 @@ impl<'a> RawRespToken<'a> {
     }
 }
 
-fn parse_number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
+pub(crate) fn parse_number<T: std::str::FromStr>(digits: &[u8]) -> Option<T> {
     str::from_utf8(digits).ok()?.parse().ok()
 }
 

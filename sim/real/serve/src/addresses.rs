@@ -51,7 +51,6 @@ impl AnnouncedAddresses<'_> {
 
 /// The addresses at which clients reach the servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "Addresses")]
 pub struct ServerAddresses {
     /// `standalone`, `cluster` or `sentinel`.
     pub mode: &'static str,
@@ -69,7 +68,6 @@ pub struct ServerAddresses {
 
 /// A node, host name or Sentinel with its address.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "Listener")]
 pub struct NamedListenAddress {
     /// The name in the scenario.
     pub name: String,

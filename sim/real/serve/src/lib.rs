@@ -17,17 +17,17 @@
 //!
 //! ```
 //! use std::sync::Arc;
-//! use rebound_serve::{Arg, ClientAction, Session, SessionConfig, TimedClientSocketAction};
+//! use rebound_serve::{Arg, ClientAction, RealClientRecording, SessionConfig, TimedClientSocketAction};
 //!
 //! let plan = rebound_sim::scenario::parse(r#"{"name": "one", "nodes": [{"name": "a"}]}"#, "one")?;
-//! let behaviour = plan.behaviour;
-//! let config = SessionConfig::new(Arc::new(plan), behaviour, 1, None)?;
+//! let version = plan.version;
+//! let config = SessionConfig::new(Arc::new(plan), version, 1, None)?;
 //! let actions = [
 //!     ClientAction::Open { to: 0, port: 50_000 },
 //!     ClientAction::Send { on: 0, words: vec![Arg::new("INCR"), Arg::new("visits")] },
 //! ];
 //! let steps = actions.map(|action| TimedClientSocketAction { at_ns: 0, action });
-//! let (_, replies) = Session::play(config, steps.into())?;
+//! let (_, replies) = RealClientRecording::play(config, steps.into())?;
 //! assert_eq!(replies[0], b":1\r\n");
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```

@@ -14,7 +14,6 @@ use crate::traffic::ClientCommands;
 
 /// The wire-level statistics of a session.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "WireReport")]
 pub struct WireTrafficReport {
     /// The clients, in the order of their first connections with a command.
     pub clients: Vec<RealClientStats>,
@@ -27,7 +26,6 @@ pub struct WireTrafficReport {
 
 /// The statistics of one real client.
 #[derive(Clone, Debug, Default, Serialize, JsonSchema)]
-#[serde(rename = "ClientReport")]
 pub struct RealClientStats {
     /// The name from `CLIENT SETNAME`, or else the library's name, or else `program`. A number tells
     /// concurrent processes apart. If the process is unknown too, it is the first connection's port.

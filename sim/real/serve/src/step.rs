@@ -10,7 +10,6 @@ use crate::resp::Arg;
 /// A client's action with its time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Step")]
 pub struct TimedClientSocketAction {
     /// The virtual time in nanoseconds.
     pub at_ns: u64,
@@ -23,7 +22,6 @@ pub struct TimedClientSocketAction {
 /// opened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-#[serde(rename = "Action")]
 pub enum ClientAction {
     /// A client opens a connection.
     Open {
@@ -102,7 +100,6 @@ pub(crate) struct ProgramConnection {
 /// The reason that a session ends.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
-#[serde(rename = "End")]
 pub enum ServeEndReason {
     /// The scenario is over.
     Over,

@@ -21,7 +21,7 @@ pub(super) struct AdminConnection<T> {
     /// The `AUTH` command, if the server needs one.
     login: Option<Vec<String>>,
     names: CommandNames,
-    socket: Option<FileId>,
+    pub(super) socket: Option<FileId>,
     decoder: RespDecoder,
     counter: ReplyCounter,
     unsent: Vec<u8>,
@@ -34,7 +34,8 @@ pub(super) struct AdminConnection<T> {
     pub(super) stays_open: bool,
     /// The time at which the server last closed it.
     closed_at: Option<Time>,
-    is_backing_off: bool,
+    /// True if the connection backs off. It then reconnects only to send a command.
+    pub(super) is_backing_off: bool,
 }
 
 impl<T> AdminConnection<T> {
@@ -59,24 +60,13 @@ impl<T> AdminConnection<T> {
         AdminConnection { names, ..self }
     }
 
-    pub(super) fn socket(&self) -> Option<FileId> {
-        self.socket
-    }
-
     /// Returns whether every command has been answered.
     pub(super) fn is_idle(&self) -> bool {
         self.awaited_replies.is_empty()
     }
 
     /// Queues a command for the next [`flush`](Self::flush).
-    pub(super) fn send(&mut self, words: &[impl AsRef<str>], purpose: T) {
-        let words: Vec<&str> = words.iter().map(AsRef::as_ref).collect();
-        self.unsent.extend(self.names.encode(&words));
-        self.awaited_replies.push_back(Some(purpose));
-    }
-
-    /// Like [`send`](Self::send), for arguments that need not be text.
-    pub(super) fn send_bytes(&mut self, words: &[Vec<u8>], purpose: T) {
+    pub(super) fn send(&mut self, words: &[impl AsRef<[u8]>], purpose: T) {
         self.unsent.extend(self.names.encode(words));
         self.awaited_replies.push_back(Some(purpose));
     }
@@ -175,11 +165,6 @@ impl<T> AdminConnection<T> {
             .is_some_and(|at| (at..at + RECONNECT_DELAY).contains(&now))
     }
 
-    /// Returns whether the connection backs off. It then reconnects only to send a command.
-    pub(super) fn is_backing_off(&self) -> bool {
-        self.is_backing_off
-    }
-
     /// Ends the backoff once [`RECONNECT_DELAY`] has passed.
     pub(super) fn begin_turn(&mut self, now: Time) {
         self.is_backing_off &= self.was_just_closed(now);
@@ -212,13 +197,13 @@ mod tests {
         let at = |millis| Time::ZERO + Duration::millis(millis);
         let mut connection = AdminConnection::<()>::new(6379, None);
         connection.on_closed(at(100));
-        assert!(!connection.is_backing_off());
+        assert!(!connection.is_backing_off);
         connection.on_closed(at(101));
         connection.begin_turn(at(120));
-        assert!(connection.is_backing_off());
+        assert!(connection.is_backing_off);
         connection.begin_turn(at(121));
-        assert!(!connection.is_backing_off());
+        assert!(!connection.is_backing_off);
         connection.on_closed(at(122));
-        assert!(!connection.is_backing_off());
+        assert!(!connection.is_backing_off);
     }
 }

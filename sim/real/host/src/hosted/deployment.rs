@@ -35,16 +35,17 @@ use crate::reply::Resp;
 /// [`RealServers`].
 pub(super) struct RealServerDeployment {
     pub(super) plan: Arc<Plan>,
-    servers: RealServers,
-    observers: Observers,
-    relay: Relay,
+    pub(super) servers: RealServers,
+    pub(super) observers: Observers,
+    pub(super) relay: Relay,
     operators: Vec<OperatorConnections>,
-    checks: Checks,
+    pub(super) checks: Checks,
     exercise: ExerciseState,
-    scripts: NodeScriptRunner,
-    stream: StreamId,
+    pub(super) scripts: NodeScriptRunner,
+    /// The random stream for choices that concern all servers.
+    pub(super) stream: StreamId,
     /// The events of the warm-up that the world has yet to see, each with the index of its server.
-    deferred_events: Vec<(usize, Event)>,
+    pub(super) deferred_events: Vec<(usize, Event)>,
 }
 
 impl RealServerDeployment {
@@ -68,31 +69,6 @@ impl RealServerDeployment {
         }
     }
 
-    pub(super) fn plan(&self) -> &Arc<Plan> {
-        &self.plan
-    }
-
-    pub(super) fn servers(&self) -> &RealServers {
-        &self.servers
-    }
-
-    pub(super) fn observer(&self, index: usize) -> &ProcessObserver {
-        &self.observers[index]
-    }
-
-    pub(super) fn relay(&self) -> &Relay {
-        &self.relay
-    }
-
-    pub(super) fn checks_mut(&mut self) -> &mut Checks {
-        &mut self.checks
-    }
-
-    /// Returns the random stream for choices that concern all servers.
-    pub(super) fn random_stream(&self) -> StreamId {
-        self.stream
-    }
-
     /// Prepares a run in which no process has started yet.
     pub(super) fn begin_run(
         &mut self,
@@ -108,11 +84,6 @@ impl RealServerDeployment {
         self.exercise.reset(&self.servers);
         self.deferred_events.clear();
         Ok(())
-    }
-
-    /// Records an event of the warm-up at the scenario's time zero.
-    pub(super) fn defer_to_start(&mut self, index: usize, event: Event) {
-        self.deferred_events.push((index, event));
     }
 
     /// Makes the kernels' time `now` the scenario's time zero.
@@ -132,10 +103,6 @@ impl RealServerDeployment {
         );
         self.checks.stop(&self.servers, &self.observers);
         self.exercise.stop();
-    }
-
-    pub(super) fn scripts(&self) -> &NodeScriptRunner {
-        &self.scripts
     }
 
     /// Returns the scripts, with the parts that those of the server at `index` use.
@@ -166,7 +133,7 @@ impl RealServerDeployment {
             if report.is_some()
                 && !server.excuse_exit(exit, report.as_deref(), false, context.effects)
             {
-                let what = format!("{} crashed.", server.quoted_name());
+                let what = format!("{} crashed.", server.quoted_name);
                 context
                     .effects
                     .push(server.crash_effect(&what, exit, report));
@@ -174,35 +141,23 @@ impl RealServerDeployment {
         }
     }
 
-    /// Kills the processes, saves their logs and removes their directory.
-    pub(super) fn end_run(&mut self) -> Result<(), ServerError> {
-        self.servers.end_run()
-    }
-
-    /// Hands control to the user at the breakpoint.
-    pub(super) fn stop_if_due(&mut self, now: Time) {
-        self.servers.stop_if_due(now);
-    }
-
     pub(super) fn coverage(&self) -> ServerCoverage {
         let mut coverage = ServerCoverage::default();
-        coverage.exchanges = self.checks.exchanges().recorded().to_vec();
-        coverage
-            .streams
-            .clone_from(&self.checks.exchanges().streams);
+        coverage.exchanges = self.checks.exchanges.exchanges.clone();
+        coverage.streams.clone_from(&self.checks.exchanges.streams);
         coverage
             .judged_causes
-            .clone_from(&self.checks.durability().judged_causes);
+            .clone_from(&self.checks.durability.judged_causes);
         for server in self.servers.iter() {
-            coverage.lines.extend(server.reached_lines());
-            for (id, at) in server.last_line_hits() {
-                let hit = (*at, self.plan.names().party_host(server.id()));
+            coverage.lines.extend(&server.reached_lines);
+            for (id, at) in &server.last_line_hits {
+                let hit = (*at, self.plan.names().party_host(server.id));
                 let latest = coverage.last_hits.entry(*id).or_insert(hit);
                 *latest = hit.max(*latest);
                 coverage.lines.insert(*id);
             }
         }
-        (coverage.write_commands).clone_from(self.exercise.write_commands());
+        (coverage.write_commands).clone_from(&self.exercise.write_commands);
         coverage
     }
 
@@ -273,7 +228,7 @@ impl RealServerDeployment {
             return Ok(());
         }
 
-        let clock = self.servers.clock();
+        let clock = self.servers.clock;
         let server = &mut self.servers[index];
         match input {
             // The process has been running since the warm-up.
@@ -303,8 +258,7 @@ impl RealServerDeployment {
             Input::Command(command) => self.run_modelled_command(index, context.now, command),
             Input::Reshard(id, request) => self.run_reshard_command(index, id, request, context),
             Input::RawCommand(number) => {
-                let ip =
-                    |node: NodeId| self.servers[usize::from(node.0)].address().ip().to_string();
+                let ip = |node: NodeId| self.servers[usize::from(node.0)].address.ip().to_string();
                 let raw = &self.plan.real.commands[number as usize];
                 let password = |node| {
                     let access = self.plan.access_of(InstanceId::Node(node));
@@ -316,7 +270,7 @@ impl RealServerDeployment {
                 self.run_operator_command(index, context.now, command);
             }
             Input::SentinelCommand(command) => {
-                for command in OperatorCommand::for_sentinel(&self.plan, server.id(), command) {
+                for command in OperatorCommand::for_sentinel(&self.plan, server.id, command) {
                     self.run_operator_command(index, context.now, command);
                 }
             }
@@ -333,8 +287,12 @@ impl RealServerDeployment {
                     .connect_failed(&mut self.servers, FileId(socket.0), why)
             }
             Input::Received(socket, message) => self.deliver(FileId(socket.0), message, context),
+            // The relay keeps the connection until the server closes the socket, because the server
+            // may first read what has arrived.
             Input::Closed(socket, how) => {
-                Relay::notify_closed(&mut self.servers, FileId(socket.0), how)
+                let socket = FileId(socket.0);
+                self.servers
+                    .with_files(socket, |files| files.close_remotely(socket, how));
             }
             Input::WindowOpened(socket, count) => {
                 let socket = FileId(socket.0);
@@ -389,7 +347,7 @@ impl RealServerDeployment {
         context: &mut Context<'_>,
     ) {
         let words = reshard::request_words(&self.plan, request, |node| {
-            let address = self.servers[usize::from(node.0)].address();
+            let address = self.servers[usize::from(node.0)].address;
             (address.ip().to_string(), address.port())
         });
         let mut command = OperatorCommand::new(OperatorCommandSource::Reshard(id, request), words);
@@ -424,20 +382,20 @@ impl RealServerDeployment {
             .deferred_events
             .extract_if(.., |(server, _)| *server == index);
         effects.extend(deferred.map(|(_, event)| Effect::Record(event)));
-        self.relay.redial(index, effects);
+        self.relay.links.redial(index, effects);
     }
 
     fn run_operator_command(&mut self, index: usize, now: Time, mut command: OperatorCommand) {
         command.update_node_ids(&self.servers.cluster_ids, |node| {
-            self.servers[usize::from(node.0)].incarnation()
+            self.servers[usize::from(node.0)].incarnation
         });
         self.checks
             .on_operator_command(&self.observers, index, &command);
-        self.checks.exchanges_mut().on_sent(
+        self.checks.exchanges.on_sent(
             &self.servers,
             index,
             ExchangeConnection::Operator(command.connection),
-            command.words(),
+            &command.words,
             now,
         );
         self.operators[index].send(
@@ -461,19 +419,19 @@ impl RealServerDeployment {
         let server = self.servers[index]
             .kernel()
             .map_or(Time::NEVER, EmulatedKernel::next_turn);
-        server.min(self.scripts.next_turn(index, self.servers.clock()))
+        server.min(self.scripts.next_turn(index, self.servers.clock))
     }
 
     /// Returns the world's time at which the server at `index` needs its next turn.
     pub(super) fn next_turn(&self, index: usize) -> Time {
-        let script = self.scripts.next_turn(index, self.servers.clock());
+        let script = self.scripts.next_turn(index, self.servers.clock);
         let Some(kernel) = self.servers[index].kernel() else {
             return script;
         };
-        if self.checks.comparisons().needs_turn(index) {
+        if self.checks.comparisons.needs_turn(index) {
             return Time::ZERO;
         }
-        let server_turn = self.servers.clock().world_time(kernel.next_turn());
+        let server_turn = self.servers.clock.world_time(kernel.next_turn());
         server_turn.min(self.exercise.next_batch(index)).min(script)
     }
 
@@ -505,11 +463,6 @@ impl RealServerDeployment {
         Ok(duration)
     }
 
-    /// Makes the node at `index` report its status in its next turn.
-    pub(super) fn request_status(&mut self, index: usize) {
-        self.observers[index].mark_stale();
-    }
-
     /// Delivers the commands that `queue` gives to the observer of the server at `index`.
     pub(super) fn send_as_observer(
         &mut self,
@@ -538,7 +491,7 @@ impl RealServerDeployment {
         // These are left from the warm-up, or from queries that a pause has delayed.
         observer.take_replies();
         for words in queries {
-            observer.set_exempt_from_pauses(false);
+            observer.connection.set_exempt_from_pauses(false);
             observer.send(words, ObserverQuery::Other);
         }
 
@@ -554,7 +507,7 @@ impl RealServerDeployment {
                     hashed: false,
                 } = effect
                 {
-                    *effect = Effect::InspectionLog(self.servers[index].id(), std::mem::take(text));
+                    *effect = Effect::InspectionLog(self.servers[index].id, std::mem::take(text));
                 }
             }
 

@@ -50,7 +50,7 @@ struct HostedProcesses(RealServerDeployment);
 
 impl HostedProcesses {
     fn index_of(&self, process: InstanceId) -> usize {
-        self.0.servers().index_of(process)
+        self.0.servers.index_of(process)
     }
 }
 
@@ -80,7 +80,7 @@ impl RealServerProcesses for HostedProcesses {
         process: InstanceId,
         context: &mut Context<'_>,
     ) -> Result<Duration, ServerError> {
-        self.0.stop_if_due(context.now);
+        self.0.servers.stop_if_due(context.now);
         self.0.run_turn(self.index_of(process), context)
     }
 
@@ -89,7 +89,7 @@ impl RealServerProcesses for HostedProcesses {
     }
 
     fn is_backlog_full(&self, host: HostId) -> bool {
-        let servers = self.0.servers();
+        let servers = &self.0.servers;
         servers.listener_at(host).is_some_and(|(index, port)| {
             servers[index]
                 .kernel()
@@ -99,13 +99,13 @@ impl RealServerProcesses for HostedProcesses {
 
     fn has_unread_input(&self, socket: SocketId) -> bool {
         let socket = FileId(socket.0);
-        let kernel = self.0.servers()[owning_server(socket)].kernel();
+        let kernel = self.0.servers[owning_server(socket)].kernel();
         !is_script_socket(socket)
             && kernel.is_some_and(|kernel| kernel.files.resets_on_close(socket))
     }
 
     fn wall_clock(&self) -> Option<Duration> {
-        Some(self.0.servers().clock().wall_clock_at_start())
+        Some(self.0.servers.clock.wall_clock_at_start())
     }
 
     fn extend_plan(&mut self, plan: &Arc<Plan>) {
@@ -117,10 +117,10 @@ impl RealServerProcesses for HostedProcesses {
     }
 
     fn finish(&mut self, context: &mut Context<'_>) -> Result<Vec<FinalNodeState>, ServerError> {
-        self.0.stop_if_due(context.now);
+        self.0.servers.stop_if_due(context.now);
         self.0.end_scenario(context);
         let finals = inspection::run(&mut self.0, context)?;
-        self.0.end_run()?;
+        self.0.servers.end_run()?;
         Ok(finals)
     }
 

@@ -51,14 +51,14 @@ pub(super) fn run(
     context: &mut Context<'_>,
 ) -> Result<(), ServerError> {
     let mut warm_up = WarmUpScheduler {
-        busy_until: vec![Time::ZERO; deployment.servers().len()],
+        busy_until: vec![Time::ZERO; deployment.servers.len()],
         deployment,
         context,
         peers: BTreeMap::new(),
         redials: RedialThrottle::default(),
         turns: 0,
     };
-    let plan = warm_up.deployment.plan().clone();
+    let plan = warm_up.deployment.plan.clone();
     let node_timeout = if plan.cluster.is_some() {
         plan.nodes
             .iter()
@@ -72,9 +72,9 @@ pub(super) fn run(
     let spread = node_timeout.map_or(SECOND, |timeout| {
         SECOND.min(Duration(timeout.as_nanos() / 4))
     });
-    let servers = warm_up.deployment.servers();
+    let servers = &warm_up.deployment.servers;
     let mut started_at = Time::ZERO;
-    if servers.binaries().script_folder.is_some() {
+    if servers.binaries.script_folder.is_some() {
         warm_up.start_pods(spread)?;
         started_at = warm_up.context.now;
     } else if servers.script_of(0, NodeScriptKind::Start).is_some() {
@@ -95,7 +95,7 @@ pub(super) fn run(
         // Each Sentinel polls `INFO` at a phase of its own.
         let timers = &sentinels.config.timers;
         let ready = warm_up.context.now + timers.info_period + timers.publish_period + SECOND;
-        let indices = plan.nodes.len()..warm_up.deployment.servers().len();
+        let indices = plan.nodes.len()..warm_up.deployment.servers.len();
         warm_up.start(indices, timers.info_period)?;
         warm_up.advance(ready.since(warm_up.context.now))?;
         if plan.access_restriction().is_some() {
@@ -121,7 +121,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Waits for a random time, so that the scenario starts at a random phase of the crons.
     fn advance_to_random_phase(&mut self) -> Result<(), ServerError> {
         let mut period = SECOND;
-        for config in self.deployment.plan().nodes.iter().map(|node| &node.config) {
+        for config in self.deployment.plan.nodes.iter().map(|node| &node.config) {
             // Where an idle link can time out, the phase of the stream's `PING` matters too.
             let pings = Duration::secs(config.repl_ping_replica_period.into());
             if config.repl_timeout <= pings {
@@ -129,7 +129,7 @@ impl WarmUpScheduler<'_, '_> {
             }
         }
 
-        let stream = self.deployment.random_stream();
+        let stream = self.deployment.stream;
         let phase = self
             .context
             .chooser
@@ -139,11 +139,13 @@ impl WarmUpScheduler<'_, '_> {
 
     /// Brings the nodes' acknowledged offsets, files and statuses up to date for time zero.
     fn settle_nodes(&mut self) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
+        let plan = self.deployment.plan.clone();
         for (index, node) in plan.nodes.iter().enumerate() {
             // A replica acknowledges its offset at once, and a primary ignores this.
             self.deployment.send_as_observer(index, |observer| {
-                observer.send_without_reply(&["REPLCONF", "GETACK", "*"]);
+                observer
+                    .connection
+                    .send_without_reply(&["REPLCONF", "GETACK", "*"]);
             });
 
             // A node last wrote `nodes.conf` before its peers had answered. After a restart it
@@ -171,9 +173,9 @@ impl WarmUpScheduler<'_, '_> {
         spread: Duration,
     ) -> Result<(), ServerError> {
         let mut starts: Vec<(Duration, usize)> = servers
-            .filter(|index| !self.deployment.servers()[*index].is_running())
+            .filter(|index| !self.deployment.servers[*index].is_running())
             .map(|index| {
-                let stream = self.deployment.servers()[index].streams().boot;
+                let stream = self.deployment.servers[index].streams.boot;
                 (
                     self.context
                         .chooser
@@ -194,7 +196,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Brings the nodes up through their start scripts. Outside a cluster the order is that of a
     /// `StatefulSet`: the primaries, the Sentinels, and then the replicas, whose scripts can ask them.
     fn start_by_script(&mut self, spread: Duration) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
+        let plan = self.deployment.plan.clone();
         let nodes = 0..plan.nodes.len();
         let is_first =
             |index: &usize| plan.cluster.is_some() || plan.nodes[*index].replica_of.is_none();
@@ -202,7 +204,7 @@ impl WarmUpScheduler<'_, '_> {
         self.await_scripts()?;
         if let Some(sentinels) = plan.sentinel.as_ref().filter(|sentinels| !sentinels.new) {
             self.start(
-                nodes.end..self.deployment.servers().len(),
+                nodes.end..self.deployment.servers.len(),
                 sentinels.config.timers.info_period,
             )?;
             self.advance(SECOND)?;
@@ -215,8 +217,8 @@ impl WarmUpScheduler<'_, '_> {
     /// Brings up the pods of primaries, of replicas and then of Sentinels, whose scripts often ask a
     /// replica for its primary. Outside a cluster, each waits for the one before it.
     fn start_pods(&mut self, spread: Duration) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
-        let mut order: Vec<usize> = (0..self.deployment.servers().len()).collect();
+        let plan = self.deployment.plan.clone();
+        let mut order: Vec<usize> = (0..self.deployment.servers.len()).collect();
         order.sort_by_key(|index| match plan.nodes.get(*index) {
             Some(node) if node.replica_of.is_none() => 0,
             Some(_) => 1,
@@ -228,7 +230,7 @@ impl WarmUpScheduler<'_, '_> {
             self.await_scripts()?;
         }
         for index in order {
-            let members = self.deployment.scripts().pod_members(index);
+            let members = self.deployment.scripts.pod_members(index);
             if members[0] == index {
                 self.start(members.into_iter(), spread)?;
                 self.await_scripts()?;
@@ -239,11 +241,11 @@ impl WarmUpScheduler<'_, '_> {
 
     /// Fails unless the scripts have started every node in the role that the scenario gives it.
     fn check_scripted_start(&mut self) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
-        let servers = self.deployment.servers();
+        let plan = self.deployment.plan.clone();
+        let servers = &self.deployment.servers;
         if let Some((_, failure)) = self
             .deployment
-            .scripts()
+            .scripts
             .unfinished(servers, self.context.now)
             .first()
         {
@@ -253,7 +255,7 @@ impl WarmUpScheduler<'_, '_> {
         self.advance(POLL_INTERVAL)?;
         self.refresh_statuses()?;
         for (index, node) in plan.nodes.iter().enumerate() {
-            let observer = self.deployment.observer(index);
+            let observer = &self.deployment.observers[index];
             if observer.status().is_some() && observer.is_primary() != node.replica_of.is_none() {
                 let role = if observer.is_primary() {
                     "primary"
@@ -261,7 +263,7 @@ impl WarmUpScheduler<'_, '_> {
                     "replica"
                 };
                 return Err(initial_start_error(
-                    self.deployment.servers(),
+                    &self.deployment.servers,
                     &format!(
                         "The script made {} a {role}, which contradicts \"replica_of\" in the \
                          scenario.",
@@ -276,7 +278,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Runs until no script is left, or for [`SCRIPT_TIMEOUT`].
     fn await_scripts(&mut self) -> Result<(), ServerError> {
         let deadline = self.context.now + SCRIPT_TIMEOUT;
-        while !self.deployment.scripts().is_idle() && self.context.now < deadline {
+        while !self.deployment.scripts.is_idle() && self.context.now < deadline {
             self.advance(POLL_INTERVAL)?;
         }
         Ok(())
@@ -288,8 +290,8 @@ impl WarmUpScheduler<'_, '_> {
     }
 
     fn refresh_statuses(&mut self) -> Result<(), ServerError> {
-        for index in 0..self.deployment.plan().nodes.len() {
-            self.deployment.request_status(index);
+        for index in 0..self.deployment.plan.nodes.len() {
+            self.deployment.observers[index].mark_stale();
             self.run_turn(index)?;
         }
         self.advance(Duration::millis(1))
@@ -297,8 +299,8 @@ impl WarmUpScheduler<'_, '_> {
 
     /// Returns what a node still lacks of its initial state, if anything.
     fn missing_initial_state(&self, index: usize) -> Option<&'static str> {
-        let plan = self.deployment.plan();
-        let Some(status) = self.deployment.observer(index).status() else {
+        let plan = &self.deployment.plan;
+        let Some(status) = self.deployment.observers[index].status() else {
             return Some("answer INFO");
         };
         let me = NodeId(index as u16);
@@ -328,7 +330,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Advances until every node is in its initial state. It is an error if that takes too long
     /// after `since`, unless the scenario restricts access and every node has reported a status.
     fn await_replication(&mut self, since: Time) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
+        let plan = self.deployment.plan.clone();
         let delays = plan
             .nodes
             .iter()
@@ -347,7 +349,7 @@ impl WarmUpScheduler<'_, '_> {
             };
 
             if self.context.now > since + limit {
-                let is_observed = |index| self.deployment.observer(index).status().is_some();
+                let is_observed = |index| self.deployment.observers[index].status().is_some();
                 if plan.access_restriction().is_some() && (0..plan.nodes.len()).all(is_observed) {
                     return Ok(());
                 }
@@ -355,7 +357,7 @@ impl WarmUpScheduler<'_, '_> {
                     "did not {lacking} within {limit} of virtual time before the scenario's \
                      start"
                 );
-                return Err(self.deployment.servers()[index].failure_with_log(&what));
+                return Err(self.deployment.servers[index].failure_with_log(&what));
             }
         }
     }
@@ -363,7 +365,7 @@ impl WarmUpScheduler<'_, '_> {
     /// Adds a command to each primary's replication stream. As in the model, its offset is then
     /// above zero, and its links are not idle. A cluster does not replicate `PUBLISH`.
     fn feed_streams(&mut self) -> Result<(), ServerError> {
-        let plan = self.deployment.plan().clone();
+        let plan = self.deployment.plan.clone();
         // A replica would reject a command that it knows by another name.
         let command = if plan.cluster.is_some() {
             "FLUSHALL"
@@ -371,9 +373,9 @@ impl WarmUpScheduler<'_, '_> {
             "PUBLISH"
         };
         let name_at = |index: usize| {
-            self.deployment.servers()[index]
-                .access()
-                .settings()
+            self.deployment.servers[index]
+                .access
+                .settings
                 .renamed_commands
                 .get(command)
         };
@@ -437,7 +439,7 @@ impl WarmUpScheduler<'_, '_> {
     fn run_turn(&mut self, index: usize) -> Result<(), ServerError> {
         self.turns += 1;
         if self.turns > MAX_TURNS {
-            return Err(self.deployment.servers()[index].failure_with_log("never becomes idle"));
+            return Err(self.deployment.servers[index].failure_with_log("never becomes idle"));
         }
         self.busy_until[index] =
             self.context.now + self.deployment.run_turn(index, self.context)?;
@@ -455,7 +457,7 @@ impl WarmUpScheduler<'_, '_> {
                 let host = if let ConnectDestination::Host(host) = to {
                     Some(host)
                 } else if let ConnectDestination::Name(name) = to {
-                    let plan = self.deployment.plan();
+                    let plan = &self.deployment.plan;
                     plan.dns_name_at(name)
                         .map(|name| plan.node_host(plan.names[name][0]))
                 } else {
@@ -480,12 +482,12 @@ impl WarmUpScheduler<'_, '_> {
                     self.deliver(peer, Input::Closed(peer, CloseReason::Fin))?;
                 }
             } else if let Effect::Record(event @ Event::Sentinel { .. }) = effect
-                && self.deployment.plan().access_restriction().is_some()
+                && self.deployment.plan.access_restriction().is_some()
             {
                 // The checks must know that a Sentinel already considers a node down.
-                self.deployment.defer_to_start(index, event);
+                self.deployment.deferred_events.push((index, event));
             } else if let Effect::DetailedViolation(Cause::ServerCrashed, why, _) = effect {
-                return Err(self.deployment.servers()[index]
+                return Err(self.deployment.servers[index]
                     .server_error(&format!("failed before the scenario's start: {why}")));
             }
 

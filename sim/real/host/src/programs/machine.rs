@@ -23,8 +23,8 @@ use super::history::ProgramHistory;
 use super::journal::JournalWriter;
 use super::server_logs::ServerLogs;
 use super::{
-    ProgramActivity, ProgramCommand, ProgramError, ProgramExit, ProgramListener,
-    ProgramMachineOptions, ProgramOutput, ProgramSocket,
+    ProgramCommand, ProgramError, ProgramExit, ProgramListener, ProgramMachineOptions,
+    ProgramOutput, ProgramSocket,
 };
 
 pub(super) const SERVER_NAMES: &[&str] = &[
@@ -286,18 +286,6 @@ impl ProgramMachine {
     /// # Errors
     /// If the program exceeds a limit, such as that on its output. The machine cannot continue.
     pub fn run(&mut self, now: Time) -> Result<Vec<ProgramOutput>, ProgramError> {
-        let activities = self.run_observed(now)?.into_iter();
-        let outputs = activities.filter_map(|activity| {
-            let ProgramActivity::Output(output) = activity else {
-                return None;
-            };
-            Some(output)
-        });
-        Ok(outputs.collect())
-    }
-
-    /// Like [`run`](Self::run), with every detail.
-    pub fn run_observed(&mut self, now: Time) -> Result<Vec<ProgramActivity>, ProgramError> {
         let mut outputs = Vec::new();
         let mut last_thread = None;
         self.history.begin_turn(now);
@@ -310,24 +298,22 @@ impl ProgramMachine {
                     output,
                 } => {
                     if last_thread.replace(thread) != Some(thread) {
-                        outputs.push(ProgramActivity::Thread { process, thread });
+                        outputs.push(ProgramOutput::Thread { process, thread });
                     }
                     self.translate(process, output, &mut outputs)
                 }
                 TracedOutput::TimeLimits(socket, limits) => {
                     if self.connections.contains(&socket) {
-                        outputs.push(ProgramActivity::TimeLimits(ProgramSocket(socket.0), limits));
+                        outputs.push(ProgramOutput::TimeLimits(ProgramSocket(socket.0), limits));
                     }
                 }
                 TracedOutput::Line {
                     process,
                     stream,
                     bytes,
-                } => {
-                    outputs.push(ProgramOutput::Line(self.on_line(process, stream, &bytes)).into())
-                }
+                } => outputs.push(ProgramOutput::Line(self.on_line(process, stream, &bytes))),
                 TracedOutput::Appended { process, bytes } => {
-                    outputs.push(ProgramActivity::CallLine { process, bytes })
+                    outputs.push(ProgramOutput::CallLine { process, bytes })
                 }
                 TracedOutput::Logged { path, bytes } => self.history.on_append(path, &bytes),
                 TracedOutput::Substitute(..) => {}
@@ -346,7 +332,7 @@ impl ProgramMachine {
                     self.history.on_change(pid, change)
                 }
                 TracedOutput::InterceptedExec(arguments) => {
-                    outputs.push(ProgramOutput::ServerExec { arguments }.into())
+                    outputs.push(ProgramOutput::ServerExec { arguments })
                 }
                 TracedOutput::Exited(status) => {
                     self.check_hold()?;
@@ -358,7 +344,7 @@ impl ProgramMachine {
                     if let Some(listener) = &self.listener {
                         listener.on_exit(exit);
                     }
-                    outputs.push(ProgramOutput::Exited(exit).into());
+                    outputs.push(ProgramOutput::Exited(exit));
                 }
             }
         }
@@ -400,41 +386,33 @@ impl ProgramMachine {
     }
 
     /// Returns the options that a socket had before its connection, which have not been reported.
-    pub fn initial_options(&self, socket: ProgramSocket) -> Vec<ProgramActivity> {
+    pub fn initial_options(&self, socket: ProgramSocket) -> Vec<ProgramOutput> {
         let id = FileId(socket.0);
         let keepalive = self.kernel.files.keepalive(id);
         let limits = self.kernel.files.time_limits(id);
 
         let mut options = Vec::new();
         if keepalive.is_some() {
-            options.push(ProgramOutput::Keepalive(socket, keepalive).into());
+            options.push(ProgramOutput::Keepalive(socket, keepalive));
         }
         if limits != TcpTimeLimits::default() {
-            options.push(ProgramActivity::TimeLimits(socket, limits));
+            options.push(ProgramOutput::TimeLimits(socket, limits));
         }
         options
     }
 
-    /// Adds the activity that one output of a socket stands for to `outputs`.
-    fn translate(
-        &mut self,
-        process: u32,
-        output: KernelOutput,
-        outputs: &mut Vec<ProgramActivity>,
-    ) {
+    /// Adds what one output of a socket stands for to `outputs`.
+    fn translate(&mut self, process: u32, output: KernelOutput, outputs: &mut Vec<ProgramOutput>) {
         let public = |socket: FileId| ProgramSocket(socket.0);
         match output {
             KernelOutput::Connect { socket, to } => {
                 self.connections.insert(socket);
                 let socket = public(socket);
-                outputs.push(
-                    ProgramOutput::Connect {
-                        socket,
-                        to,
-                        process,
-                    }
-                    .into(),
-                );
+                outputs.push(ProgramOutput::Connect {
+                    socket,
+                    to,
+                    process,
+                });
                 outputs.extend(self.initial_options(socket));
             }
             KernelOutput::Wrote { socket, bytes, .. } => {
@@ -442,28 +420,28 @@ impl ProgramMachine {
                     self.kernel.files.acknowledge(socket, bytes.len());
                 }
                 let socket = public(socket);
-                outputs.push(ProgramOutput::Wrote { socket, bytes }.into());
+                outputs.push(ProgramOutput::Wrote { socket, bytes });
             }
             KernelOutput::Read { socket, count } if self.connections.contains(&socket) => {
                 let socket = public(socket);
-                outputs.push(ProgramActivity::Read { socket, count });
+                outputs.push(ProgramOutput::Read { socket, count });
             }
             KernelOutput::DnsQuery { socket, bytes } => {
                 let socket = public(socket);
-                outputs.push(ProgramOutput::DnsQuery { socket, bytes }.into());
+                outputs.push(ProgramOutput::DnsQuery { socket, bytes });
             }
             KernelOutput::Keepalive(socket, timers) if self.connections.contains(&socket) => {
-                outputs.push(ProgramOutput::Keepalive(public(socket), timers).into());
+                outputs.push(ProgramOutput::Keepalive(public(socket), timers));
             }
             KernelOutput::HalfClosed(socket) => {
-                outputs.push(ProgramOutput::HalfClosed(public(socket)).into())
+                outputs.push(ProgramOutput::HalfClosed(public(socket)))
             }
             // The `Closed` that follows reports the reset.
             KernelOutput::Reset(socket) => self.resetting = Some(socket),
             KernelOutput::Closed(socket) if self.connections.remove(&socket) => {
                 let reset = self.resetting.take() == Some(socket);
                 let socket = public(socket);
-                outputs.push(ProgramOutput::Closed { socket, reset }.into());
+                outputs.push(ProgramOutput::Closed { socket, reset });
             }
             KernelOutput::Keepalive(..)
             | KernelOutput::Closed(_)

@@ -152,35 +152,14 @@ pub enum ProgramOutput {
     },
     /// Its first process has ended, and the others have been killed.
     Exited(ProgramExit),
-}
-
-/// Something that a program has done, in more detail than [`ProgramOutput`] can hold.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ProgramActivity {
-    Output(ProgramOutput),
     /// The outputs of sockets that follow come from this thread. The IDs are virtual.
-    Thread {
-        process: u32,
-        thread: u32,
-    },
+    Thread { process: u32, thread: u32 },
     /// It has read this many bytes from a connection.
-    Read {
-        socket: ProgramSocket,
-        count: usize,
-    },
+    Read { socket: ProgramSocket, count: usize },
     /// It has appended a line, or a part of one, to [`CALLS_FILE`].
-    CallLine {
-        process: u32,
-        bytes: Vec<u8>,
-    },
+    CallLine { process: u32, bytes: Vec<u8> },
     /// It has set `TCP_USER_TIMEOUT` or `TCP_SYNCNT` for a connection or an attempt.
     TimeLimits(ProgramSocket, TcpTimeLimits),
-}
-
-impl From<ProgramOutput> for ProgramActivity {
-    fn from(output: ProgramOutput) -> ProgramActivity {
-        ProgramActivity::Output(output)
-    }
 }
 
 /// The exit status of a program.
@@ -202,7 +181,8 @@ impl fmt::Display for ProgramExit {
 }
 
 /// A reason why a program cannot run. Its text continues a sentence whose subject is the program.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
 pub struct ProgramError(String);
 
 impl ProgramError {
@@ -211,11 +191,3 @@ impl ProgramError {
         ProgramError(error.to_string())
     }
 }
-
-impl fmt::Display for ProgramError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0)
-    }
-}
-
-impl std::error::Error for ProgramError {}

@@ -6,10 +6,7 @@ use rebound_engine::Time;
 use rebound_net::{CloseReason, ConnectFailure};
 use rebound_sim::scenario::programs::ProgramExecution;
 
-use super::{
-    ProgramActivity, ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput,
-    ProgramSocket,
-};
+use super::{ProgramCommand, ProgramError, ProgramMachineOptions, ProgramOutput, ProgramSocket};
 
 /// A machine that cannot be started on this platform.
 pub enum ProgramMachine {}
@@ -31,8 +28,8 @@ impl ProgramMachine {
     unreachable_methods! {
         next_turn() -> Time;
         run(Time) -> Result<Vec<ProgramOutput>, ProgramError>;
-        run_observed(Time) -> Result<Vec<ProgramActivity>, ProgramError>;
-        initial_options(ProgramSocket) -> Vec<ProgramActivity>;
+        system_calls() -> u64;
+        initial_options(ProgramSocket) -> Vec<ProgramOutput>;
         end_input(ProgramSocket) -> ();
         limit_send_buffer(ProgramSocket) -> ();
         acknowledge(ProgramSocket, usize) -> ();

@@ -43,7 +43,9 @@ pub struct ScriptPod {
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum VolumeLifetime {
+    /// Nothing survives a restart.
     Container,
+    /// An `emptyDir`, which survives the container but not the pod.
     Pod,
     #[default]
     Persistent,

@@ -30,7 +30,8 @@ pub const POD_IP_REFERENCE: &str = "$(REBOUND_IP)";
 const MAX_MEBIBYTES: u64 = 64;
 
 /// A mistake in a folder of scripts.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("{}: {problem}", .path.display())]
 pub struct ScriptFolderError {
     path: PathBuf,
     problem: String,
@@ -44,14 +45,6 @@ impl ScriptFolderError {
         }
     }
 }
-
-impl fmt::Display for ScriptFolderError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.path.display(), self.problem)
-    }
-}
-
-impl std::error::Error for ScriptFolderError {}
 
 /// An entry below `volumes` or `image`.
 pub enum ScriptFolderEntry {

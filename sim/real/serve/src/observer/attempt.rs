@@ -59,6 +59,14 @@ impl RequestAttempt {
         )
     }
 
+    /// Returns whether a server has answered it with a redirect or another error.
+    pub(crate) fn is_refused(&self) -> bool {
+        matches!(
+            self.outcome,
+            AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
+        )
+    }
+
     pub(crate) fn is_served(&self) -> bool {
         matches!(
             self.outcome,

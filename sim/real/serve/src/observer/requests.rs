@@ -187,10 +187,7 @@ impl TrafficObserver {
             slot: attempt.slot,
             risk,
             error: self.error_of(attempt).map(str::to_owned),
-            is_refused: matches!(
-                attempt.outcome,
-                AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(_)
-            ),
+            is_refused: attempt.has_failed(),
             failed_or_empty: has_failed || consumed_nothing,
         }
     }

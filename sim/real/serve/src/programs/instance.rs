@@ -5,8 +5,8 @@ use std::net::SocketAddrV4;
 
 use rebound_engine::{Duration, Time};
 use rebound_host::programs::{
-    CALLS_FILE, ProgramActivity, ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions,
-    ProgramOutput, ProgramSocket,
+    CALLS_FILE, ProgramError, ProgramExit, ProgramMachine, ProgramMachineOptions, ProgramOutput,
+    ProgramSocket,
 };
 use rebound_net::ConnectFailure;
 use rebound_sim::real::program_ip;
@@ -85,7 +85,7 @@ impl<'a> ProgramInstance<'a> {
         // Without a scenario, the program starts its own servers.
         options.is_self_contained = config.plan.name == NO_SCENARIO;
         if options.is_self_contained {
-            options.is_slow = config.plan.has_slow_machine;
+            options.is_slow = config.plan.document.slow_machine;
             options.keeps_journal =
                 config.plan.execution.keeps_journal || program.ended.keeps_files();
             options.delays = delays;
@@ -182,15 +182,15 @@ impl<'a> ProgramInstance<'a> {
         for (_, socket, bytes) in self.dns_answers.extract_if(.., |(at, ..)| *at <= now) {
             self.machine.answer_dns(socket, &bytes);
         }
-        let activities = self.machine.run_observed(now)?;
-        self.read_calls(now, &activities)
+        let outputs = self.machine.run(now)?;
+        self.read_calls(now, &outputs)
             .map_err(|error| ProgramError::caused_by(&error))?;
-        Ok(self.queue_steps(now, activities, table))
+        Ok(self.queue_steps(now, outputs, table))
     }
 
-    fn read_calls(&self, now: Time, activities: &[ProgramActivity]) -> Result<(), InvalidCallLine> {
-        for activity in activities {
-            if let ProgramActivity::CallLine { process, bytes } = activity {
+    fn read_calls(&self, now: Time, outputs: &[ProgramOutput]) -> Result<(), InvalidCallLine> {
+        for output in outputs {
+            if let ProgramOutput::CallLine { process, bytes } = output {
                 self.program.caller().on_call_line(now, *process, bytes)?;
             }
         }
@@ -207,40 +207,29 @@ impl<'a> ProgramInstance<'a> {
         }
     }
 
-    /// Passes the program's activities on to its connections, and returns its status after them.
+    /// Passes the program's outputs on to its connections, and returns its status after them.
     fn queue_steps(
         &mut self,
         now: Time,
-        activities: Vec<ProgramActivity>,
+        outputs: Vec<ProgramOutput>,
         table: &mut ProgramConnectionTable,
     ) -> ProgramStatus {
         let index = self.index;
         let is_stopping = self.kill_at.is_some();
-        // A `Thread` activity names the thread of those that follow it.
+        // A `Thread` output names the thread of those that follow it.
         let mut thread = 0;
 
-        for activity in activities {
-            let output = match activity {
-                ProgramActivity::Output(output) if self.divert_to_control(&output, table) => {
-                    continue;
-                }
-                ProgramActivity::Output(output) => output,
-                ProgramActivity::CallLine { .. } => continue,
-                ProgramActivity::Thread { thread: next, .. } => {
-                    thread = next;
-                    continue;
-                }
-                ProgramActivity::Read { socket, count } => {
-                    table.read((index, socket), count);
-                    continue;
-                }
-                ProgramActivity::TimeLimits(socket, limits) => {
-                    table.push_action((index, socket), EndpointAction::SetTimeLimits(limits));
-                    continue;
-                }
-            };
+        for output in outputs {
+            if self.divert_to_control(&output, table) {
+                continue;
+            }
 
             match output {
+                ProgramOutput::Thread { thread: next, .. } => thread = next,
+                ProgramOutput::Read { socket, count } => table.read((index, socket), count),
+                ProgramOutput::TimeLimits(socket, limits) => {
+                    table.push_action((index, socket), EndpointAction::SetTimeLimits(limits))
+                }
                 ProgramOutput::Connect {
                     socket,
                     to,
@@ -270,7 +259,7 @@ impl<'a> ProgramInstance<'a> {
                     self.program.caller().printed.push((now, line));
                 }
                 ProgramOutput::Exited(exit) => return self.judge_exit(now, exit, table),
-                ProgramOutput::ServerExec { .. } => {}
+                ProgramOutput::ServerExec { .. } | ProgramOutput::CallLine { .. } => {}
             }
         }
         ProgramStatus::Running

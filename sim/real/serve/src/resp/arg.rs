@@ -12,13 +12,11 @@ use serde::{Deserialize, Serialize};
 /// An argument of a request: a command name, a key or a value.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(from = "JsonArg", into = "JsonArg")]
-#[serde(rename = "Word")]
 pub struct Arg(Arc<[u8]>);
 
 /// An argument in JSON: a string if it is UTF-8, otherwise an array of bytes.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[serde(untagged, expecting = "expected a string or an array of bytes")]
-#[serde(rename = "Written")]
 enum JsonArg {
     Text(String),
     Bytes(Vec<u8>),

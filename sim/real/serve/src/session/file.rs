@@ -16,7 +16,6 @@ use crate::step::{self, TimedClientSocketAction};
 /// A recorded session, with everything needed to replay it.
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SessionFile")]
 pub struct ClientRecordingFile {
     /// `rebound.session/1`; the first field.
     schema: String,

@@ -17,7 +17,7 @@ const MAX_CLIENTS: usize = 200;
 const OTHERS: &str = "others";
 
 /// The real clients of a run. They are numbered from zero, in the order of their programs.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct InferredClients {
     /// The clients of each program, at least one. A session of `serve` is one program.
     pub by_program: Vec<Vec<ExternalClientIdentity>>,

@@ -34,7 +34,7 @@ pub(crate) struct ObservedCommand {
 }
 
 /// The facts of a run, with the clients and the commands that they show.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ClientCommands {
     pub facts: TrafficObserver,
     pub clients: InferredClients,
@@ -89,19 +89,11 @@ impl ClientCommands {
         let mut all = ClientCommands {
             first_client,
             by_number: vec![Vec::new(); clients.count()],
-            commands: Vec::new(),
-            command_indices: Vec::new(),
-            end_order: Vec::new(),
-            chains: BTreeMap::new(),
-            overtaken: BTreeMap::new(),
-            unacknowledged: BTreeSet::new(),
-            programs_with_calls: BTreeSet::new(),
-            inner_records: Vec::new(),
-            history: SessionOperationHistory::default(),
             facts,
             clients,
             resends,
             departures,
+            ..ClientCommands::default()
         };
 
         all.number_commands();

@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 
 use rebound_engine::Time;
-use rebound_sim::client::CommandOutcome;
 use rebound_sim::results::ReadOrWrite;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::wire_evidence::OvertakenCommand;
@@ -18,7 +17,7 @@ use super::commands::ClientCommands;
 use super::outages::{served_at, shard_of};
 use super::resends::MAX_RESEND_DELAY;
 use super::unanswered::{REPLY_TIME, unserved_since};
-use crate::observer::{AttemptId, AttemptOutcome, RequestAttempt};
+use crate::observer::{AttemptId, RequestAttempt};
 use crate::resp::Arg;
 
 /// The requests that can take each other's place.
@@ -133,17 +132,13 @@ pub(super) fn commands(plan: &Plan, all: &ClientCommands) -> Vec<OvertakenComman
         };
         let attempt = all.facts.attempt(id);
         let (client, number, kind) = all.identify(command);
-        let is_refused = matches!(
-            attempt.outcome,
-            AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
-        );
         commands.push(OvertakenCommand {
             client,
             number,
             kind,
             shard: shard_of(plan, attempt),
             overtaken_at,
-            is_answered: attempt.is_served() || is_refused,
+            is_answered: attempt.is_served() || attempt.is_refused(),
         });
     }
     commands.sort_unstable_by_key(|command| (command.client, command.number));

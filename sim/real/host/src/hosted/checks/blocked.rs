@@ -198,7 +198,7 @@ impl BlockedClientCheck {
                 (BlockingRole::Pop { probe, keys }, BlockingRole::Write(written))
                     if blocked_by <= command.sent_at
                         // An exempt observer is in `MONITOR` mode, and cannot read keys.
-                        && !observer.is_exempt_from_pauses()
+                        && !observer.connection.is_exempt_from_pauses()
                         // `XREAD` ignores the entries that were there before it.
                         && (*probe != "XLEN" || (command.name == "XADD" && database == other.database)) =>
                 {

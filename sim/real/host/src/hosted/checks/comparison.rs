@@ -50,8 +50,11 @@ struct SamplingState {
 /// The comparisons of one run.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicaComparisons {
-    queries: Vec<Query>,
-    compares_metadata: bool,
+    /// The commands that read a node's data.
+    pub(crate) queries: Vec<Query>,
+    /// True if stream metadata are compared. They differ between versions, and an external
+    /// client's idle `XREADGROUP` creates a consumer that no version replicates.
+    pub(crate) compares_metadata: bool,
     /// True if data are read before the end of the run.
     is_periodic: bool,
     /// The first difference of each replica.
@@ -66,7 +69,7 @@ pub(crate) struct ReplicaComparisons {
 
 impl ReplicaComparisons {
     pub(super) fn new(plan: &Plan, servers: &RealServers) -> ReplicaComparisons {
-        let binaries = servers.binaries();
+        let binaries = &servers.binaries;
         let options = SnapshotOptions {
             is_cluster: plan.cluster.is_some(),
             has_absolute_expiry: binaries.all().all(|binary| binary.is_at_least(7, 0)),
@@ -89,17 +92,6 @@ impl ReplicaComparisons {
             processes: servers.iter().map(|_| SamplingState::default()).collect(),
             ..ReplicaComparisons::default()
         }
-    }
-
-    /// Returns the commands that read a node's data.
-    pub(crate) fn queries(&self) -> &[Query] {
-        &self.queries
-    }
-
-    /// Returns whether stream metadata are compared. They differ between versions, and an external
-    /// client's idle `XREADGROUP` creates a consumer that no version replicates.
-    pub(crate) fn compares_metadata(&self) -> bool {
-        self.compares_metadata
     }
 
     /// Returns whether the server at `index` needs a turn to compare itself with a new snapshot.
@@ -177,7 +169,7 @@ impl ReplicaComparisons {
             return false;
         }
         // An observer that is exempt from pauses is in `MONITOR` mode, and cannot read keys.
-        if !observer.is_idle() || observer.is_exempt_from_pauses() {
+        if !observer.is_idle() || observer.connection.is_exempt_from_pauses() {
             return sampling.replies.is_some();
         }
 
@@ -268,7 +260,7 @@ impl ReplicaComparisons {
                 && status.replid == snapshot.replid
             {
                 self.processes[index].is_requested = true;
-                context.effects.push(Effect::Wake(server.id()));
+                context.effects.push(Effect::Wake(server.id));
             }
         }
 

@@ -60,7 +60,7 @@ struct OpenExchange {
 pub(crate) struct ExchangeRecorder {
     plan: Arc<Plan>,
     is_recording: bool,
-    exchanges: Vec<CommandExchange>,
+    pub(crate) exchanges: Vec<CommandExchange>,
     open: BTreeMap<(usize, ExchangeConnection), VecDeque<OpenExchange>>,
     /// The bytes that have reached each server in the scenario, except on the cluster bus.
     received_bytes: Vec<u64>,
@@ -151,10 +151,6 @@ impl ExchangeRecorder {
         }
     }
 
-    pub(crate) fn recorded(&self) -> &[CommandExchange] {
-        &self.exchanges
-    }
-
     /// Gives each node the commands for whose failure it has blamed itself.
     pub(super) fn hand_over_failures(&self, finals: &mut [FinalNodeState]) {
         for exchange in &self.exchanges {
@@ -222,7 +218,7 @@ impl ExchangeRecorder {
             .take(2)
             .map(|word| word.to_ascii_uppercase())
             .collect();
-        let table = servers[index].binary().commands().unwrap_or_default();
+        let table = servers[index].binary.commands().unwrap_or_default();
         let found = table.find(&names);
         let name = found.map(|(name, _)| name).or(names.first());
         let name = quote(name.map_or("", String::as_str));
@@ -243,7 +239,7 @@ impl ExchangeRecorder {
         });
         if self.exchanges.len() < MAX_EXCHANGES {
             self.exchanges.push(CommandExchange {
-                host: self.plan.names().party_host(servers[index].id()),
+                host: self.plan.names().party_host(servers[index].id),
                 sent_at: now,
                 name,
                 text: quote(&String::from_utf8_lossy(&join_start(words.iter()))),
@@ -281,7 +277,7 @@ impl ExchangeRecorder {
         {
             let why = format!(
                 "{} answered {} with -{}.",
-                server.quoted_name(),
+                server.quoted_name,
                 open.name,
                 quote(error)
             );
@@ -298,7 +294,7 @@ impl ExchangeRecorder {
         } else {
             None
         };
-        let clock_ms = server.wall_clock(servers.clock(), context.now).as_nanos() / 1_000_000;
+        let clock_ms = server.wall_clock(servers.clock, context.now).as_nanos() / 1_000_000;
         let replication = observer.replication_status();
 
         // `audit` uses the digests to decide whether the replies of two builds are comparable.

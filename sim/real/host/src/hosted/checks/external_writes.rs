@@ -13,20 +13,12 @@ use rebound_sim::valkey::{ExternalRequestId, HashSlot, NodeId, WriteId};
 /// A node's last change count, and the requests that it has answered since.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ChangeCountInterval {
-    count: Option<u64>,
+    pub(super) count: Option<u64>,
     certain_changes: u64,
-    undecided: Vec<(PossibleWrite, ExternalRequestId, WriteId)>,
+    pub(super) undecided: Vec<(PossibleWrite, ExternalRequestId, WriteId)>,
 }
 
 impl ChangeCountInterval {
-    pub(super) fn has_count(&self) -> bool {
-        self.count.is_some()
-    }
-
-    pub(super) fn has_undecided(&self) -> bool {
-        !self.undecided.is_empty()
-    }
-
     pub(super) fn add_certain(&mut self, changes: u64) {
         self.certain_changes += changes;
     }

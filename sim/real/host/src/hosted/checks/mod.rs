@@ -63,16 +63,16 @@ fn lost_slots_lose_writes(plan: &Plan) -> bool {
 pub(super) struct Checks {
     plan: Arc<Plan>,
     safety: SafetyRuleMonitor,
-    durability: DurabilityChecks,
+    pub(super) durability: DurabilityChecks,
     waits: WaitChecks,
-    exchanges: ExchangeRecorder,
-    comparisons: ReplicaComparisons,
+    pub(super) exchanges: ExchangeRecorder,
+    pub(super) comparisons: ReplicaComparisons,
     replicated_writes: ReplicatedWriteTracker,
     set_commands: ClientSetCommandTracker,
     /// By the index of the server.
     change_counts: Vec<ChangeCountInterval>,
     /// By the index of the server.
-    surplus_replies: Vec<SurplusReplyCheck>,
+    pub(super) surplus_replies: Vec<SurplusReplyCheck>,
     written_slots: WrittenSlots,
 }
 
@@ -85,33 +85,15 @@ impl Checks {
             exchanges: ExchangeRecorder::new(plan, servers.len()),
             waits: WaitChecks::new(plan),
             comparisons: ReplicaComparisons::new(plan, servers),
-            replicated_writes: ReplicatedWriteTracker::new(plan.nodes.len())
-                .with_removed_keys(keys_removed_by_operator(plan)),
+            replicated_writes: ReplicatedWriteTracker::new(
+                plan.nodes.len(),
+                keys_removed_by_operator(plan),
+            ),
             set_commands: ClientSetCommandTracker::default(),
             change_counts: vec![ChangeCountInterval::default(); servers.len()],
             surplus_replies: servers.iter().map(|_| Default::default()).collect(),
             written_slots: WrittenSlots::default(),
         }
-    }
-
-    pub(super) fn comparisons(&self) -> &ReplicaComparisons {
-        &self.comparisons
-    }
-
-    pub(super) fn exchanges(&self) -> &ExchangeRecorder {
-        &self.exchanges
-    }
-
-    pub(super) fn exchanges_mut(&mut self) -> &mut ExchangeRecorder {
-        &mut self.exchanges
-    }
-
-    pub(super) fn surplus_replies_mut(&mut self, index: usize) -> &mut SurplusReplyCheck {
-        &mut self.surplus_replies[index]
-    }
-
-    pub(super) fn durability(&self) -> &DurabilityChecks {
-        &self.durability
     }
 
     pub(super) fn process_started(
@@ -140,10 +122,9 @@ impl Checks {
     ) {
         let Some(node) = server.node() else { return };
         if observer.replication_status().link == LinkState::Up {
-            self.replicated_writes
-                .add_streamed(node, observer.streamed());
+            self.replicated_writes.add_streamed(node, observer.streamed);
         }
-        let keeps_files = server.config().persistence != Persistence::None;
+        let keeps_files = server.config.persistence != Persistence::None;
         self.replicated_writes.on_process_killed(node, keeps_files);
     }
 
@@ -167,8 +148,8 @@ impl Checks {
         index: usize,
         command: &OperatorCommand,
     ) {
-        self.safety.on_operator_command(index, command.words());
-        self.durability.on_operator_command(index, command.words());
+        self.safety.on_operator_command(index, &command.words);
+        self.durability.on_operator_command(index, &command.words);
         // The target has the keys before the source replies, and the source may die meanwhile.
         if let Some((target, keys)) = &command.moved_keys {
             if let Some(status) = observers[usize::from(target.0)].status() {
@@ -223,7 +204,7 @@ impl Checks {
         delivery: &Delivery,
         now: Time,
     ) {
-        if servers.clock().in_scenario() {
+        if servers.clock.in_scenario() {
             self.exchanges
                 .on_bytes_arrived(owning_server(socket), &delivery.bytes);
         }
@@ -280,13 +261,13 @@ impl Checks {
         self.safety.report(servers, index, context.effects);
         if servers[index].is_polling() {
             self.exchanges.blocked[index].end_turn(
-                servers[index].quoted_name(),
+                &servers[index].quoted_name,
                 context.now,
                 context.effects,
             );
             self.surplus_replies[index].report(
                 &self.plan,
-                servers[index].quoted_name(),
+                &servers[index].quoted_name,
                 context.now,
                 context.effects,
             );
@@ -311,7 +292,7 @@ impl Checks {
     ) -> bool {
         let server = &servers[index];
         server.node().is_some_and(|node| {
-            servers.clock().in_scenario()
+            servers.clock.in_scenario()
                 && server.is_polling()
                 && self
                     .comparisons
@@ -388,7 +369,7 @@ impl Checks {
 
         let observer = &mut observers[index];
         self.durability
-            .judge_recovered_file(servers, index, observer, self.comparisons.queries());
+            .judge_recovered_file(servers, index, observer, &self.comparisons.queries);
         if let Some(kernel) = servers[index].kernel_mut() {
             self.durability
                 .probe_promised_writes(index, status.replication.role, observer);
@@ -431,7 +412,7 @@ impl Checks {
         {
             let is_durable = |change| server.disk().is_durable(change);
             self.replicated_writes
-                .mark_append(node, change, observer.streamed(), is_durable);
+                .mark_append(node, change, observer.streamed, is_durable);
         }
     }
 
@@ -488,12 +469,12 @@ impl Checks {
 
     /// Returns whether only [`ObserverQuery::ChangeCount`] can tell if an answered request wrote.
     pub(super) fn awaits_change_count(&self, index: usize) -> bool {
-        self.change_counts[index].has_undecided()
+        !self.change_counts[index].undecided.is_empty()
     }
 
     /// Returns whether there is a change count with which the next one can be compared.
     pub(super) fn has_change_count(&self, index: usize) -> bool {
-        self.change_counts[index].has_count()
+        self.change_counts[index].count.is_some()
     }
 
     /// Forgets the last change count of the server at `index`, which is about to become stale.

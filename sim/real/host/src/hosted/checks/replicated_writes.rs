@@ -76,21 +76,15 @@ pub(super) struct ReplicatedWriteTracker {
 }
 
 impl ReplicatedWriteTracker {
-    pub(super) fn new(node_count: usize) -> ReplicatedWriteTracker {
+    pub(super) fn new(node_count: usize, removed_keys: BTreeSet<u32>) -> ReplicatedWriteTracker {
         ReplicatedWriteTracker {
             histories: vec![Vec::new()],
             by_replid: BTreeMap::new(),
             nodes: std::iter::repeat_with(NodeReplPosition::default)
                 .take(node_count)
                 .collect(),
-            removed_keys: BTreeSet::new(),
+            removed_keys,
         }
-    }
-
-    /// Keeps the writes to these keys from counting as lost with their slots.
-    pub(super) fn with_removed_keys(mut self, keys: BTreeSet<u32>) -> ReplicatedWriteTracker {
-        self.removed_keys = keys;
-        self
     }
 
     fn node_mut(&mut self, node: NodeId) -> &mut NodeReplPosition {
@@ -509,7 +503,7 @@ mod tests {
 
     /// A primary with three writes, at offsets 100, 200 and 300, and its replica.
     fn replicating() -> ReplicatedWriteTracker {
-        let mut tracker = ReplicatedWriteTracker::new(2);
+        let mut tracker = ReplicatedWriteTracker::new(2, BTreeSet::new());
         tracker.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 100, None));
         tracker.observe(Time::ZERO, NEW, &status(Role::Replica, "a", 100, None));
         for write in 1..=3 {
@@ -597,7 +591,7 @@ mod tests {
     #[test]
     fn a_power_loss_takes_the_writes_of_the_lost_appends() {
         for (lost, kept) in [(3..3, 3), (2..3, 2), (0..3, 0)] {
-            let mut tracker = ReplicatedWriteTracker::new(1);
+            let mut tracker = ReplicatedWriteTracker::new(1, BTreeSet::new());
             tracker.observe(Time::ZERO, OLD, &status(Role::Primary, "a", 0, None));
             for write in 1..=3 {
                 tracker.mark_append(OLD, DiskChangeId(u64::from(write) - 1), 0, |_| false);

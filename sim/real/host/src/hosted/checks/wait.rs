@@ -213,7 +213,7 @@ impl WaitChecks {
             .sessions
             .entry((primary.0.into(), command.connection))
             .or_default();
-        let waits = session.on_reply(context.now, CommandEffectOnWait::of(command.words()), reply);
+        let waits = session.on_reply(context.now, CommandEffectOnWait::of(&command.words), reply);
 
         for (replicas, set) in waits {
             let mut reply = WaitReply::new(context.now, replicas, quoted(&set.key), set.at);
@@ -227,7 +227,7 @@ impl WaitChecks {
 
             let read_key = |observer: &mut ProcessObserver, purpose| {
                 // An exempt observer is in `MONITOR` mode, and cannot read keys.
-                observer.set_exempt_from_pauses(false);
+                observer.connection.set_exempt_from_pauses(false);
                 if is_cluster {
                     observer.send(&["READONLY"], ObserverQuery::Ignored);
                 }
@@ -281,7 +281,7 @@ impl WaitChecks {
             };
             queue(&mut observers[index], purpose);
             observers[index].flush(&mut kernel.files);
-            effects.push(Effect::Wake(servers[index].id()));
+            effects.push(Effect::Wake(servers[index].id));
         }
         self.pending.push(check);
     }

@@ -110,7 +110,7 @@ impl ExerciseClients {
     }
 
     fn position(&self, socket: FileId) -> Option<usize> {
-        (self.connections.iter()).position(|connection| connection.socket() == Some(socket))
+        (self.connections.iter()).position(|connection| connection.socket == Some(socket))
     }
 
     pub(crate) fn owns(&self, socket: FileId) -> bool {
@@ -217,11 +217,11 @@ impl ExerciseClients {
 
             if kind == RowKind::Wait && is_last {
                 link.send(&["ROLE"], BatchPart::Closing);
-                link.send_bytes(words, BatchPart::Wait(name.clone()));
+                link.send(words, BatchPart::Wait(name.clone()));
             } else {
                 let runs_others = ["EXEC", "EVAL", "EVALSHA", "FCALL"].contains(&name.as_str());
                 let may_write = runs_others || command.has_flag("write");
-                link.send_bytes(words, BatchPart::Command(name.clone(), may_write));
+                link.send(words, BatchPart::Command(name.clone(), may_write));
             }
 
             batch.last_command.clone_from(name);

@@ -52,7 +52,7 @@ pub(super) struct ExerciseState {
     /// The acknowledged writes, each with its node and its hash tag.
     writes: Vec<(NodeId, u32, OpaqueWrite)>,
     /// The server's write commands, each with whether it has succeeded in this run.
-    write_commands: BTreeMap<String, bool>,
+    pub(super) write_commands: BTreeMap<String, bool>,
 }
 
 impl ExerciseState {
@@ -100,11 +100,6 @@ impl ExerciseState {
         &mut self.clients[index]
     }
 
-    /// Returns the server's write commands, each with whether it has succeeded in this run.
-    pub(super) fn write_commands(&self) -> &BTreeMap<String, bool> {
-        &self.write_commands
-    }
-
     /// Ends all steps.
     pub(super) fn stop(&mut self) {
         self.running_steps.clear();
@@ -118,7 +113,7 @@ impl ExerciseState {
     pub(super) fn next_batch(&self, index: usize) -> Time {
         let steps = self.running_steps.get(index).into_iter().flatten();
         steps
-            .map(NodeExercise::next_batch)
+            .map(|step| step.next_batch)
             .min()
             .unwrap_or(Time::NEVER)
     }
@@ -157,7 +152,7 @@ impl ExerciseState {
     ) -> Result<(), ServerError> {
         let exercise = &self.plan.real.exercises[step];
         if let Entry::Vacant(entry) = self.rows.entry(step) {
-            let tables = servers.binaries().all().map(|binary| binary.commands());
+            let tables = servers.binaries.all().map(|binary| binary.commands());
             let tables = tables.collect::<Result<Vec<_>, _>>()?;
             // List every write command, so that the coverage shows those that never succeed.
             let writes = tables[0]
@@ -173,7 +168,7 @@ impl ExerciseState {
 
         // The name keeps the nodes' commands distinct when a schedule leaves every draw at zero.
         let seed = context.chooser.below(self.stream, "commands", 1 << 32);
-        let seed = xxh3_64_with_seed(servers[index].name().as_bytes(), seed);
+        let seed = xxh3_64_with_seed(servers[index].name.as_bytes(), seed);
         let rows = Arc::clone(&self.rows[&step]);
         self.running_steps[index].push(NodeExercise::new(
             &self.plan,
@@ -197,7 +192,7 @@ impl ExerciseState {
             return;
         }
 
-        let clock = servers[index].wall_clock(servers.clock(), now).as_nanos() / 1_000_000;
+        let clock = servers[index].wall_clock(servers.clock, now).as_nanos() / 1_000_000;
         let Some(kernel) = servers[index].kernel_mut() else {
             return;
         };
@@ -221,7 +216,7 @@ impl ExerciseState {
         };
         let steps = &mut self.running_steps[index];
         steps.retain(|step| !step.is_over(now));
-        for step in steps.iter_mut().filter(|step| step.next_batch() <= now) {
+        for step in steps.iter_mut().filter(|step| step.next_batch <= now) {
             step.send_period(&self.plan, &mut process, &tags, clock, now);
         }
     }
@@ -240,14 +235,9 @@ impl ExerciseState {
         let now = context.now;
         if matches!(reply.part, BatchPart::Command(..) | BatchPart::Wait(_)) {
             let connection = ExchangeConnection::Exercise(reply.connection);
-            checks.exchanges_mut().on_reply(
-                servers,
-                observers,
-                index,
-                connection,
-                &reply.reply,
-                context,
-            );
+            checks
+                .exchanges
+                .on_reply(servers, observers, index, connection, &reply.reply, context);
         }
 
         match replies::interpret(&mut self.clients[index], reply, now) {
@@ -266,7 +256,11 @@ impl ExerciseState {
                         batch.writes.join(", "),
                         batch.replid
                     );
-                    let write = OpaqueWrite::new(now, id, description);
+                    let write = OpaqueWrite {
+                        at: now,
+                        id,
+                        description,
+                    };
                     self.writes.push((node, batch.tag, write));
                 }
             }
@@ -303,7 +297,7 @@ impl ExerciseState {
         };
         let node = NodeId(index as u16);
         let now = context.now;
-        let streamed = observers[index].streamed();
+        let streamed = observers[index].streamed;
 
         let clients = &mut self.clients[index];
         let (last_turn, streamed_before) =

@@ -167,7 +167,7 @@ pub(super) fn check_blocked_clients(
             let why = format!(
                 "A client has been blocked in {} at {name} since {since}, although {name} has {state} for {release_within} or more.",
                 batch.last_command,
-                name = server.quoted_name()
+                name = server.quoted_name
             );
             effects.push(Effect::Violation(cause, why));
         }

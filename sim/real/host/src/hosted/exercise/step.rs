@@ -28,7 +28,7 @@ pub(super) struct NodeExercise {
     step: usize,
     rows: Arc<ExerciseRows>,
     random: SeededSequence,
-    next_batch: Time,
+    pub(super) next_batch: Time,
     until: Time,
     database: u64,
     next_reconnect: Time,
@@ -72,10 +72,6 @@ impl NodeExercise {
             database: 0,
             next_reconnect: now,
         }
-    }
-
-    pub(super) fn next_batch(&self) -> Time {
-        self.next_batch
     }
 
     pub(super) fn is_over(&self, now: Time) -> bool {

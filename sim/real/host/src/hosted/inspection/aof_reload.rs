@@ -29,14 +29,14 @@ pub(super) fn check(
     deployment: &mut RealServerDeployment,
     context: &mut Context<'_>,
 ) -> Result<(), ServerError> {
-    if !reloads_aof(deployment.plan()) {
+    if !reloads_aof(&deployment.plan) {
         return Ok(());
     }
 
-    for index in 0..deployment.plan().nodes.len() {
+    for index in 0..deployment.plan.nodes.len() {
         // Redis 6.2 writes relative expiry times to the file.
-        if !deployment.checks_mut().durability().has_judged_aof(index)
-            || !deployment.servers()[index].binary().is_at_least(7, 0)
+        if !deployment.checks.durability.has_judged_aof(index)
+            || !deployment.servers[index].binary.is_at_least(7, 0)
         {
             continue;
         }
@@ -53,8 +53,7 @@ pub(super) fn check(
             let why = format!(
                 "The append-only file of {} does not hold its data: {subject}{} was {before} \
                  in memory, and is {after} after DEBUG LOADAOF.",
-                deployment.servers()[index].quoted_name(),
-                found.key
+                deployment.servers[index].quoted_name, found.key
             );
             (context.effects).push(Effect::DetailedViolation(
                 Cause::DifferentAfterReload,

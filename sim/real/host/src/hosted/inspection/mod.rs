@@ -32,7 +32,7 @@ pub(super) fn run(
     deployment: &mut RealServerDeployment,
     context: &mut Context<'_>,
 ) -> Result<Vec<FinalNodeState>, ServerError> {
-    let plan = Arc::clone(deployment.plan());
+    let plan = Arc::clone(&deployment.plan);
     let mut finals = read_writes(deployment, context)?;
 
     // Read each node's slots and data, and check them against each other.
@@ -66,7 +66,7 @@ pub(super) fn run(
 
             // Rebound does not see the commands of scripts.
             if let Some(view) = &mut state.inspection.slots
-                && !deployment.servers().has_scripts()
+                && !deployment.servers.has_scripts()
                 && !own_state::may_strand_keys(&plan, node)
             {
                 view.judged_causes.push(Cause::StrayKeys);
@@ -83,7 +83,7 @@ pub(super) fn run(
     for replica in &datasets {
         let difference = compare_with_primary(deployment, replica, &datasets, context)?;
         let index = usize::from(replica.node.0);
-        let source = deployment.relay().replication_source(index);
+        let source = deployment.relay.links.replication_source(index);
 
         // A node that takes a new ID disconnects its replicas (`replicationUnsetPrimary`, 8.0.1).
         let primary = datasets.iter().find(|other| {
@@ -108,14 +108,14 @@ fn read_writes(
     deployment: &mut RealServerDeployment,
     context: &mut Context<'_>,
 ) -> Result<Vec<FinalNodeState>, ServerError> {
-    let plan = Arc::clone(deployment.plan());
-    let keys = deployment.checks_mut().keys_to_read();
+    let plan = Arc::clone(&deployment.plan);
+    let keys = deployment.checks.keys_to_read();
 
     // For each key, the answers of the primaries that serve it.
     let mut values: BTreeMap<u32, Vec<Resp>> = BTreeMap::new();
     let mut statuses = Vec::new();
     for index in 0..plan.nodes.len() {
-        let observer = deployment.observer(index);
+        let observer = &deployment.observers[index];
         statuses.push(observer.status().map(|status| status.replication));
         let reads: Vec<Query> = if observer.is_primary() {
             keys.iter()
@@ -126,7 +126,7 @@ fn read_writes(
         };
 
         // The status gives the node's final place in its replication history.
-        deployment.request_status(index);
+        deployment.observers[index].mark_stale();
         // A paused server does not answer, and then nothing is known to be lost.
         let replies = deployment.ask(index, &reads, context)?.unwrap_or_default();
         for (key, reply) in keys.iter().zip(replies) {
@@ -137,8 +137,7 @@ fn read_writes(
     }
 
     let nodes = (0..).map(NodeId).zip(statuses);
-    let finals =
-        nodes.map(|(node, status)| deployment.checks_mut().final_state(node, status, &values));
+    let finals = nodes.map(|(node, status)| deployment.checks.final_state(node, status, &values));
     Ok(finals.collect())
 }
 
@@ -161,14 +160,15 @@ fn compare_with_primary(
     };
 
     let is_behind = primary.status.offset != status.offset;
-    let compares_metadata = deployment.checks_mut().comparisons().compares_metadata();
+    let compares_metadata = deployment.checks.comparisons.compares_metadata;
     let mut differences = primary.keys.differences(keys, compares_metadata);
     differences.retain(|found| found.is_key || !is_behind);
     let mut data = ReplicaDataDiff::new(primary.node, status.offset, differences);
     if is_behind {
         // The lag is the replica's fault if the stream has reached it and no pause holds that back.
         data.unapplied_since = deployment
-            .relay()
+            .relay
+            .links
             .stream_arrived_beyond(usize::from(node.0), status.offset);
         if data.unapplied_since.is_none()
             || InspectedNode::new(deployment, *node, context).may_hold_stream()?

@@ -33,7 +33,7 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
     }
 
     pub(super) fn cluster_ids(&self) -> &ClusterIds {
-        &self.deployment.servers().cluster_ids
+        &self.deployment.servers.cluster_ids
     }
 
     pub(super) fn ask(&mut self, queries: &[Query]) -> Answer<Vec<Resp>> {
@@ -48,23 +48,18 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
 
     /// Returns the commands that read its data.
     pub(super) fn data_queries(&mut self) -> Vec<Query> {
-        self.deployment
-            .checks_mut()
-            .comparisons()
-            .queries()
-            .to_vec()
+        self.deployment.checks.comparisons.queries.clone()
     }
 
     /// Returns its status, unless it is loading.
     pub(super) fn read_status(&mut self) -> Answer<NodeStatus> {
-        let queries = status::status_queries(self.deployment.plan()).iter();
+        let queries = status::status_queries(&self.deployment.plan).iter();
         let Some(replies) = self.ask(&queries.map(|words| to_query(words)).collect::<Vec<_>>())?
         else {
             return Ok(None);
         };
         let text: String = replies.iter().filter_map(Resp::text).collect();
-        let status =
-            NodeStatus::parse(self.deployment.plan(), self.cluster_ids(), self.node, &text);
+        let status = NodeStatus::parse(&self.deployment.plan, self.cluster_ids(), self.node, &text);
         Ok(status.filter(|status| !status.loading))
     }
 
@@ -85,7 +80,7 @@ impl<'a, 'c> InspectedNode<'a, 'c> {
     /// Returns its reply to `CLUSTER NODES` and its `nodes.conf`, unless it may have been unable to save.
     pub(super) fn read_node_tables(&mut self) -> Answer<(String, String)> {
         let reply = self.ask_for_text(&["CLUSTER", "NODES"])?;
-        let servers = self.deployment.servers();
+        let servers = &self.deployment.servers;
         let index = usize::from(self.node.0);
         if servers[index].disk().has_refused_write {
             return Ok(None);

@@ -61,7 +61,7 @@ pub(super) fn read(node: &mut InspectedNode<'_, '_>) -> Answer<NodeSlotMapView> 
 /// Parses the ends of a range. Redis 7.0.0 gives those of `CLUSTER SHARDS` as strings.
 fn slot_range(first: &Resp, last: &Resp) -> Option<SlotRange> {
     let slot = |end: &Resp| {
-        end.to_u16()
+        end.to_integer()
             .or_else(|| end.text()?.parse().ok())
             .map(HashSlot)
     };

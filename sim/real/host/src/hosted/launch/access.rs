@@ -10,11 +10,11 @@ use crate::hosted::command_names::{CommandNames, hidden_name};
 
 /// The ways to log in to one server.
 pub(crate) struct ServerAccess {
-    settings: AccessSettings,
+    pub(crate) settings: AccessSettings,
     /// The `AUTH` command of the observer and the operator, if they need one.
     admin_login: Option<Vec<String>>,
     /// The `AUTH` command of the modelled clients, if they need one.
-    client_login: Option<Vec<String>>,
+    pub(crate) client_login: Option<Vec<String>>,
 }
 
 /// Returns the name of Rebound's ACL user, which is also its password.
@@ -59,14 +59,6 @@ impl ServerAccess {
             client_login: admin_login.clone(),
             admin_login,
         }
-    }
-
-    pub(crate) fn settings(&self) -> &AccessSettings {
-        &self.settings
-    }
-
-    pub(crate) fn client_login(&self) -> Option<&[String]> {
-        self.client_login.as_deref()
     }
 
     pub(super) fn operator_connection<T>(&self, port: u16) -> AdminConnection<T> {

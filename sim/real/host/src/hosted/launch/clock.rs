@@ -7,7 +7,7 @@ use rebound_engine::{Duration, Time};
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct RunClock {
     /// The wall clock at the start of the warm-up, as the time since 1970.
-    epoch: Duration,
+    pub(crate) epoch: Duration,
     /// The length of the warm-up, once it is over.
     warm_up: Option<Duration>,
 }
@@ -27,10 +27,6 @@ impl RunClock {
     /// Returns whether the warm-up is over.
     pub(crate) fn in_scenario(self) -> bool {
         self.warm_up.is_some()
-    }
-
-    pub(crate) fn epoch(self) -> Duration {
-        self.epoch
     }
 
     /// Returns the wall clock at the scenario's time zero, as the time since 1970.

@@ -1,6 +1,6 @@
 //! The positions of a command's keys, as `COMMAND` describes them.
 
-use crate::reply::{Resp, field, field_items};
+use crate::reply::{Resp, field, field_items, field_value};
 
 /// The place at which the search for keys begins.
 #[derive(Clone, Debug)]
@@ -27,18 +27,8 @@ pub(super) struct ServerKeySpec {
     step: usize,
 }
 
-fn to_integer(value: &Resp) -> Option<i64> {
-    let Resp::Int(number) = value else {
-        return None;
-    };
-    Some(*number)
-}
-
 fn integer_field<T: TryFrom<i64>>(pairs: &[Resp], name: &str) -> Option<T> {
-    let pair = pairs
-        .chunks_exact(2)
-        .find(|pair| pair[0].text().as_deref() == Some(name))?;
-    to_integer(&pair[1])?.try_into().ok()
+    field_value(pairs, name)?.to_integer()
 }
 
 impl ServerKeySpec {
@@ -54,7 +44,7 @@ impl ServerKeySpec {
     }
 
     fn parse_range(entry: &[Resp]) -> Option<ServerKeySpec> {
-        let [first, last, step] = [3, 4, 5].map(|index| to_integer(entry.get(index)?));
+        let [first, last, step] = [3, 4, 5].map(|index| entry.get(index)?.to_integer::<i64>());
         let first = first.filter(|first| *first > 0)?;
         let last = if last? < 0 { last? } else { last? - first };
         Some(ServerKeySpec {

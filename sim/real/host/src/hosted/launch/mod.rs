@@ -58,10 +58,10 @@ struct RunOsResources {
 /// A server is known by its index: the nodes come first, and then the Sentinels.
 pub(super) struct RealServers {
     plan: Arc<Plan>,
-    binaries: VerifiedBinarySet,
+    pub(super) binaries: VerifiedBinarySet,
     servers: Vec<RealServerInstance>,
     pub(super) cluster_ids: ClusterIds,
-    clock: RunClock,
+    pub(super) clock: RunClock,
     breakpoint: Option<DebuggerAttachPoint>,
     /// True once the user has had the chance to attach a debugger.
     may_be_debugged: bool,
@@ -96,14 +96,6 @@ impl RealServers {
         }
     }
 
-    pub(super) fn binaries(&self) -> &VerifiedBinarySet {
-        &self.binaries
-    }
-
-    pub(super) fn clock(&self) -> RunClock {
-        self.clock
-    }
-
     pub(super) fn len(&self) -> usize {
         self.servers.len()
     }
@@ -121,8 +113,8 @@ impl RealServers {
 
     /// Returns the hosts of a server in the simulated network, each with its port.
     pub(super) fn hosts(&self, index: usize) -> impl Iterator<Item = (HostId, u16)> + use<> {
-        let id = self[index].id();
-        let port = self[index].address().port();
+        let id = self[index].id;
+        let port = self[index].address.port();
         let bus = match id {
             InstanceId::Node(node) if self.plan.cluster.is_some() => {
                 Some((self.plan.bus_host(node), addresses::bus_port(port)))
@@ -199,7 +191,11 @@ impl RealServers {
     }
 
     fn check_plan(&self) -> Result<(), ServerError> {
-        let mut names: Vec<&str> = self.servers.iter().map(|server| server.name()).collect();
+        let mut names: Vec<&str> = self
+            .servers
+            .iter()
+            .map(|server| server.name.as_str())
+            .collect();
         if self.plan.sentinel.is_some() {
             names.push("sentinel");
         }
@@ -292,7 +288,7 @@ impl RealServers {
         {
             let text = format!("(the next process runs {})", binary.build.label());
             context.effects.push(Effect::Log { text, hashed: true });
-            self.servers[index].set_binary(Arc::clone(binary));
+            self.servers[index].binary = Arc::clone(binary);
         }
     }
 
@@ -307,7 +303,7 @@ impl RealServers {
             if let Some(kernel) = server.kernel_mut() {
                 kernel.may_be_debugged = true;
                 if let Some(pid) = kernel.real_pid() {
-                    running.push((server.name().to_owned(), pid));
+                    running.push((server.name.clone(), pid));
                 }
             }
         }

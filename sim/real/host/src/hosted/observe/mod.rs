@@ -25,7 +25,8 @@ use crate::reply::Resp;
 pub(super) struct Observers {
     plan: Arc<Plan>,
     processes: Vec<ProcessObserver>,
-    ids: ReplIdAndShardMap,
+    /// The trace's numbers for replication IDs.
+    pub(super) ids: ReplIdAndShardMap,
 }
 
 impl Observers {
@@ -35,11 +36,6 @@ impl Observers {
             processes: servers.iter().map(ProcessObserver::new).collect(),
             ids: ReplIdAndShardMap::new(plan),
         }
-    }
-
-    /// Returns the trace's numbers for replication IDs.
-    pub(super) fn repl_ids_mut(&mut self) -> &mut ReplIdAndShardMap {
-        &mut self.ids
     }
 
     /// Returns whether any node runs `FAILOVER`.
@@ -79,7 +75,7 @@ impl Observers {
     /// Records the state that a node has reached in the warm-up, whose events the world has not seen.
     pub(super) fn announce(&mut self, node: NodeId, effects: &mut Vec<Effect>) {
         let process = &mut self.processes[usize::from(node.0)];
-        if let Some(status) = process.take_status() {
+        if let Some(status) = process.state.reset() {
             let events = process.update(&self.plan, node, status, &mut self.ids);
             effects.extend(events.map(Effect::Record));
         }

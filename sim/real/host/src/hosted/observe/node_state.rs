@@ -70,7 +70,7 @@ impl ReplIdAndShardMap {
 
 /// The observed state of one server process.
 #[derive(Debug, Default)]
-pub(super) struct NodeStateTracker {
+pub(crate) struct NodeStateTracker {
     /// The last status outside of loading.
     status: Option<NodeStatus>,
     loading: bool,
@@ -78,12 +78,13 @@ pub(super) struct NodeStateTracker {
     failover_target: Option<Addr>,
     failover_reason: Option<FailoverEnd>,
     /// The offset at which `FAILOVER` has paused writes, while it waits for a replica.
-    paused_offset: Option<u64>,
+    pub(crate) paused_offset: Option<u64>,
     in_manual_failover: bool,
     syncing_replica: Option<NodeId>,
     /// The replicas in a dual-channel resync that have yet to send `PSYNC` on the main channel.
     dual_channel_replicas: BTreeSet<NodeId>,
-    lagging_replicas: u32,
+    /// The number of replicas that the node has found to be behind while it shuts down.
+    pub(crate) lagging_replicas: u32,
     has_reworded_resyncs: bool,
     has_reworded_migrations: bool,
 }
@@ -91,8 +92,8 @@ pub(super) struct NodeStateTracker {
 impl NodeStateTracker {
     pub(super) fn new(server: &RealServerInstance) -> NodeStateTracker {
         NodeStateTracker {
-            has_reworded_resyncs: server.binary().has_reworded(LogTopic::Resyncs),
-            has_reworded_migrations: server.binary().has_reworded(LogTopic::Migrations),
+            has_reworded_resyncs: server.binary.has_reworded(LogTopic::Resyncs),
+            has_reworded_migrations: server.binary.has_reworded(LogTopic::Migrations),
             ..NodeStateTracker::default()
         }
     }
@@ -109,14 +110,6 @@ impl NodeStateTracker {
         old.status
     }
 
-    pub(super) fn paused_offset(&self) -> Option<u64> {
-        self.paused_offset
-    }
-
-    pub(super) fn lagging_replicas(&self) -> u32 {
-        self.lagging_replicas
-    }
-
     pub(super) fn replication_status(&self) -> ReplicationStatus {
         self.status
             .as_ref()
@@ -128,7 +121,7 @@ impl NodeStateTracker {
         self.status.is_some() && self.replication_status().role == Role::Primary
     }
 
-    pub(super) fn on_cluster_event(&mut self, event: ClusterEvent) {
+    pub(crate) fn on_cluster_event(&mut self, event: ClusterEvent) {
         if let ClusterEvent::ManualFailoverStarted { .. }
         | ClusterEvent::ManualFailoverEnded { .. } = event
         {

@@ -1,11 +1,11 @@
 //! The observer of one process: its loopback connection, and the state that it has reported.
 
 use rebound_engine::Time;
-use rebound_kernel::{EmulatedKernel, FileId, OpenFileTable};
+use rebound_kernel::{EmulatedKernel, OpenFileTable};
 use rebound_sim::scenario::Plan;
 use rebound_sim::sentinel::{InstanceId, SentinelEvent};
 use rebound_sim::trace::Event;
-use rebound_sim::valkey::{ClusterEvent, NodeId, ReplicationStatus, WriteId};
+use rebound_sim::valkey::{NodeId, ReplicationStatus, WriteId};
 
 use super::log;
 use super::node_state::{NodeStateTracker, ReplIdAndShardMap};
@@ -14,7 +14,6 @@ use crate::hosted::admin::AdminConnection;
 use crate::hosted::cluster_ids::ClusterIds;
 use crate::hosted::launch::log_wording::LogTopic;
 use crate::hosted::launch::{RealServerInstance, RealServers};
-use crate::hosted::reply_count::SurplusReply;
 use crate::reply::Resp;
 use crate::server_log::{SentinelLogEvent, SentinelLogSubject};
 
@@ -50,15 +49,17 @@ pub(crate) enum ObserverQuery {
 /// The observed state of a server's current process. Without a process, it has no status.
 pub(crate) struct ProcessObserver {
     id: InstanceId,
-    connection: AdminConnection<ObserverQuery>,
-    state: NodeStateTracker,
+    pub(crate) connection: AdminConnection<ObserverQuery>,
+    pub(crate) state: NodeStateTracker,
     /// True if the status may have changed since the observer last asked for it.
     status_is_stale: bool,
     /// The parts of the status that have arrived.
     status_text: String,
-    replies: Vec<Resp>,
-    streamed: u64,
-    sentinel_epoch: u32,
+    pub(crate) replies: Vec<Resp>,
+    /// The bytes that a replica has read from its primary since the last status query.
+    pub(crate) streamed: u64,
+    /// A Sentinel's `current_epoch`.
+    pub(crate) sentinel_epoch: u32,
     has_reworded_events: bool,
 }
 
@@ -67,7 +68,7 @@ impl ProcessObserver {
         let mut connection = server.observer_connection();
         connection.stays_open = server.node().is_some();
         ProcessObserver {
-            id: server.id(),
+            id: server.id,
             connection,
             state: NodeStateTracker::new(server),
             status_is_stale: false,
@@ -75,7 +76,7 @@ impl ProcessObserver {
             replies: Vec::new(),
             streamed: 0,
             sentinel_epoch: 0,
-            has_reworded_events: server.binary().has_reworded(LogTopic::SentinelEvents),
+            has_reworded_events: server.binary.has_reworded(LogTopic::SentinelEvents),
         }
     }
 
@@ -89,11 +90,6 @@ impl ProcessObserver {
         self.state.replication_status()
     }
 
-    /// Returns the offset at which `FAILOVER` has paused writes, while it waits for a replica.
-    pub(crate) fn paused_offset(&self) -> Option<u64> {
-        self.state.paused_offset()
-    }
-
     pub(crate) fn is_primary(&self) -> bool {
         self.state.is_primary()
     }
@@ -103,69 +99,21 @@ impl ProcessObserver {
         !self.status_is_stale && self.is_idle()
     }
 
-    /// Returns the number of replicas that the node has found to be behind while it shuts down.
-    pub(crate) fn lagging_replicas(&self) -> u32 {
-        self.state.lagging_replicas()
-    }
-
-    /// Returns a Sentinel's `current_epoch`.
-    pub(crate) fn sentinel_epoch(&self) -> u32 {
-        self.sentinel_epoch
-    }
-
-    /// Returns the bytes that a replica has read from its primary since the last status query.
-    pub(crate) fn streamed(&self) -> u64 {
-        self.streamed
-    }
-
-    pub(crate) fn add_streamed(&mut self, bytes: u64) {
-        self.streamed += bytes;
-    }
-
-    pub(crate) fn socket(&self) -> Option<FileId> {
-        self.connection.socket()
-    }
-
     /// Returns whether every query has been answered.
     pub(crate) fn is_idle(&self) -> bool {
         self.connection.is_idle()
     }
 
-    pub(crate) fn is_exempt_from_pauses(&self) -> bool {
-        self.connection.is_exempt_from_pauses()
-    }
-
-    pub(crate) fn set_exempt_from_pauses(&mut self, exempt: bool) {
-        self.connection.set_exempt_from_pauses(exempt);
-    }
-
     /// Queues a query for the next [`flush`](Self::flush).
-    pub(crate) fn send(&mut self, words: &[impl AsRef<str>], purpose: ObserverQuery) {
+    pub(crate) fn send(&mut self, words: &[impl AsRef<[u8]>], purpose: ObserverQuery) {
         self.connection.send(words, purpose);
-    }
-
-    pub(crate) fn send_without_reply(&mut self, words: &[&str]) {
-        self.connection.send_without_reply(words);
     }
 
     pub(crate) fn flush(&mut self, files: &mut OpenFileTable) {
         // The log line about an eviction causes the next query, so queries must wait too.
-        if !self.connection.is_backing_off() {
+        if !self.connection.is_backing_off {
             self.connection.flush(files);
         }
-    }
-
-    pub(crate) fn begin_turn(&mut self, now: Time) {
-        self.connection.begin_turn(now);
-    }
-
-    /// Takes bytes from the server and returns the replies that they complete.
-    pub(crate) fn receive(&mut self, bytes: &[u8]) -> Result<Vec<(ObserverQuery, Resp)>, String> {
-        self.connection.receive(bytes)
-    }
-
-    pub(crate) fn take_surplus(&mut self) -> Option<SurplusReply> {
-        self.connection.take_surplus()
     }
 
     /// Forgets the connection, which the server has closed.
@@ -174,10 +122,6 @@ impl ProcessObserver {
         self.status_is_stale |= !self.is_idle();
         self.status_text.clear();
         self.connection.on_closed(now);
-    }
-
-    pub(crate) fn keep_reply(&mut self, reply: Resp) {
-        self.replies.push(reply);
     }
 
     /// Returns the replies to [`ObserverQuery::Other`] since the last call.
@@ -204,7 +148,8 @@ impl ProcessObserver {
             self.flush(&mut kernel.files);
         }
         let has_unread = self
-            .socket()
+            .connection
+            .socket
             .is_some_and(|socket| kernel.files.has_input(socket));
         has_unread && kernel.is_polling()
     }
@@ -233,16 +178,6 @@ impl ProcessObserver {
     ) -> impl Iterator<Item = Event> + use<> {
         let events = self.state.update(plan, node, status, ids).into_iter();
         events.map(move |event| Event::Node(node, event))
-    }
-
-    /// Forgets the node's observed state, and returns its last status.
-    pub(super) fn take_status(&mut self) -> Option<NodeStatus> {
-        self.state.reset()
-    }
-
-    /// Handles an event that the node's log lacks.
-    pub(crate) fn on_cluster_event(&mut self, event: ClusterEvent) {
-        self.state.on_cluster_event(event);
     }
 
     /// Returns the trace event that a notice or a warning in the log stands for.
@@ -278,7 +213,7 @@ impl ProcessObserver {
                     by,
                     what: event.kind,
                     about: scripted
-                        .map(RealServerInstance::id)
+                        .map(|server| server.id)
                         .or_else(|| log::sentinel_subject(plan, event))
                         .unwrap_or(self.id),
                     epoch: self.sentinel_epoch,

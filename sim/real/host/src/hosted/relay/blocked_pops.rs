@@ -36,9 +36,7 @@ pub(super) fn count_blocked_pops<'a>(
         let value = fields.get(name).and_then(|value| value.parse().ok());
         value.unwrap_or(0_usize)
     };
-    let known = connections
-        .clone()
-        .filter(|connection| connection.is_blocked());
+    let known = connections.clone().filter(|connection| connection.blocked);
     // A pop that a pause has postponed then blocks without its timeout (`blockForKeys`, 8.1.1,
     // blocked.c:406). Only `blocked_clients` counts it, but that field includes postponed
     // clients during a pause.

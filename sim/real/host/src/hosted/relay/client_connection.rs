@@ -53,7 +53,7 @@ pub(super) struct ServerSideClientConnection {
     /// True if the server has read the first pending request and is holding it.
     postponed: bool,
     /// True if the first pending request is a `BLPOP` that has passed the gates and blocks.
-    blocked: bool,
+    pub(super) blocked: bool,
 }
 
 impl ServerSideClientConnection {
@@ -112,10 +112,6 @@ impl ServerSideClientConnection {
     /// Records that the server has read `bytes` bytes.
     pub(super) fn mark_read(&mut self, bytes: usize) {
         self.unread = self.unread.saturating_sub(bytes);
-    }
-
-    pub(super) fn is_blocked(&self) -> bool {
-        self.blocked
     }
 
     /// Returns how many of its unanswered requests can write.
@@ -267,8 +263,11 @@ impl ServerSideClientConnection {
 
         let replication = replies.replication_at_reply(true);
         let read_error = |text: &str| translate_failover_error(plan, self.node, text, replication);
-        let server = ReplyingRealServer::new(self.node, &read_error);
-        let was_primary = replies.replication()[0].role == Role::Primary;
+        let server = ReplyingRealServer {
+            node: self.node,
+            read_error: &read_error,
+        };
+        let was_primary = replies.replication[0].role == Role::Primary;
 
         let mut answered_writes = 0;
         for (request, reply) in external.server_wrote(self.slot, bytes, &server) {

@@ -28,7 +28,7 @@ struct OpenRequests {
 }
 
 /// The client connections of all servers in one run.
-pub(super) struct ClientConnections {
+pub(crate) struct ClientConnections {
     plan: Arc<Plan>,
     connections: BTreeMap<FileId, Box<ServerSideClientConnection>>,
     /// By the index of the server.
@@ -51,7 +51,8 @@ impl ClientConnections {
         self.connections.contains_key(&socket)
     }
 
-    pub(super) fn has_open_writes(&self, index: usize) -> bool {
+    /// Returns whether the server at `index` has yet to answer a client's write.
+    pub(crate) fn has_open_writes(&self, index: usize) -> bool {
         self.open_requests[index].writes > 0
     }
 
@@ -73,7 +74,7 @@ impl ClientConnections {
         let server = &servers[owning_server(socket)];
         let mut connection = ServerSideClientConnection::new(socket, server.node(), client, slot);
         // Real clients authenticate themselves.
-        if let Some(login) = server.access().client_login()
+        if let Some(login) = &server.access.client_login
             && !connection.is_external(&self.plan)
         {
             let bytes = encode(login);
@@ -111,7 +112,7 @@ impl ClientConnections {
         }
 
         let command = request.command;
-        let value_size = server.config().value_size as usize;
+        let value_size = server.config.value_size as usize;
         self.last_message.0 += u32::from(matches!(command, Command::Publish(_)));
         let bytes = encode(&command_words(
             &self.plan,
@@ -178,12 +179,12 @@ impl ClientConnections {
     }
 
     /// See [`ServerSideClientConnection::take_surplus`].
-    pub(super) fn take_surplus(&mut self, socket: FileId) -> Option<(HostId, SurplusReply)> {
+    pub(crate) fn take_surplus(&mut self, socket: FileId) -> Option<(HostId, SurplusReply)> {
         self.connections.get_mut(&socket)?.take_surplus()
     }
 
     /// See [`ServerSideClientConnection::postpone`].
-    pub(super) fn postpone(
+    pub(crate) fn postpone(
         &mut self,
         socket: FileId,
         replication: ReplicationStatus,
@@ -197,7 +198,7 @@ impl ClientConnections {
             return;
         };
         let waiting_pops = &mut self.open_requests[owning_server(socket)].waiting_pops;
-        if connection.waiting_pop().is_some() && !connection.is_blocked() {
+        if connection.waiting_pop().is_some() && !connection.blocked {
             waiting_pops.insert(socket);
         } else {
             waiting_pops.remove(&socket);
@@ -205,7 +206,7 @@ impl ClientConnections {
     }
 
     /// Returns whether the server at `index` has read a `BLPOP` that is not yet known to block.
-    pub(super) fn has_waiting_pops(&mut self, index: usize) -> bool {
+    pub(crate) fn has_waiting_pops(&mut self, index: usize) -> bool {
         let waiting_pops = &mut self.open_requests[index].waiting_pops;
         waiting_pops.retain(|socket| self.connections.contains_key(socket));
         !waiting_pops.is_empty()
@@ -213,7 +214,7 @@ impl ClientConnections {
 
     /// Marks the waiting pops of the server at `index` as blocked, if its reply to `INFO clients`
     /// counts all of them. Returns their events.
-    pub(super) fn confirm_pops(
+    pub(crate) fn confirm_pops(
         &mut self,
         index: usize,
         info: &str,
@@ -224,9 +225,7 @@ impl ClientConnections {
         let connections = (self.connections.iter())
             .filter(|(socket, _)| owning_server(**socket) == index)
             .map(|(_, connection)| &**connection);
-        let known = connections
-            .clone()
-            .filter(|connection| connection.is_blocked());
+        let known = connections.clone().filter(|connection| connection.blocked);
         let are_counted =
             count_blocked_pops(info, connections, others) >= known.count() + waiting_pops.len();
 

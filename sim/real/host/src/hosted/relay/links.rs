@@ -179,7 +179,7 @@ impl PeerLinks {
         to: SocketAddrV4,
         effects: &mut Vec<Effect>,
     ) {
-        let id = servers[owning_server(socket)].id();
+        let id = servers[owning_server(socket)].id;
         let Some((to, on_bus)) = servers.destination_of(to) else {
             return servers.with_files(socket, |files| files.fail(socket, Errno::CONNREFUSED));
         };
@@ -237,7 +237,7 @@ impl PeerLinks {
     }
 
     /// Asks the world for the connections that a server opened during the warm-up.
-    pub(super) fn redial(&self, server: usize, effects: &mut Vec<Effect>) {
+    pub(crate) fn redial(&self, server: usize, effects: &mut Vec<Effect>) {
         for (socket, link) in self
             .ends
             .iter()
@@ -274,7 +274,7 @@ impl PeerLinks {
             .get_mut(&socket)
             .filter(|link| link.origin.is_none())?;
         let peer = link.peer.filter(|peer| !is_script_socket(*peer))?;
-        let InstanceId::Sentinel(sentinel) = servers[owning_server(peer)].id() else {
+        let InstanceId::Sentinel(sentinel) = servers[owning_server(peer)].id else {
             return None;
         };
         let refusal = first_refusal(bytes).filter(|new| link.last_refusal.as_ref() != Some(new))?;
@@ -314,7 +314,7 @@ impl PeerLinks {
         if let Some(refusal) = self.note_refused_connection(socket, bytes) {
             effects.push(refusal);
         }
-        if let Some(paused_at) = observers[owning_server(socket)].paused_offset()
+        if let Some(paused_at) = observers[owning_server(socket)].state.paused_offset
             && self.feeds_replica(socket)
             && let Some(link) = self.ends.get_mut(&socket)
         {
@@ -332,7 +332,7 @@ impl PeerLinks {
             };
             if let Some(node) = server.node()
                 && link.in_handshake
-                && let Some(described) = handshake_message(segment, node, observers.repl_ids_mut())
+                && let Some(described) = handshake_message(segment, node, &mut observers.ids)
             {
                 message = described;
                 let is_ping = matches!(
@@ -358,7 +358,7 @@ impl PeerLinks {
                 let why = format!(
                     "{} replicated the writes of one transaction or script without MULTI and \
                      EXEC, so a replica can keep only a part of them.",
-                    server.quoted_name()
+                    server.quoted_name
                 );
                 effects.push(Effect::Violation(Cause::SplitTransaction, why));
             }
@@ -414,7 +414,7 @@ impl PeerLinks {
             return None;
         }
 
-        if let Some(paused_at) = observers[owning_server(socket)].paused_offset()
+        if let Some(paused_at) = observers[owning_server(socket)].state.paused_offset
             && link.pings.is_outdated_ack(paused_at, &bytes)
             && let Some(replica) = link
                 .peer
@@ -424,7 +424,7 @@ impl PeerLinks {
         }
 
         // Note when a linked replica receives each part of its replication stream.
-        if servers.clock().in_scenario()
+        if servers.clock.in_scenario()
             && link.replicates
             && link.origin.is_some()
             && let Some(status) = observers[owning_server(socket)].status()
@@ -439,7 +439,7 @@ impl PeerLinks {
     }
 
     /// Returns the server from which the one at `index` replicates, if neither has closed the link.
-    pub(super) fn replication_source(&self, index: usize) -> Option<usize> {
+    pub(crate) fn replication_source(&self, index: usize) -> Option<usize> {
         let ends = self.ends.iter().filter(|(socket, link)| {
             owning_server(**socket) == index && link.replicates && link.origin.is_some()
         });
@@ -449,7 +449,7 @@ impl PeerLinks {
     }
 
     /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
-    pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
+    pub(crate) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
         let mut ends = (self.ends.iter()).filter(|(socket, _)| owning_server(**socket) == index);
         ends.find_map(|(_, link)| link.stream.first_beyond(offset))
     }
@@ -467,12 +467,12 @@ impl PeerLinks {
             return;
         };
         if link.replicates && link.origin.is_some() {
-            observers[owning_server(socket)].add_streamed(count as u64);
+            observers[owning_server(socket)].streamed += count as u64;
         }
         if let Some(peer) = link.peer
             && servers.with_files(peer, |files| files.acknowledge(peer, count))
         {
-            effects.push(Effect::Wake(servers[owning_server(peer)].id()));
+            effects.push(Effect::Wake(servers[owning_server(peer)].id));
         }
     }
 

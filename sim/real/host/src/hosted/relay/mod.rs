@@ -19,14 +19,14 @@ mod translation;
 
 use std::sync::Arc;
 
-use rebound_engine::{Probability, Time};
+use rebound_engine::Probability;
 use rebound_kernel::{FileId, KernelOutput};
-use rebound_net::{CloseReason, ConnectFailure, HostId};
+use rebound_net::{ConnectFailure, HostId};
 use rebound_sim::client::ConnSlot;
 use rebound_sim::real::{Context, Effect};
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::programs::sockets::HALF_CLOSE;
-use rebound_sim::valkey::{Message, ReplOp, ReplicationStatus, ServerEvent};
+use rebound_sim::valkey::{Message, ReplOp};
 use xxhash_rust::xxh3::xxh3_64;
 
 pub(super) use self::blocked_pops::OtherBlockedClients;
@@ -39,7 +39,6 @@ pub(super) use self::replies::{DecodedReplyBatch, ReplyOutcome};
 use super::addresses;
 use super::launch::{RealServers, is_script_socket, owning_server};
 use super::observe::Observers;
-use super::reply_count::SurplusReply;
 
 /// The probability that a delivery is split across two reads.
 const SPLIT_READ: Probability = Probability::per_million(10_000);
@@ -54,8 +53,9 @@ pub(super) struct Delivery {
 /// The network connections of all servers in one run.
 pub(super) struct Relay {
     plan: Arc<Plan>,
-    links: PeerLinks,
-    clients: ClientConnections,
+    /// The connections between the servers' hosts, which scripts use too.
+    pub(super) links: PeerLinks,
+    pub(super) clients: ClientConnections,
 }
 
 impl Relay {
@@ -73,39 +73,15 @@ impl Relay {
         (!is_script_socket(peer)).then(|| owning_server(peer))
     }
 
-    /// Returns the connections between the servers' hosts, which scripts use too.
-    pub(super) fn links_mut(&mut self) -> &mut PeerLinks {
-        &mut self.links
-    }
-
-    /// Returns whether the server at `index` has yet to answer a client's write.
-    pub(super) fn has_open_writes(&self, index: usize) -> bool {
-        self.clients.has_open_writes(index)
-    }
-
-    /// Returns whether one of those is an external client's, whose reply will not say if it wrote.
+    /// Returns whether the server at `index` has yet to answer a write of an external client, whose
+    /// reply will not say if it wrote.
     pub(super) fn has_ambiguous_writes(&self, index: usize) -> bool {
         self.plan.visit.is_some() && self.clients.has_ambiguous_writes(index)
-    }
-
-    /// Returns the server from which the one at `index` replicates, if neither has closed the link.
-    pub(super) fn replication_source(&self, index: usize) -> Option<usize> {
-        self.links.replication_source(index)
-    }
-
-    /// Returns a time by which a command beyond `offset` had reached the replica at `index`.
-    pub(super) fn stream_arrived_beyond(&self, index: usize, offset: u64) -> Option<Time> {
-        self.links.stream_arrived_beyond(index, offset)
     }
 
     /// Holds back the output of the warm-up's connections until the world has made them again.
     pub(super) fn end_warm_up(&mut self) {
         self.links.detach_all();
-    }
-
-    /// Asks the world for the connections that the server at `index` opened during the warm-up.
-    pub(super) fn redial(&self, index: usize, effects: &mut Vec<Effect>) {
-        self.links.redial(index, effects);
     }
 
     /// Forgets the connections of the server at `index`, whose process is dead.
@@ -125,7 +101,7 @@ impl Relay {
     ) -> Option<FileId> {
         let (index, port) = servers.listener_at(host)?;
         let from = match addresses::process_at(&self.plan, peer) {
-            Some(id) => *servers[servers.index_of(id)].address().ip(),
+            Some(id) => *servers[servers.index_of(id)].address.ip(),
             None => addresses::of_host(&self.plan, peer),
         };
         let mut open = || {
@@ -166,12 +142,6 @@ impl Relay {
     ) {
         servers.with_files(socket, |files| files.fail_connect(socket, why));
         self.links.remove(servers, socket);
-    }
-
-    /// Tells a socket that its connection has ended. The relay keeps the connection until the server
-    /// closes the socket, because the server may first read what has arrived.
-    pub(super) fn notify_closed(servers: &mut RealServers, socket: FileId, how: CloseReason) {
-        servers.with_files(socket, |files| files.close_remotely(socket, how));
     }
 
     /// Puts the bytes of a message into a server's socket.
@@ -217,9 +187,9 @@ impl Relay {
             (bytes, None)
         };
 
-        let stream = servers[owning_server(socket)].streams().reads;
+        let stream = servers[owning_server(socket)].streams.reads;
         let splits =
-            servers.clock().in_scenario() && context.chooser.happens(stream, "split", SPLIT_READ);
+            servers.clock.in_scenario() && context.chooser.happens(stream, "split", SPLIT_READ);
         // A second draw would shift the stream, so the bytes choose the place.
         let place = splits.then(|| xxh3_64(&bytes) as usize % bytes.len().max(1));
         servers.with_files(socket, |files| files.receive(socket, &bytes, place));
@@ -258,7 +228,7 @@ impl Relay {
         let effects = &mut *context.effects;
         match output {
             KernelOutput::Listening { port, up } => {
-                servers[index].mark_listened();
+                servers[index].has_listened = true;
                 let mut hosts = servers.hosts(index);
                 if let Some((host, _)) = hosts.find(|(_, host_port)| *host_port == port) {
                     effects.push(Effect::Listen(host, up));
@@ -308,35 +278,5 @@ impl Relay {
             | KernelOutput::Exited { .. } => {}
         }
         Ok(())
-    }
-
-    /// Returns a reply without a request on a client's connection, after that client.
-    pub(super) fn take_surplus(&mut self, socket: FileId) -> Option<(HostId, SurplusReply)> {
-        self.clients.take_surplus(socket)
-    }
-
-    /// Returns the event for a client's request that a node has read from `socket` and is holding.
-    pub(super) fn postpone(
-        &mut self,
-        socket: FileId,
-        replication: ReplicationStatus,
-    ) -> Option<ServerEvent> {
-        self.clients.postpone(socket, replication)
-    }
-
-    /// Returns whether the server at `index` has read a `BLPOP` that is not yet known to block.
-    pub(super) fn has_waiting_pops(&mut self, index: usize) -> bool {
-        self.clients.has_waiting_pops(index)
-    }
-
-    /// Returns the events of the pops that a node's reply to `INFO clients` proves to be blocked.
-    pub(super) fn confirm_pops(
-        &mut self,
-        index: usize,
-        info: &str,
-        others: OtherBlockedClients,
-        replication: ReplicationStatus,
-    ) -> Vec<ServerEvent> {
-        self.clients.confirm_pops(index, info, others, replication)
     }
 }

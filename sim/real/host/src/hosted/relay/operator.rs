@@ -59,7 +59,7 @@ impl OperatorConnectionId {
 #[derive(Clone, Debug)]
 pub(crate) struct OperatorCommand {
     source: OperatorCommandSource,
-    words: Vec<String>,
+    pub(crate) words: Vec<String>,
     /// Further arguments, which need not be text.
     pub(crate) keys: Vec<Vec<u8>>,
     /// The number that the checks know its connection by.
@@ -153,10 +153,6 @@ impl OperatorCommand {
         }
     }
 
-    pub(crate) fn words(&self) -> &[String] {
-        &self.words
-    }
-
     /// Returns whether it is a `CLIENT PAUSE` that would also hold back the observer's `INFO`.
     fn pauses_all_clients(&self) -> bool {
         let is = |index: usize, word: &str| {
@@ -224,13 +220,13 @@ impl OperatorConnections {
     ) -> Option<(&OperatorConnectionId, &mut AdminConnection<OperatorCommand>)> {
         self.open
             .iter_mut()
-            .find(|(_, connection)| connection.socket() == Some(socket))
+            .find(|(_, connection)| connection.socket == Some(socket))
     }
 
     pub(crate) fn owns(&self, socket: FileId) -> bool {
         self.open
             .values()
-            .any(|connection| connection.socket() == Some(socket))
+            .any(|connection| connection.socket == Some(socket))
     }
 
     /// Sends a command, if the server runs. Before a pause of all clients, it exempts the `observer`.
@@ -248,12 +244,12 @@ impl OperatorConnections {
             return;
         };
         if command.pauses_all_clients() {
-            observer.set_exempt_from_pauses(true);
+            observer.connection.set_exempt_from_pauses(true);
             observer.flush(&mut kernel.files);
         }
         let words = command.words.iter().map(|word| word.as_bytes().to_vec());
         let arguments: Vec<Vec<u8>> = words.chain(command.keys.iter().cloned()).collect();
-        connection.send_bytes(&arguments, command);
+        connection.send(&arguments, command);
         connection.flush(&mut kernel.files);
     }
 
@@ -360,7 +356,7 @@ fn record_sentinel_reply(
             by,
             what,
             about: InstanceId::Sentinel(by),
-            epoch: observer.sentinel_epoch(),
+            epoch: observer.sentinel_epoch,
         }),
         None => Effect::SentinelError(command, to_printable_line(plan, error)),
     });
@@ -388,7 +384,11 @@ fn record_raw_reply(plan: &Plan, number: u32, reply: &Resp, context: &mut Contex
     } else {
         None
     };
-    let reply = RawCommandReply::new(context.now, number, error);
+    let reply = RawCommandReply {
+        at: context.now,
+        command: number,
+        error,
+    };
     context.effects.push(Effect::Replied(reply));
 }
 

@@ -17,9 +17,10 @@ pub(crate) enum ReplyOutcome {
 /// The decoded replies of one turn.
 pub(crate) struct DecodedReplyBatch {
     /// The server's state before and after the turn.
-    replication: [ReplicationStatus; 2],
+    pub(crate) replication: [ReplicationStatus; 2],
     outcomes: Vec<ReplyOutcome>,
-    count: u64,
+    /// The number of replies.
+    pub(crate) count: u64,
     /// The number of postponed commands that have run.
     released_commands: u32,
     /// The first replication link that the server has written to, with those bytes.
@@ -37,22 +38,12 @@ impl DecodedReplyBatch {
         }
     }
 
-    /// Returns the server's state before and after the turn.
-    pub(crate) fn replication(&self) -> [ReplicationStatus; 2] {
-        self.replication
-    }
-
     /// Returns the server's state when it made a reply. A node that was promoted in this turn can
     /// have refused a command only before that.
     pub(super) fn replication_at_reply(&self, refused: bool) -> ReplicationStatus {
         let [before, after] = self.replication;
         let promoted = before.role == Role::Replica && after.role == Role::Primary;
         if promoted && refused { before } else { after }
-    }
-
-    /// Returns the number of replies.
-    pub(crate) fn count(&self) -> u64 {
-        self.count
     }
 
     /// Counts a reply, which may be to a command that a pause had postponed.

@@ -63,7 +63,7 @@ pub(crate) fn request_words(
 
 /// Returns the line of a replay that shows a command, without its password.
 pub(crate) fn describe(plan: &Plan, command: &OperatorCommand) -> String {
-    let words = command.words().iter().map(|word| match word.as_str() {
+    let words = command.words.iter().map(|word| match word.as_str() {
         "" => "\"\"".to_owned(),
         word => word.to_owned(),
     });
@@ -103,11 +103,7 @@ pub(crate) fn listed_keys(reply: &Resp) -> Vec<Vec<u8>> {
 }
 
 fn elements(reply: &Resp) -> &[Resp] {
-    if let Resp::Array(items) = reply {
-        items
-    } else {
-        &[]
-    }
+    reply.items().unwrap_or_default()
 }
 
 /// Returns the parts of a reply that the resharding reads.

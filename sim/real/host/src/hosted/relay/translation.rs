@@ -3,7 +3,7 @@
 use rebound_engine::Time;
 use rebound_sim::real::Context;
 use rebound_sim::scenario::Plan;
-use rebound_sim::scenario::request::{request, value};
+use rebound_sim::scenario::request::request;
 use rebound_sim::valkey::{
     AddressBook, Command, CommandKind, ErrorKind, Gate, GateVerdict, MessageId, NodeId,
     RedirectKind, ReplOp, ReplicationStatus, Reply, Script, StoredValue, shard_channel,
@@ -89,7 +89,7 @@ pub(super) fn command_words(
     // The checks recognize a value or a message by its contents.
     if let Command::Script(Script::Set(write), _) = command {
         words[1] = "return redis.call('SET',KEYS[1],ARGV[1])".to_owned();
-        words.push(value(write));
+        words.push(write.payload());
     } else if let Command::Publish(_) = command {
         words[2] = message.0.to_string();
     } else if command == Command::Sentinel(rebound_sim::sentinel::SentinelQuery::PrimaryAddress) {

@@ -111,7 +111,7 @@ impl ScriptedConfiguration {
     /// Returns the server's configuration file: the scenario's settings without the node's role, and
     /// then the script's.
     pub(super) fn file_text(&self, plan: &Plan, server: &RealServerInstance) -> String {
-        let files = initial_files(plan, server.id(), server.incarnation(), server.binary());
+        let files = initial_files(plan, server.id, server.incarnation, &server.binary);
         let generated = files
             .iter()
             .filter(|(name, _)| *name == CONFIG_FILE)

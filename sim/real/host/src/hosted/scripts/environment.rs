@@ -22,14 +22,14 @@ pub(super) fn machine_options(
     seed: u64,
 ) -> ProgramMachineOptions {
     let server = &servers[index];
-    let clock = servers.clock();
-    let mut options = ProgramMachineOptions::new(seed, *server.address().ip());
+    let clock = servers.clock;
+    let mut options = ProgramMachineOptions::new(seed, *server.address.ip());
     options.host_name = plan.dns.records[index].short_name().to_owned();
     options.variables = variables(plan, servers, server);
     options
         .variables
         .push(("HOSTNAME".to_owned(), options.host_name.clone()));
-    options.wall_clock = server.with_clock_error(clock.epoch());
+    options.wall_clock = server.with_clock_error(clock.epoch);
     options.volume = Some(servers.directory_of(index));
     options
 }
@@ -42,26 +42,26 @@ fn variables(
 ) -> Vec<(String, String)> {
     let dns = &plan.dns;
     let host = |server: &RealServerInstance| {
-        if dns.announces_name(server.id()) {
-            dns.host_record(server.id()).name.clone()
+        if dns.announces_name(server.id) {
+            dns.host_record(server.id).name.clone()
         } else {
-            server.address().ip().to_string()
+            server.address.ip().to_string()
         }
     };
     let address =
-        |server: &RealServerInstance| format!("{}:{}", host(server), server.address().port());
+        |server: &RealServerInstance| format!("{}:{}", host(server), server.address.port());
 
     let endpoints: Vec<String> = servers.iter().map(address).collect();
     let (nodes, sentinels) = endpoints.split_at(plan.nodes.len());
     let primary = owner
         .node()
-        .map_or(owner.id(), |node| InstanceId::Node(plan.root_of(node)));
+        .map_or(owner.id, |node| InstanceId::Node(plan.root_of(node)));
 
     let always = [
         ("PATH", search_path(owner)),
         ("REBOUND_HOST", host(owner)),
-        ("REBOUND_PORT", owner.address().port().to_string()),
-        ("REBOUND_IP", owner.address().ip().to_string()),
+        ("REBOUND_PORT", owner.address.port().to_string()),
+        ("REBOUND_IP", owner.address.ip().to_string()),
         (
             "REBOUND_INITIAL_PRIMARY",
             endpoints[servers.index_of(primary)].clone(),
@@ -71,7 +71,7 @@ fn variables(
         ("REBOUND_SERVICE", plan.sentinel_service().to_owned()),
     ];
 
-    let password = owner.access().settings().required_password.clone();
+    let password = owner.access.settings.required_password.clone();
     let password = password.map(|password| ("REBOUND_PASSWORD", password));
     always
         .into_iter()
@@ -83,7 +83,7 @@ fn variables(
 /// Returns the caller's `PATH`, and then the server's directory for its `valkey-cli`.
 fn search_path(server: &RealServerInstance) -> String {
     let inherited = std::env::var("PATH").unwrap_or_else(|_| "/usr/bin:/bin".to_owned());
-    let tools = server.binary().executable.with_file_name("");
+    let tools = server.binary.executable.with_file_name("");
     format!("{inherited}:{}", tools.display())
 }
 
@@ -99,12 +99,12 @@ pub(super) fn in_container(
     let server = &host.servers[host.index];
     let container = &spec.containers[script.container];
     // A pod has the address and the data directory of its first server: its node, if it has one.
-    let ip = *host.servers[pod.members[0]].address().ip();
+    let ip = *host.servers[pod.members[0]].address.ip();
     let expand = |text: &String| text.replace(POD_IP_REFERENCE, &ip.to_string());
 
     let mut options = ProgramMachineOptions::new(seed, ip);
     options.host_name.clone_from(&spec.name);
-    options.wall_clock = server.with_clock_error(host.servers.clock().epoch());
+    options.wall_clock = server.with_clock_error(host.servers.clock.epoch);
     options.variables = Vec::from(
         [("PATH", PATH), ("TMPDIR", "/tmp")]
             .map(|(name, value)| (name.to_owned(), value.to_owned())),
@@ -158,7 +158,7 @@ fn find_client(server: &RealServerInstance) -> Option<PathBuf> {
     let names = ["valkey-cli", "redis-cli"].map(PathBuf::from);
     let beside = names
         .clone()
-        .map(|name| server.binary().executable.with_file_name(name));
+        .map(|name| server.binary.executable.with_file_name(name));
     beside
         .iter()
         .chain(&names)

@@ -59,7 +59,7 @@ pub(super) struct NodeScriptRunner {
 fn cannot_run(host: &ScriptHost<'_>, label: &str, error: impl Display) -> ServerError {
     ServerError::new(format!(
         "the {label} of {} {error}",
-        host.servers[host.index].name()
+        host.servers[host.index].name
     ))
 }
 
@@ -71,7 +71,7 @@ impl NodeScriptRunner {
         context: &mut Context<'_>,
     ) -> Result<NodeScriptRunner, ServerError> {
         let mut runner = NodeScriptRunner::default();
-        if let Some(folder) = &servers.binaries().script_folder {
+        if let Some(folder) = &servers.binaries.script_folder {
             runner.pods = pod::match_pods(folder, plan, servers)?;
         }
         for pod in &mut runner.pods {
@@ -273,7 +273,7 @@ impl NodeScriptRunner {
             && let Some(script) = self.foreground(host.index)
         {
             let what = "was still running at the end of the grace period, and was killed";
-            let text = script.describe_failure(host.servers[host.index].quoted_name(), what);
+            let text = script.describe_failure(&host.servers[host.index].quoted_name, what);
             context
                 .effects
                 .push(Effect::Violation(Cause::UnfinishedScript, text));
@@ -363,7 +363,7 @@ impl NodeScriptRunner {
     ) -> Result<Option<AfterScript>, ServerError> {
         let index = host.index;
         let now = context.now;
-        let clock = host.servers.clock();
+        let clock = host.servers.clock;
 
         if let Some(pod) = self.pod_mut(index)
             && pod.ready_at.is_some_and(|at| at <= now)

@@ -21,7 +21,7 @@ const MIN_HANG: Duration = Duration::secs(1);
 
 /// Returns the error for a start script that fails during the warm-up.
 pub(crate) fn initial_start_error(servers: &RealServers, failure: &str) -> ServerError {
-    let option = if servers.binaries().script_folder.is_some() {
+    let option = if servers.binaries.script_folder.is_some() {
         "--scripts"
     } else {
         "--start-script"
@@ -44,8 +44,8 @@ pub(super) fn report_missing_files(
     let Some(text) = script.describe_missing(host.servers, host.index) else {
         return Ok(());
     };
-    let binaries = host.servers.binaries();
-    let in_scenario = host.servers.clock().in_scenario();
+    let binaries = &host.servers.binaries;
+    let in_scenario = host.servers.clock.in_scenario();
     let is_container = binaries.script_folder.is_some();
     // Any other script has all files of the user's machine, so its failure is a finding.
     let has_succeeded = matches!(
@@ -75,7 +75,7 @@ impl NodeScriptRunner {
     ) -> Result<Option<AfterScript>, ServerError> {
         if script.machine.exposes_rdrand() {
             host.servers
-                .binaries()
+                .binaries
                 .scripts_expose_rdrand
                 .store(true, Relaxed);
         }
@@ -108,10 +108,10 @@ impl NodeScriptRunner {
             ProgramExit::Signal(_) => (Cause::FatalSignal, true),
         };
         let failure =
-            script.describe_failure(host.servers[host.index].quoted_name(), &exit.to_string());
+            script.describe_failure(&host.servers[host.index].quoted_name, &exit.to_string());
         let violation = script.violation(
             cause,
-            host.servers[host.index].quoted_name(),
+            &host.servers[host.index].quoted_name,
             &exit.to_string(),
         );
 
@@ -143,7 +143,7 @@ impl NodeScriptRunner {
                 }
                 return Ok(Some(AfterScript::TerminateServer));
             }
-            ScriptPhase::Background if has_failed && !host.servers.clock().in_scenario() => {
+            ScriptPhase::Background if has_failed && !host.servers.clock.in_scenario() => {
                 return Err(initial_start_error(host.servers, &failure));
             }
             ScriptPhase::Background => {
@@ -168,8 +168,8 @@ impl NodeScriptRunner {
         what: &str,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let text = script.describe_failure(host.servers[host.index].quoted_name(), what);
-        if !host.servers.clock().in_scenario() {
+        let text = script.describe_failure(&host.servers[host.index].quoted_name, what);
+        if !host.servers.clock.in_scenario() {
             return Err(initial_start_error(host.servers, &text));
         }
 
@@ -182,7 +182,7 @@ impl NodeScriptRunner {
         );
         context
             .effects
-            .push(script.violation(cause, host.servers[host.index].quoted_name(), what));
+            .push(script.violation(cause, &host.servers[host.index].quoted_name, what));
 
         // The servers that wait for an init container wait for its next attempt too.
         for member in self.pod_members(host.index) {
@@ -225,7 +225,7 @@ impl NodeScriptRunner {
             }
             // A script may go on after `valkey-server &`. In a new cluster it would try to form the cluster,
             // which `nodes.conf` has already done.
-            if host.plan.cluster.is_none() || host.servers.clock().in_scenario() {
+            if host.plan.cluster.is_none() || host.servers.clock.in_scenario() {
                 script.phase = ScriptPhase::Background;
                 self.running.push((host.index, script));
             }
@@ -243,7 +243,7 @@ impl NodeScriptRunner {
         if !configuration.ignored.is_empty() {
             let names: Vec<&str> = configuration.ignored.iter().map(String::as_str).collect();
             let names = names.join(", ");
-            host.servers.binaries().warn_once_each(&format!(
+            host.servers.binaries.warn_once_each(&format!(
     "these settings of the start script are ignored, because Rebound or the scenario decides them: {names}"
 ));
         }
@@ -291,7 +291,7 @@ impl NodeScriptRunner {
             }
             let elapsed = Duration::millis(now.since(script.started_at).as_nanos() / 1_000_000);
             let what = format!("had not executed the server after {elapsed}, when the run ended");
-            let text = script.describe_failure(servers[*index].quoted_name(), &what);
+            let text = script.describe_failure(&servers[*index].quoted_name, &what);
             Some((Cause::UnfinishedScript, text))
         };
         self.running.iter().filter_map(describe).collect()

@@ -62,7 +62,7 @@ pub(super) fn match_pods(
         let mut members = Vec::new();
         let mut containers = Vec::new();
         for (index, server) in servers.iter().enumerate() {
-            let role = ScriptContainerRole::Server(server.name().to_owned());
+            let role = ScriptContainerRole::Server(server.name.clone());
             if let Some(container) = spec
                 .containers
                 .iter()
@@ -110,7 +110,7 @@ pub(super) fn match_pods(
         Some(index) => Err(mismatch(format!(
             "no container in {} runs {}",
             folder.path.display(),
-            servers[index].name()
+            servers[index].name
         ))),
         None => Ok(pods),
     }
@@ -141,7 +141,7 @@ impl RunningPod {
                 .discard_pod()
                 .map_err(|error| write_error(&error))?;
             self.finished_init_containers = 0;
-            self.is_pending = servers.clock().in_scenario();
+            self.is_pending = servers.clock.in_scenario();
         }
 
         for &member in &self.members {
@@ -168,7 +168,7 @@ impl RunningPod {
         for &member in &self.members {
             context
                 .resolver
-                .set_running(context.now, servers[member].id(), is_ready);
+                .set_running(context.now, servers[member].id, is_ready);
         }
     }
 
@@ -179,7 +179,7 @@ impl RunningPod {
             .iter()
             .all(|member| *member == index || servers[*member].is_running())
         {
-            let seconds = if servers.clock().in_scenario() {
+            let seconds = if servers.clock.in_scenario() {
                 self.spec().ready_after_seconds
             } else {
                 0

@@ -41,18 +41,18 @@ impl ScriptHost<'_> {
     /// own. Sentinel N is a sidecar of node N, unless a machine or a folder of scripts says otherwise.
     fn destination(&self, mut to: SocketAddrV4) -> SocketAddrV4 {
         if to.ip().is_loopback() {
-            to.set_ip(*self.servers[self.index].address().ip());
+            to.set_ip(*self.servers[self.index].address.ip());
         }
 
-        let has_pods = self.servers.binaries().script_folder.is_some();
+        let has_pods = self.servers.binaries.script_folder.is_some();
         if to.port() != sentinel::PORT || has_pods || self.servers.destination_of(to).is_some() {
             return to;
         }
 
         let nodes = self.servers.iter().take(self.plan.nodes.len());
         let mut pods = nodes.zip(self.servers.iter().skip(self.plan.nodes.len()));
-        let pod = pods.find(|(node, _)| node.address().ip() == to.ip() && node.address() != to);
-        pod.map_or(to, |(_, sidecar)| sidecar.address())
+        let pod = pods.find(|(node, _)| node.address.ip() == to.ip() && node.address != to);
+        pod.map_or(to, |(_, sidecar)| sidecar.address)
     }
 }
 
@@ -144,7 +144,7 @@ impl ScriptProcess {
     /// Describes the files and programs that the script of the server at `index` has lacked, if any.
     pub(super) fn describe_missing(&self, servers: &RealServers, index: usize) -> Option<String> {
         self.missing.first()?;
-        let advice = match &servers.binaries().script_folder {
+        let advice = match &servers.binaries.script_folder {
             Some(folder) => format!(
                 "Copy each file from the container's image to the same path below {}",
                 folder.path.join(IMAGE_DIRECTORY).display()
@@ -154,7 +154,7 @@ impl ScriptProcess {
         Some(format!(
             "The {} of {} did not find {}. {advice}.",
             self.label,
-            servers[index].quoted_name(),
+            servers[index].quoted_name,
             self.missing.join(", ")
         ))
     }
@@ -195,7 +195,7 @@ impl ScriptProcess {
         } else if let Input::Closed(_, how) = input {
             self.machine.close(socket, how);
         } else if let Input::Received(_, message) = input {
-            let links = host.relay.links_mut();
+            let links = &mut host.relay.links;
             let effects = &mut *context.effects;
             if let Some(bytes) = links.on_message_arrived(
                 host.servers,
@@ -226,7 +226,7 @@ impl ScriptProcess {
         let mut end = None;
         for output in self
             .machine
-            .run(host.servers.clock().kernel_time(context.now))?
+            .run(host.servers.clock.kernel_time(context.now))?
         {
             end = end.or(self.carry_out(host, output, context));
         }
@@ -255,14 +255,9 @@ impl ScriptProcess {
             ProgramOutput::Connect { socket, to, .. } => self.connect(host, socket, to, effects),
             ProgramOutput::Wrote { socket, bytes } => {
                 let id = *self.sockets.get(&socket)?;
-                host.relay.links_mut().send(
-                    host.servers,
-                    host.observers,
-                    id,
-                    &bytes,
-                    true,
-                    effects,
-                );
+                host.relay
+                    .links
+                    .send(host.servers, host.observers, id, &bytes, true, effects);
             }
             ProgramOutput::Keepalive(socket, options) => {
                 effects.push(Effect::Keepalive(
@@ -272,11 +267,11 @@ impl ScriptProcess {
             }
             ProgramOutput::HalfClosed(socket) => host
                 .relay
-                .links_mut()
+                .links
                 .half_close(*self.sockets.get(&socket)?, effects),
             ProgramOutput::Closed { socket, reset } => self.close(host, socket, reset, effects),
             ProgramOutput::DnsQuery { socket, bytes } => {
-                let from = host.plan.names().party_host(host.servers[host.index].id());
+                let from = host.plan.names().party_host(host.servers[host.index].id);
                 let (latency, response) =
                     context
                         .resolver
@@ -297,6 +292,10 @@ impl ScriptProcess {
                 return Some(ScriptEnd::ServerExec(arguments));
             }
             ProgramOutput::Exited(exit) => return Some(ScriptEnd::Exited(exit)),
+            ProgramOutput::Thread { .. }
+            | ProgramOutput::Read { .. }
+            | ProgramOutput::CallLine { .. }
+            | ProgramOutput::TimeLimits(..) => {}
         }
         None
     }
@@ -311,7 +310,7 @@ impl ScriptProcess {
         let id = host.servers[host.index].new_script_socket();
         let to = host.destination(to);
 
-        let links = host.relay.links_mut();
+        let links = &mut host.relay.links;
         links.dial(host.servers, id, to, effects);
         if links.contains(id) {
             self.sockets.insert(socket, id);
@@ -328,7 +327,7 @@ impl ScriptProcess {
         effects: &mut Vec<Effect>,
     ) {
         if let Some(id) = self.sockets.remove(&socket) {
-            host.relay.links_mut().remove(host.servers, id);
+            host.relay.links.remove(host.servers, id);
             // As for a server, a reset precedes the close.
             if resets {
                 effects.push(Effect::Abort(id.0.into()));

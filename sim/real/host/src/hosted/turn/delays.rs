@@ -67,12 +67,12 @@ pub(super) fn run_kernel(
     met: &mut Vec<u16>,
     context: &mut Context<'_>,
 ) -> Result<(), KernelError> {
-    let id = server.id();
-    let disk = server.streams().disk;
+    let id = server.id;
+    let disk = server.streams.disk;
     let in_scenario = clock.in_scenario();
-    let load = load_time(server.config(), observer);
+    let load = load_time(&server.config, observer);
     let save = if in_scenario {
-        server.config().snapshot_save
+        server.config.snapshot_save
     } else {
         Duration::ZERO
     };

@@ -124,7 +124,7 @@ impl Turn<'_> {
         }
 
         let index = self.index;
-        self.observer().begin_turn(context.now);
+        self.observer().connection.begin_turn(context.now);
         self.operator.begin_turn(context.now);
         self.send_exercise_batches(context.now);
 
@@ -132,7 +132,7 @@ impl Turn<'_> {
         let was_primary = self.observer().is_primary();
         let start = self
             .servers
-            .clock()
+            .clock
             .kernel_time(context.now)
             .max(self.kernel().now());
 
@@ -141,7 +141,7 @@ impl Turn<'_> {
         // The change count, `rdb_changes_since_last_save`, decides that.
         let counts_changes =
             self.relay.has_ambiguous_writes(index) || self.checks.awaits_change_count(index);
-        let has_writes = counts_changes || self.relay.has_open_writes(index);
+        let has_writes = counts_changes || self.relay.clients.has_open_writes(index);
         let asks_offset = was_primary && has_writes && self.can_be_asked();
         if asks_offset {
             self.observer().send(&["ROLE"], ObserverQuery::Offset);
@@ -159,7 +159,10 @@ impl Turn<'_> {
         let mut replies = DecodedReplyBatch::new(before, self.observer().replication_status());
         self.flush(was_primary, &mut deferred, &mut replies, context)?;
         // Only now has the relay seen which pops the server has read without answering them.
-        if !deferred.has_stopped() && self.relay.has_waiting_pops(index) && self.can_be_asked() {
+        if !deferred.has_stopped()
+            && self.relay.clients.has_waiting_pops(index)
+            && self.can_be_asked()
+        {
             self.observer()
                 .send(&["INFO", "clients"], ObserverQuery::BlockedClients);
             self.run_iteration(false, &mut deferred, context)?;
@@ -175,7 +178,7 @@ impl Turn<'_> {
         if let Some(external) = &mut context.external {
             external.end_server_turn(replies.replicated());
         }
-        self.checks.surplus_replies_mut(index).add_turn(
+        self.checks.surplus_replies[index].add_turn(
             context.now,
             deferred.surplus_replies,
             &deferred.closed_sockets,
@@ -190,8 +193,8 @@ impl Turn<'_> {
         } else {
             self.kernel().now().since(start)
         };
-        let config = self.server().config();
-        let duration = config.turn_time + config.service_time.times(replies.count()) + computed;
+        let config = &self.server().config;
+        let duration = config.turn_time + config.service_time.times(replies.count) + computed;
 
         for condition in deferred.conditions {
             context
@@ -211,7 +214,7 @@ impl Turn<'_> {
             .begin_turn(self.servers, self.observers, index, now);
         for (connection, database, words) in self.exercise.clients_mut(index).newly_sent.drain(..) {
             let connection = ExchangeConnection::Exercise(connection);
-            let exchanges = self.checks.exchanges_mut();
+            let exchanges = &mut self.checks.exchanges;
             exchanges.blocked[index].select(connection, database);
             exchanges.on_sent(self.servers, index, connection, &words, now);
         }
@@ -273,11 +276,11 @@ impl Turn<'_> {
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
         let index = self.index;
-        let clock = self.servers.clock();
+        let clock = self.servers.clock;
         let (kernel, observer, operator) = self.process();
         operator.flush(&mut kernel.files);
         observer.flush(&mut kernel.files);
-        kernel.files.priority_socket = observer.socket();
+        kernel.files.priority_socket = observer.connection.socket;
 
         let server = &mut self.servers[index];
         let observer = &self.observers[index];
@@ -314,7 +317,7 @@ impl Turn<'_> {
             // A crash handler may do anything, and the crash is what the user wants to hear about.
             Err(_) if self.server().is_crashing() => deferred.exit = Some(ProcessExit::Unknown),
             Err(KernelError::Spinning(seconds))
-                if clock.in_scenario() && self.server().has_listened() =>
+                if clock.in_scenario() && self.server().has_listened =>
             {
                 deferred.exit = Some(ProcessExit::Spun(seconds));
             }
@@ -333,11 +336,14 @@ impl Turn<'_> {
 
     /// Returns a reply without a request, if the owner of `socket` has just read one.
     fn take_surplus(&mut self, socket: FileId) -> Option<SurplusOutput> {
-        let (recipient, reply) = if self.observer().socket() == Some(socket) {
-            (ReplyRecipient::Observer, self.observer().take_surplus()?)
+        let (recipient, reply) = if self.observer().connection.socket == Some(socket) {
+            (
+                ReplyRecipient::Observer,
+                self.observer().connection.take_surplus()?,
+            )
         } else if let Some((number, reply)) = self.operator.take_surplus(socket) {
             (ReplyRecipient::Operator(number), reply)
-        } else if let Some((client, reply)) = self.relay.take_surplus(socket) {
+        } else if let Some((client, reply)) = self.relay.clients.take_surplus(socket) {
             (ReplyRecipient::Client(client), reply)
         } else {
             let clients = self.exercise.clients_mut(self.index);
@@ -360,12 +366,12 @@ impl Turn<'_> {
         deferred: &mut DeferredServerOutput,
         context: &mut Context<'_>,
     ) -> Result<(), String> {
-        let observer = self.observer().socket();
+        let observer = self.observer().connection.socket;
         let exercise = self.exercise.clients_mut(self.index);
         match output {
             KernelOutput::Log(line) => self.handle_log_line(&line, context),
             // A cluster node can change its view without logging, but then it saves `nodes.conf`.
-            KernelOutput::Renamed if self.servers.clock().in_scenario() => {
+            KernelOutput::Renamed if self.servers.clock.in_scenario() => {
                 self.observer().mark_stale()
             }
             KernelOutput::Renamed
@@ -373,7 +379,7 @@ impl Turn<'_> {
             | KernelOutput::DnsQuery { .. } => {}
             KernelOutput::Wrote { socket, bytes, .. } if Some(socket) == observer => {
                 self.kernel().files.acknowledge(socket, bytes.len());
-                for (query, reply) in self.observer().receive(&bytes)? {
+                for (query, reply) in self.observer().connection.receive(&bytes)? {
                     self.handle_observer_reply(query, reply, asked_offset, deferred, context);
                 }
             }
@@ -429,8 +435,7 @@ impl Turn<'_> {
                 // A sanitizer reports an error and then exits with a code.
                 let report = self.server().take_crash_report();
                 if is_fatal || (report.is_some() && matches!(exit, ProcessExit::Code(_))) {
-                    let what =
-                        format!("A child process of {} {exit}.", self.server().quoted_name());
+                    let what = format!("A child process of {} {exit}.", self.server().quoted_name);
                     context
                         .effects
                         .push(self.server().crash_effect(&what, exit, report));
@@ -464,7 +469,7 @@ impl Turn<'_> {
         if line.text.is_empty() {
             return;
         }
-        let source = if line.from_child && server.has_listened() {
+        let source = if line.from_child && server.has_listened {
             "child: "
         } else {
             ""
@@ -488,7 +493,7 @@ impl Turn<'_> {
             return;
         }
         let observer = &mut self.observers[self.index];
-        if self.servers.clock().in_scenario() {
+        if self.servers.clock.in_scenario() {
             observer.mark_stale();
             self.checks.on_log_line(self.index);
         }
@@ -524,13 +529,13 @@ impl Turn<'_> {
             }
             ObserverQuery::Status { last } => {
                 if last && self.plan.cluster.is_some() {
-                    let incarnation = self.servers[self.index].incarnation();
+                    let incarnation = self.servers[self.index].incarnation;
                     let table = reply.text().unwrap_or_default();
                     self.servers.cluster_ids.learn(node, incarnation, &table);
 
                     // The table shows when unanswered PINGs were sent, which starts failure timers.
                     let time_zero =
-                        self.servers[self.index].wall_clock(self.servers.clock(), Time::ZERO);
+                        self.servers[self.index].wall_clock(self.servers.clock, Time::ZERO);
                     let pings =
                         annotations::of_node_table(&table, &self.servers.cluster_ids, time_zero);
                     context.effects.extend(pings.map(Effect::Annotate));
@@ -554,6 +559,7 @@ impl Turn<'_> {
                 let others = self.exercise.clients_mut(self.index).count_blocked();
                 for event in self
                     .relay
+                    .clients
                     .confirm_pops(self.index, &info, others, replication)
                 {
                     context
@@ -578,7 +584,7 @@ impl Turn<'_> {
                 );
             }
             ObserverQuery::Ignored => {}
-            ObserverQuery::Other => self.observer().keep_reply(reply),
+            ObserverQuery::Other => self.observer().replies.push(reply),
         }
     }
 
@@ -633,7 +639,7 @@ impl Turn<'_> {
             );
         }
         for connection in deferred.closed.drain(..) {
-            self.checks.exchanges_mut().on_closed(index, connection);
+            self.checks.exchanges.on_closed(index, connection);
         }
         self.place_node(deferred, context);
 
@@ -650,10 +656,10 @@ impl Turn<'_> {
 
         // A server that has stopped within an iteration may still answer what it has read.
         if self.server().is_polling() {
-            let [_, after] = replies.replication();
+            let [_, after] = replies.replication;
             let postponed = read_sockets
                 .into_iter()
-                .filter_map(|socket| self.relay.postpone(socket, after));
+                .filter_map(|socket| self.relay.clients.postpone(socket, after));
             context.effects.extend(postponed.map(record));
         }
         Ok(())
@@ -666,10 +672,10 @@ impl Turn<'_> {
         context: &mut Context<'_>,
     ) {
         let index = self.index;
-        let id = self.server().id();
+        let id = self.server().id;
         let node = self.server().node();
         for (command, reply) in deferred.operator_replies.drain(..) {
-            self.checks.exchanges_mut().on_reply(
+            self.checks.exchanges.on_reply(
                 self.servers,
                 self.observers,
                 index,
@@ -722,7 +728,7 @@ impl Turn<'_> {
         context: &mut Context<'_>,
     ) {
         let node = self.server().node();
-        let replication = replies.replication();
+        let replication = replies.replication;
         for outcome in replies.drain_outcomes() {
             match (outcome, node) {
                 (_, None) => {}
@@ -769,11 +775,11 @@ impl Turn<'_> {
         exit: ProcessExit,
         context: &mut Context<'_>,
     ) -> Result<(), ServerError> {
-        let in_scenario = self.servers.clock().in_scenario();
+        let in_scenario = self.servers.clock.in_scenario();
         let server = &mut self.servers[self.index];
         let observer = &self.observers[self.index];
         let report = server.take_crash_report();
-        if !in_scenario || !server.has_listened() {
+        if !in_scenario || !server.has_listened {
             let summary = report.map(|report| server.crash_summary(&report));
             return Err(match summary {
                 Some(summary) => server.server_error(&format!("crashed at start-up: {summary}")),
@@ -782,7 +788,7 @@ impl Turn<'_> {
         }
 
         let is_loading_strictly = observer.status().is_none_or(|status| status.loading)
-            && !self.checks.durability().loads_truncated_aof(self.index);
+            && !self.checks.durability.loads_truncated_aof(self.index);
         // Valkey documents some exits after a disk fault, and those are not crashes.
         if server.excuse_exit(
             exit,
@@ -796,12 +802,12 @@ impl Turn<'_> {
 
         let orderly = exit == ProcessExit::Code(0) && report.is_none();
         if !orderly {
-            let what = format!("{} {exit}.", server.quoted_name());
+            let what = format!("{} {exit}.", server.quoted_name);
             context
                 .effects
                 .push(server.crash_effect(&what, exit, report));
         } else if let Some(node) = server.node() {
-            let lagging = observer.lagging_replicas();
+            let lagging = observer.state.lagging_replicas;
             let event = ServerEvent::Process(ProcessEvent::ShutsDown { lagging });
             context
                 .effects

@@ -23,7 +23,7 @@ use crate::traffic::rhythm::{ShardDemand, UsualIntervals};
 use crate::traffic::unanswered::REPLY_TIME;
 
 /// An outage, or its part so far.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, Debug, Default)]
 pub(super) struct UnservedPeriod {
     pub since: Time,
     pub until: Time,
@@ -445,16 +445,8 @@ impl OutagePeriodFinder<'_> {
         let mut period = period.unwrap_or(UnservedPeriod {
             since,
             until: since,
-            has_ended: false,
-            failed_attempts: 0,
             example: gap.neighbour,
-            last_attempt_at: Time::ZERO,
-            pause: None,
-            is_without_demand: false,
-            refused_by: None,
-            retry_interval: Duration::ZERO,
-            is_still_waiting: false,
-            has_used_lost_connection: false,
+            ..UnservedPeriod::default()
         });
 
         let lost_at = setback
@@ -467,11 +459,7 @@ impl OutagePeriodFinder<'_> {
 
         if let SetbackKind::Command(id) = setback.kind {
             let attempt = self.all.facts.attempt(id);
-            let is_refusal = matches!(
-                attempt.outcome,
-                AttemptOutcome::Redirected(_) | AttemptOutcome::Failed(CommandOutcome::Error(_))
-            );
-            period.refused_by = if is_refusal {
+            period.refused_by = if attempt.is_refused() {
                 self.all.connection_of(attempt).node
             } else {
                 None

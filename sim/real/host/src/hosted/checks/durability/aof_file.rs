@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::resp::parse_number;
+
 /// A command of an append-only file.
 pub(super) type AofCommand<'a> = Vec<&'a [u8]>;
 
@@ -18,10 +20,6 @@ fn take_line<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     line.strip_suffix(b"\r\n")
 }
 
-fn number<T: std::str::FromStr>(bytes: &[u8]) -> Option<T> {
-    str::from_utf8(bytes).ok()?.parse().ok()
-}
-
 /// Reads a command. An annotation, such as a timestamp, has no words.
 fn take_command<'a>(rest: &mut &'a [u8]) -> Option<AofCommand<'a>> {
     let header = take_line(rest)?;
@@ -29,11 +27,11 @@ fn take_command<'a>(rest: &mut &'a [u8]) -> Option<AofCommand<'a>> {
         return Some(Vec::new());
     }
     let take_word = |_| {
-        let length: usize = number(take_line(rest)?.strip_prefix(b"$")?)?;
+        let length: usize = parse_number(take_line(rest)?.strip_prefix(b"$")?)?;
         rest.split_off(..length.checked_add(2)?)?
             .strip_suffix(b"\r\n")
     };
-    (0..number::<u32>(header.strip_prefix(b"*")?)?)
+    (0..parse_number::<u32>(header.strip_prefix(b"*")?)?)
         .map(take_word)
         .collect()
 }
@@ -86,7 +84,7 @@ impl PredictedStrings {
         let known = |key: &[u8]| self.values.get(key)?.get(&self.database).cloned();
         let value = match (&command[0].to_ascii_uppercase()[..], &command[1..]) {
             (b"SELECT", [database]) => {
-                self.database = number(database).unwrap_or_default();
+                self.database = parse_number(database).unwrap_or_default();
                 return;
             }
             (b"SET", [_, value]) => Some(Some(value.to_vec())),
@@ -95,7 +93,10 @@ impl PredictedStrings {
                 known(key).map(|old| Some([&old.unwrap_or_default(), *more].concat()))
             }
             (b"INCR", [key]) => known(key)
-                .and_then(|old| old.map_or(Some(0_i64), |old| number(&old))?.checked_add(1))
+                .and_then(|old| {
+                    old.map_or(Some(0_i64), |old| parse_number(&old))?
+                        .checked_add(1)
+                })
                 .map(|new| Some(new.to_string().into_bytes())),
             _ => None,
         };

@@ -105,10 +105,10 @@ impl DurabilityChecks {
     ) {
         let state = &mut self.servers[index];
         // Not all releases of Redis 7.0 sync the directory after a rename.
-        let syncs_directories = server.binary().is_at_least(7, 2);
+        let syncs_directories = server.binary.is_at_least(7, 2);
         let within = self.plan.checks.broken_durability.within;
         state.monitor = DurabilityMonitor::new(
-            server.quoted_name(),
+            &server.quoted_name,
             &started.config_text,
             syncs_directories,
             within,
@@ -117,10 +117,10 @@ impl DurabilityChecks {
         let manifest = state.monitor.settings.manifest.as_ref();
         state.aof = manifest.and_then(|path| RecoverableAof::read(&started.directory.join(path)));
         state.recovery_replies.clear();
-        if server.config().persistence == Persistence::None {
+        if server.config.persistence == Persistence::None {
             state.promised_writes.clear();
         }
-        let port = server.address().port();
+        let port = server.address.port();
         if let Some(kernel) = server.kernel_mut() {
             kernel.files.input_report_port = state.monitor.needs_input().then_some(port);
         }
@@ -138,7 +138,7 @@ impl DurabilityChecks {
         output: &KernelOutput,
         context: &mut Context<'_>,
     ) {
-        let now = servers.clock().kernel_time(context.now);
+        let now = servers.clock.kernel_time(context.now);
         let ServerDurability {
             monitor,
             synced_offset,
@@ -183,7 +183,7 @@ impl DurabilityChecks {
             monitor.end_iteration(now, disk.is_impaired(now), |id| disk.is_durable(id));
         }
 
-        if servers.clock().in_scenario() {
+        if servers.clock.in_scenario() {
             let findings = monitor.unreported_findings.drain(..);
             effects.extend(findings.map(|(cause, text)| Effect::Violation(cause, text)));
         }
@@ -289,7 +289,8 @@ impl DurabilityChecks {
 
         self.judged_causes.insert(Cause::TornTransaction);
         // A cluster node serves no reads at this time, and deletes the keys of other nodes' slots.
-        let is_readable = self.plan.cluster.is_none() && !observer.is_exempt_from_pauses();
+        let is_readable =
+            self.plan.cluster.is_none() && !observer.connection.is_exempt_from_pauses();
         if let Some((cause, text)) = aof.judge_file() {
             state.monitor.record_finding(cause, || text);
         } else if is_readable && reloads_aof(&self.plan) {
@@ -317,7 +318,7 @@ impl DurabilityChecks {
             && has_current_files(server)
             && let Some(data) = KeyspaceSnapshot::parse(std::mem::take(&mut state.recovery_replies))
             && let Some(appended) = aof.appended()
-            && let Ok(table) = server.binary().commands()
+            && let Ok(table) = server.binary.commands()
         {
             self.judged_causes.insert(Cause::WrongRecovery);
             let mut found = aof.judge_data(&data, &appended, &*table);
@@ -326,12 +327,12 @@ impl DurabilityChecks {
             if appended.is_empty() {
                 // The incarnation changes when the server loses its volume.
                 if let Some((volume, file, earlier)) = &state.last_recovery
-                    && *volume == server.incarnation()
+                    && *volume == server.incarnation
                     && *file == aof
                 {
                     found = found.or_else(|| compare_restarts(earlier, &data));
                 }
-                state.last_recovery = Some((server.incarnation(), aof, data));
+                state.last_recovery = Some((server.incarnation, aof, data));
             }
 
             if let Some(text) = found {

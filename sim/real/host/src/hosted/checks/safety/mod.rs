@@ -321,43 +321,43 @@ impl SafetyRuleMonitor {
         let server = &servers[index];
         let old = std::mem::take(&mut self.watched[index]);
         let mut new = WatchedServerState {
-            incarnation: server.incarnation(),
+            incarnation: server.incarnation,
             is_reconfigured: old.is_reconfigured,
             reported_causes: old.reported_causes,
             resyncs: server
-                .binary()
+                .binary
                 .has_reworded(LogTopic::Resyncs)
                 .then(LinkResyncReader::default),
             ..WatchedServerState::default()
         };
         // Real clients (`plan.visit`) and scripts can send `FAILOVER` with `FORCE` too.
         new.failover.may_be_forced = self.plan.visit.is_some() || servers.has_scripts();
-        new.context.now = servers.clock().kernel_time(now);
+        new.context.now = servers.clock.kernel_time(now);
 
         // A server that could not save, or has lost its volume, has made promises that it cannot keep.
         let has_saved = !old.context.cannot_save && old.incarnation == new.incarnation;
-        match server.id() {
+        match server.id {
             InstanceId::Node(_) if self.plan.cluster.is_none() => {}
             InstanceId::Node(_) => {
                 new.file = directory.join("nodes.conf");
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
-                new.is_polled = !server.binary().is_at_least(7, 2);
+                new.is_polled = !server.binary.is_at_least(7, 2);
 
                 let promises = match old.cluster {
                     Some(rules) if has_saved => rules.promises,
                     Some(_) | None => Default::default(),
                 };
                 let empty_primaries_report =
-                    server.binary().build.product != "valkey" || !server.binary().is_at_least(8, 0);
+                    server.binary.build.product != "valkey" || !server.binary.is_at_least(8, 0);
                 new.cluster = ClusterNodeRules::new(
-                    server.config(),
+                    &server.config,
                     empty_primaries_report,
                     &new.file_text,
                     promises,
                     &mut new.context,
                 );
             }
-            InstanceId::Sentinel(_) if server.binary().has_reworded(LogTopic::SentinelEvents) => {
+            InstanceId::Sentinel(_) if server.binary.has_reworded(LogTopic::SentinelEvents) => {
                 warn_of_unjudged(
                     servers,
                     index,
@@ -366,7 +366,7 @@ impl SafetyRuleMonitor {
                 );
             }
             // The rules recognize commands by their standard names.
-            InstanceId::Sentinel(_) if server.access().settings().sends_renamed_commands => {}
+            InstanceId::Sentinel(_) if server.access.settings.sends_renamed_commands => {}
             InstanceId::Sentinel(_) => {
                 new.file = directory.join(CONFIG_FILE);
                 new.file_text = fs::read_to_string(&new.file).unwrap_or_default();
@@ -416,18 +416,18 @@ impl SafetyRuleMonitor {
                 if let Some(rules) = &mut watched.cluster
                     && bytes.starts_with(b"+CONTINUE")
                 {
-                    rules.record_link_up(servers.clock().kernel_time(now));
+                    rules.record_link_up(servers.clock.kernel_time(now));
                 }
                 watched
                     .min_replicas
-                    .hear_from(peer, servers.clock().kernel_time(now));
+                    .hear_from(peer, servers.clock.kernel_time(now));
             }
         }
     }
 
     /// Prepares for the output of a server that runs at `now`.
     pub(super) fn begin_iteration(&mut self, servers: &RealServers, index: usize, now: Time) {
-        let now = servers.clock().kernel_time(now);
+        let now = servers.clock.kernel_time(now);
         let watched = &mut self.watched[index];
         if watched.is_polled {
             watched.reread_file();
@@ -497,7 +497,7 @@ impl SafetyRuleMonitor {
             watched.on_log_line(
                 text,
                 event,
-                server.config().replica_read_only && !watched.is_reconfigured,
+                server.config.replica_read_only && !watched.is_reconfigured,
             );
         }
     }
@@ -532,7 +532,7 @@ impl SafetyRuleMonitor {
             (None, None) => {
                 watched
                     .failover
-                    .on_bytes_written(peer, servers[peer].quoted_name(), bytes, context)
+                    .on_bytes_written(peer, &servers[peer].quoted_name, bytes, context)
             }
         }
     }
@@ -572,9 +572,9 @@ impl SafetyRuleMonitor {
         let server = &servers[index];
         let watched = &mut self.watched[index];
         let links = replication.map(|state| state.link);
-        watched.on_write_acknowledged(links, server.config().replica_read_only && is_current);
+        watched.on_write_acknowledged(links, server.config.replica_read_only && is_current);
         if is_current && replication.iter().all(|state| state.role == Role::Primary) {
-            (watched.min_replicas).judge_write(server.config(), &mut watched.context);
+            (watched.min_replicas).judge_write(&server.config, &mut watched.context);
         }
     }
 
@@ -617,7 +617,7 @@ impl SafetyRuleMonitor {
 
         if let Some(rules) = &mut watched.cluster {
             for event in rules.unlogged.take(&servers.cluster_ids) {
-                observer.on_cluster_event(event);
+                observer.state.on_cluster_event(event);
                 record(ServerEvent::Cluster(event));
             }
         }
@@ -639,7 +639,7 @@ impl SafetyRuleMonitor {
         index: usize,
         effects: &mut Vec<Effect>,
     ) {
-        let in_scenario = servers.clock().in_scenario();
+        let in_scenario = servers.clock.in_scenario();
         let watched = &mut self.watched[index];
         // Rules that have lost track of their Sentinel may have misjudged it.
         if watched.sentinel.take_if(|rules| rules.is_lost).is_some() {
@@ -649,9 +649,7 @@ impl SafetyRuleMonitor {
         for (cause, text) in watched.context.violations.drain(..) {
             // Without its usual message, a snapshot that merely ends early would pass for corrupt.
             if cause == Cause::CorruptSnapshot
-                && servers[index]
-                    .binary()
-                    .has_reworded(LogTopic::ShortSnapshots)
+                && servers[index].binary.has_reworded(LogTopic::ShortSnapshots)
             {
                 warn_of_unjudged(
                     servers,
@@ -665,7 +663,7 @@ impl SafetyRuleMonitor {
                 } else {
                     "Before the scenario's start, "
                 };
-                let name = servers[index].quoted_name();
+                let name = &servers[index].quoted_name;
                 let text = addresses::with_names(&self.plan, &text);
                 let mut details = Vec::new();
                 if cause == Cause::ReplicatedCommandFailed
@@ -687,19 +685,19 @@ impl SafetyRuleMonitor {
 }
 
 fn warn_of_unjudged(servers: &RealServers, index: usize, messages: &str, rules: &str) {
-    let path = servers[index].binary().given_path.display();
-    servers.binaries().warn_once_each(&format!(
+    let path = servers[index].binary.given_path.display();
+    servers.binaries.warn_once_each(&format!(
         "{path} has reworded its {messages}, so Rebound does not judge {rules}."
     ));
 }
 
 fn warn_of_unlogged(servers: &RealServers, index: usize, change: &str) {
     let server = &servers[index];
-    servers.binaries().warn_once(&format!(
+    servers.binaries.warn_once(&format!(
         "the server {} ({}) {change} without a log line that Rebound recognizes. Checks that \
              read elections and failovers from the log may miss findings. Restore the message's \
              wording.",
-        server.name(),
-        server.binary().given_path.display()
+        server.name,
+        server.binary.given_path.display()
     ));
 }

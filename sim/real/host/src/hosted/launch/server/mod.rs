@@ -86,27 +86,32 @@ pub(crate) struct StartedProcess {
 
 /// A node or Sentinel. It outlives its processes.
 pub(crate) struct RealServerInstance {
-    id: InstanceId,
-    name: String,
+    pub(crate) id: InstanceId,
+    pub(crate) name: String,
     /// The name as a sentence has it.
-    quoted_name: String,
-    address: SocketAddrV4,
-    binary: Arc<VerifiedServerBinary>,
+    pub(crate) quoted_name: String,
+    pub(crate) address: SocketAddrV4,
+    /// The binary on which its next process starts.
+    pub(crate) binary: Arc<VerifiedServerBinary>,
     /// `address` and `binary` at the start of a run.
     initial: (SocketAddrV4, Arc<VerifiedServerBinary>),
     /// True if a restart has set the address, which then overrides the configuration file.
     has_moved: bool,
-    config: Config,
-    access: ServerAccess,
-    streams: ServerRandomStreams,
+    /// The scenario's configuration of a node, or the defaults for a Sentinel.
+    pub(crate) config: Config,
+    pub(crate) access: ServerAccess,
+    pub(crate) streams: ServerRandomStreams,
     process: Option<ServerProcess>,
     /// The offset of its wall clock from the other machines', in nanoseconds.
     clock_error: i64,
     log: String,
     log_folder: LogFolder,
-    has_listened: bool,
-    reached_lines: Vec<u32>,
-    last_line_hits: BTreeMap<u32, Time>,
+    /// True if any of its processes has listened in this run.
+    pub(crate) has_listened: bool,
+    /// The IDs of the watched lines that its killed processes have reached in this run.
+    pub(crate) reached_lines: Vec<u32>,
+    /// The latest time at which each changed line has run, by its ID.
+    pub(crate) last_line_hits: BTreeMap<u32, Time>,
     /// The disk while no process has it.
     idle_disk: EmulatedDisk,
     disk_faults: DiskFaultState,
@@ -117,8 +122,8 @@ pub(crate) struct RealServerInstance {
     starts: u32,
     script_sockets: u32,
     scripted: ScriptedIdentity,
-    /// The number of times that it has lost its volume.
-    incarnation: u32,
+    /// The number of times that it has lost its volume, and with it its ID.
+    pub(crate) incarnation: u32,
     /// The address of its last process.
     last_address: SocketAddrV4,
 }
@@ -196,42 +201,12 @@ impl RealServerInstance {
         self.incarnation = 0;
     }
 
-    pub(crate) fn id(&self) -> InstanceId {
-        self.id
-    }
-
     /// Returns its ID as a node, or `None` for a Sentinel.
     pub(crate) fn node(&self) -> Option<NodeId> {
         match self.id {
             InstanceId::Node(node) => Some(node),
             InstanceId::Sentinel(_) => None,
         }
-    }
-
-    pub(crate) fn quoted_name(&self) -> &str {
-        &self.quoted_name
-    }
-
-    pub(crate) fn name(&self) -> &str {
-        &self.name
-    }
-
-    pub(crate) fn address(&self) -> SocketAddrV4 {
-        self.address
-    }
-
-    /// Returns the binary on which its next process starts.
-    pub(crate) fn binary(&self) -> &VerifiedServerBinary {
-        &self.binary
-    }
-
-    /// Returns the scenario's configuration of a node, or the defaults for a Sentinel.
-    pub(crate) fn config(&self) -> &Config {
-        &self.config
-    }
-
-    pub(crate) fn streams(&self) -> ServerRandomStreams {
-        self.streams
     }
 
     /// Returns the kernel of its process, or `None` if it has no process.
@@ -252,20 +227,6 @@ impl RealServerInstance {
         self.kernel().is_some_and(EmulatedKernel::is_polling)
     }
 
-    /// Returns whether any of its processes has listened in this run.
-    pub(crate) fn has_listened(&self) -> bool {
-        self.has_listened
-    }
-
-    pub(crate) fn mark_listened(&mut self) {
-        self.has_listened = true;
-    }
-
-    /// Returns the IDs of the watched lines that its killed processes have reached in this run.
-    pub(crate) fn reached_lines(&self) -> &[u32] {
-        &self.reached_lines
-    }
-
     /// Records `now` as the time of the changed lines that have run since the last call.
     pub(crate) fn time_changed_lines(&mut self, now: Time) {
         if let Some(process) = &self.process
@@ -279,11 +240,6 @@ impl RealServerInstance {
         }
     }
 
-    /// Returns the latest of those times for each line, by its ID.
-    pub(crate) fn last_line_hits(&self) -> &BTreeMap<u32, Time> {
-        &self.last_line_hits
-    }
-
     /// Returns a loopback connection to it, which opens when it is first flushed.
     pub(crate) fn admin_connection<T>(&self) -> AdminConnection<T> {
         self.access.operator_connection(self.address.port())
@@ -294,23 +250,10 @@ impl RealServerInstance {
         self.access.observer_connection(self.address.port())
     }
 
-    pub(crate) fn access(&self) -> &ServerAccess {
-        &self.access
-    }
-
-    /// Returns the number of times that it has lost its volume, and with it its ID.
-    pub(crate) fn incarnation(&self) -> u32 {
-        self.incarnation
-    }
-
     /// Gives its next process a new address.
     pub(crate) fn move_to(&mut self, ip: Ipv4Addr) {
         self.address.set_ip(ip);
         self.has_moved = true;
-    }
-
-    pub(super) fn set_binary(&mut self, binary: Arc<VerifiedServerBinary>) {
-        self.binary = binary;
     }
 
     /// Returns the name as a file name.
@@ -566,7 +509,7 @@ impl RealServerInstance {
 
     /// Returns the time since 1970 that its machine shows at `now`.
     pub(crate) fn wall_clock(&self, clock: RunClock, now: Time) -> Duration {
-        self.with_clock_error(clock.epoch() + clock.kernel_time(now).since(Time::ZERO))
+        self.with_clock_error(clock.epoch + clock.kernel_time(now).since(Time::ZERO))
     }
 
     /// Returns what its machine shows when the other wall clocks show `exact`.
@@ -577,7 +520,7 @@ impl RealServerInstance {
 
     pub(super) fn set_wall_clock(&self, clock: RunClock) {
         if let Some(kernel) = self.kernel() {
-            kernel.set_wall_clock(self.with_clock_error(clock.epoch()));
+            kernel.set_wall_clock(self.with_clock_error(clock.epoch));
         }
     }
 
