@@ -2,7 +2,7 @@
 //! the model.
 
 use rebound_fidelity::recording::{RecordedEvent, RecordingFileLine};
-use rebound_fidelity::{cluster, compact, compare_recording, parse, sentinels};
+use rebound_fidelity::{agreement_table, cluster, compact, compare_recording, parse, sentinels};
 use rebound_sim::valkey::Behaviour;
 
 use super::{MB, Target, assert_explained};
@@ -43,7 +43,7 @@ fn compare(lines: &[RecordingFileLine]) -> Result<(), String> {
     } else if cluster::has_topology(lines) {
         cluster::histories(lines, version, 1).map(drop)
     } else {
-        compare_recording(lines, version).map(|agreement| drop(agreement.table()))
+        compare_recording(lines, version).map(|agreement| drop(agreement_table(&agreement)))
     };
     compared.map_err(|error| error.to_string())
 }

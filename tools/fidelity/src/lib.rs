@@ -11,12 +11,14 @@
 //!   [`sentinels`], and for a live run by a [`ReferenceModelRuns`] and by [`distributions`].
 //! - [`live`] starts real servers in real time, runs a scenario on them and records it.
 
+mod agreement;
 mod dispatch;
 pub mod live;
 mod observe;
 pub mod recording;
 mod replay;
 
+pub use agreement::{agreement_table, agreement_title, format_observations};
 pub use dispatch::compare_recording;
 pub use observe::envelope::ReferenceModelRuns;
 pub use observe::findings::{LiveFindings, check_live_support, run_checks};

@@ -1,6 +1,4 @@
-//! The result of comparing real servers with the model, and its text table.
-
-use std::fmt::Write;
+//! The result of comparing real servers with the model.
 
 use rebound_sim::scenario::{escape, truncate};
 use schemars::JsonSchema;
@@ -8,7 +6,6 @@ use serde::Serialize;
 
 /// The result of comparing one recording with the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename = "Agreement")]
 pub struct ModelAgreement {
     /// Short name of the recorded version, such as `8.1.8`.
     pub label: String,
@@ -30,7 +27,6 @@ pub struct ModelAgreement {
 
 /// One compared aspect of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename = "Observation")]
 pub struct ComparedAspect {
     /// The aspect, such as `c3: redirects and replies of its commands`.
     pub what: String,
@@ -42,7 +38,7 @@ pub struct ComparedAspect {
 
 /// The result of comparing one aspect.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename = "Outcome", rename_all = "snake_case")]
+#[serde(rename_all = "snake_case")]
 pub enum ConformanceOutcome {
     /// The model matches the recording.
     Agrees,
@@ -57,7 +53,6 @@ pub enum ConformanceOutcome {
 
 /// One difference between a recording and the model.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename = "Difference")]
 pub struct ModelVsRecordingMismatch {
     /// Milliseconds since the start of the recording.
     pub at_ms: f64,
@@ -84,67 +79,13 @@ impl ModelAgreement {
     pub fn compared(&self) -> u32 {
         self.observations.iter().map(|o| o.compared).sum()
     }
-
-    /// Returns the version, script and run number on one line.
-    pub fn title(&self) -> String {
-        let label = sanitize(&self.label);
-        let scenario = sanitize(&self.scenario);
-        format!(
-            "{label} {scenario}-{} run {}",
-            sanitize(&self.variant),
-            self.n
-        )
-    }
-
-    /// Returns the title and the table of observations.
-    pub fn table(&self) -> String {
-        let title = self.title();
-        let version = sanitize(&self.version_line);
-        let rows = format_observations(&self.observations);
-        format!("{title} ({version}), against {}\n{rows}", self.version)
-    }
-}
-
-/// Formats observations as an aligned table, with each one's differences below its row.
-pub fn format_observations(observations: &[ComparedAspect]) -> String {
-    let mut table = String::new();
-    let whats: Vec<String> = observations.iter().map(|o| sanitize(&o.what)).collect();
-    let width = whats.iter().map(|what| what.chars().count());
-    let width = width.max().unwrap_or(0);
-    for (observation, what) in observations.iter().zip(&whats) {
-        let compared = observation.compared;
-        let verdict = match &observation.outcome {
-            ConformanceOutcome::Agrees => "agrees".to_owned(),
-            ConformanceOutcome::Differs(differences) => format!("{} differ", differences.len()),
-            ConformanceOutcome::NotCompared { why } => format!("not compared: {}", sanitize(why)),
-        };
-        let _ = writeln!(table, "  {what:<width$}  {compared:>5}  {verdict}");
-        if let ConformanceOutcome::Differs(differences) = &observation.outcome {
-            append_differences(differences, &mut table);
-        }
-    }
-    table
-}
-
-/// Appends differences in three columns: time, recording, model.
-fn append_differences(differences: &[ModelVsRecordingMismatch], table: &mut String) {
-    let recorded: Vec<String> = differences.iter().map(|d| sanitize(&d.recorded)).collect();
-    let width = recorded.iter().map(|recorded| recorded.chars().count());
-    let width = width.max().unwrap_or(0).max("recorded".len());
-
-    let _ = writeln!(table, "    {:>10}  {:<width$}  model", "ms", "recorded");
-    for (difference, recorded) in differences.iter().zip(&recorded) {
-        let at_ms = difference.at_ms;
-        let model = sanitize(&difference.model);
-        let _ = writeln!(table, "    {at_ms:>10.1}  {recorded:<width$}  {model}");
-    }
 }
 
 /// Limit on a text from a recording in the table, in characters.
 const MAX_TEXT_LENGTH: usize = 1_000;
 
 /// Escapes and truncates text that may come from an untrusted recording.
-pub(crate) fn sanitize(text: &str) -> String {
+pub fn sanitize(text: &str) -> String {
     truncate(&escape(text), MAX_TEXT_LENGTH)
 }
 
@@ -163,15 +104,6 @@ pub fn compared_aspect(
         } else {
             ConformanceOutcome::Differs(differences)
         },
-    }
-}
-
-/// Returns an observation that was skipped, with the reason.
-pub fn not_compared_reason(what: impl Into<String>, why: impl Into<String>) -> ComparedAspect {
-    ComparedAspect {
-        what: what.into(),
-        compared: 0,
-        outcome: ConformanceOutcome::NotCompared { why: why.into() },
     }
 }
 
@@ -214,19 +146,6 @@ mod tests {
         assert!(!agreement(vec![]).agrees());
         assert!(!agreement(vec![(0, ConformanceOutcome::NotCompared { why })]).agrees());
         assert!(agreement(vec![(1, ConformanceOutcome::Agrees)]).agrees());
-    }
-
-    #[test]
-    fn differences_stand_side_by_side() {
-        let difference = ModelVsRecordingMismatch {
-            at_ms: 12.345,
-            recorded: "+OK".to_owned(),
-            model: "-READONLY".to_owned(),
-        };
-        let agreement = agreement(vec![(7, ConformanceOutcome::Differs(vec![difference]))]);
-        assert!(!agreement.agrees());
-        let table = agreement.table();
-        assert!(table.contains("c3: commands      7  1 differ"), "{table}");
-        assert!(table.contains("      12.3  +OK       -READONLY"), "{table}");
+        assert!(!agreement(vec![(7, ConformanceOutcome::Differs(Vec::new()))]).agrees());
     }
 }

@@ -83,14 +83,6 @@ impl ServerBinary {
             version: behaviour,
         })
     }
-
-    /// Returns whether the binary's own version is at least `major.minor`, whatever behaviour is
-    /// forced.
-    pub fn is_at_least(&self, major: u32, minor: u32) -> bool {
-        let is_redis = self.version_line.starts_with("Redis");
-        let executable = || std::fs::read(&self.path).unwrap_or_default();
-        rebound_host::build_release::release_of(&self.label, is_redis, executable) >= (major, minor)
-    }
 }
 
 /// Returns the binary's output for `--version`.

@@ -11,7 +11,7 @@ use crate::virtual_time::ComparedRunMetrics;
 
 /// The verdict of real servers on a finding of the model.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename = "Verdict", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum FindingConfirmation {
     /// The real servers have the finding too.
     Confirmed,
@@ -23,7 +23,6 @@ pub enum FindingConfirmation {
 
 /// One check's findings in a model run, with the verdict of real servers.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
-#[serde(rename = "FindingJudged")]
 pub struct FindingsWithLiveVerdict {
     /// The check.
     pub check: CheckId,

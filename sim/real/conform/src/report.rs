@@ -129,7 +129,6 @@ impl ConformReport {
 
 /// A part of a scenario, or a check, that live servers do not support.
 #[derive(Clone, Serialize, JsonSchema)]
-#[schemars(rename = "Step")]
 pub struct LiveUnsupportedFeature {
     /// Its JSON path, such as `timeline[2]`, or the name of the check.
     pub place: String,
@@ -145,7 +144,6 @@ impl From<LiveRunObstacle> for LiveUnsupportedFeature {
 
 /// A comparison of phase lengths and counts between repeated live runs and the model's runs.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Together")]
 pub struct LiveVsModelStatistics {
     /// The path of the server binary.
     pub source: String,
@@ -199,7 +197,6 @@ impl LiveVsModelStatistics {
 
 /// The part of a run's result that is specific to `--random`.
 #[derive(Serialize, JsonSchema)]
-#[serde(rename = "RandomRun")]
 pub struct RandomScenarioResult {
     /// The scenario's seed.
     pub seed: u64,
@@ -211,7 +208,6 @@ pub struct RandomScenarioResult {
 
 /// A minimised scenario in which real servers and the model differ.
 #[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Smallest")]
 pub struct MinimisedMismatchScenario {
     /// The scenario, as in a scenario file.
     pub scenario: Value,
@@ -223,7 +219,6 @@ pub struct MinimisedMismatchScenario {
 
 /// The random scenarios whose first differing row is of one kind, on one server.
 #[derive(Serialize, JsonSchema)]
-#[serde(rename = "DifferenceKind")]
 pub struct ScenariosByMismatchKind {
     /// The kind of that row.
     pub kind: String,
@@ -238,7 +233,6 @@ pub struct ScenariosByMismatchKind {
 
 /// The result of one injected defect on one server.
 #[derive(Serialize, JsonSchema)]
-#[serde(rename = "DefectDetection")]
 pub struct InjectedDefectResult {
     /// The server's short version name.
     pub label: String,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rebound_engine::Duration;
 use rebound_sim::scenario::{
-    Action, LiveRunObstacle, Plan, RandomFaultsPlan, ResetOptions, StepTiming, TimelineStep,
+    LiveRunObstacle, Plan, RandomFaultsPlan, ResetOptions, StepTiming, TimelineStep,
 };
 use rebound_sim::world::random_faults;
 
@@ -42,10 +42,12 @@ pub fn fix_faults(
             continue;
         }
 
+        let mut action = spec.action.clone();
+        action.set_duration(drawn.lasts);
         fixed.timeline.push(TimelineStep {
             occasion: StepTiming::At(drawn.begins),
             after: Duration::ZERO,
-            action: with_duration(&spec.action, drawn.lasts),
+            action,
             // A random fault that has no effect must not make the run inconclusive.
             may_fail: true,
             reset: ResetOptions::default(),
@@ -54,11 +56,4 @@ pub fn fix_faults(
 
     fixed.faults = RandomFaultsPlan::default();
     (fixed, left_out)
-}
-
-/// Returns `action` with its duration set to `lasts`.
-fn with_duration(action: &Action, lasts: Duration) -> Action {
-    let mut action = action.clone();
-    action.set_duration(lasts);
-    action
 }

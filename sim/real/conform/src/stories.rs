@@ -17,7 +17,6 @@ use crate::virtual_time::ModelVsRealPlan;
 
 /// The events of one scenario on real servers and in the model.
 #[derive(Serialize, JsonSchema)]
-#[serde(rename = "Stories")]
 pub struct LiveAndModelEvents {
     /// The events observed on the real servers.
     real: Vec<StoryLine>,
@@ -38,7 +37,7 @@ fn story_filter(plan: &Plan) -> StoryFilter {
 fn story(plan: &Arc<Plan>, begins: Time, version: &'static Behaviour, seed: u64) -> Vec<StoryLine> {
     let mut filter = story_filter(plan);
     filter.from = begins;
-    let mut sink = NarratingSink::new(plan, version, filter, Vec::new());
+    let mut sink = NarratingSink::new(plan, version, filter, None, Vec::new());
     ScenarioRunner::new(plan.clone(), version).run(seed, &mut sink);
     let mut lines = sink.finish();
     for line in &mut lines {
@@ -57,7 +56,7 @@ impl LiveAndModelEvents {
         begins: Time,
         version: &'static Behaviour,
     ) -> LiveAndModelEvents {
-        let mut real = NarratingSink::new(plan, version, story_filter(plan), Vec::new());
+        let mut real = NarratingSink::new(plan, version, story_filter(plan), None, Vec::new());
         for record in records {
             real.record(record);
         }
@@ -76,8 +75,8 @@ impl LiveAndModelEvents {
         seed: u64,
     ) -> LiveAndModelEvents {
         LiveAndModelEvents {
-            real: story(plan.plan(), plan.begins(), real, seed),
-            model: story(plan.plan(), plan.begins(), model, seed),
+            real: story(plan.plan(), plan.begins_at, real, seed),
+            model: story(plan.plan(), plan.begins_at, model, seed),
             seed,
         }
     }

@@ -29,6 +29,7 @@ use super::process::cluster_config::nodes_conf;
 use super::process::ports::{BusPorts, ServerPorts, free_port, free_ports_apart};
 use super::process::server::{InitialServerRole, LiveProcess};
 use super::proxy::{bus, replication};
+use super::release::is_at_least;
 use super::stagger::StartupDelays;
 use super::timeline::LiveTimelineExecutor;
 use super::unblock::unblock_pops;
@@ -224,7 +225,7 @@ fn prepare_nodes(
         let initial_role = match &plan.cluster {
             Some(cluster) => {
                 // 7.0 would parse a shard ID in `nodes.conf` as a host name.
-                let with_shards = binary.is_at_least(7, 2);
+                let with_shards = is_at_least(binary, 7, 2);
                 InitialServerRole::InCluster(nodes_conf(plan, cluster, ports, id, with_shards))
             }
             None => {
@@ -283,7 +284,7 @@ fn allocate_listeners(
         };
         let (own, own_bus) = match &bus {
             // Before 7.0, the bus port is fixed at the client port plus 10000.
-            Some(_) if !binary.is_at_least(7, 0) => free_ports_apart()?,
+            Some(_) if !is_at_least(binary, 7, 0) => free_ports_apart()?,
             Some(_) => (free_port()?, free_port()?),
             None => (free_port()?, 0),
         };

@@ -1,9 +1,8 @@
 //! The error types for running a scenario on real servers.
 
-use std::fmt;
-
 /// A failure to run a scenario on real servers. The message names the server.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{message}")]
 pub struct LiveError {
     pub(super) message: String,
     /// True if the timeline had started. An unusable server binary fails before that.
@@ -18,14 +17,6 @@ impl LiveError {
         }
     }
 }
-
-impl fmt::Display for LiveError {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.message)
-    }
-}
-
-impl std::error::Error for LiveError {}
 
 /// The reason that an attempt at a live run ended early.
 pub(crate) enum LiveAttemptError {

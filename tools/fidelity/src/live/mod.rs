@@ -14,6 +14,7 @@ mod operator;
 mod poll;
 mod process;
 mod proxy;
+mod release;
 mod seed;
 mod sentinels;
 mod stagger;

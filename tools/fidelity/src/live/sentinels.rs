@@ -22,6 +22,7 @@ use super::net::listener::ProxyListener;
 use super::process::ports::ServerPorts;
 use super::process::server::LiveProcess;
 use super::proxy::tcp::{self, ProxyConnectionParams};
+use super::release::is_at_least;
 use super::timeline::LiveTimelineExecutor;
 use crate::observe::sentinels::SentinelLogNameMap;
 use crate::recording::RecordedEvent;
@@ -61,7 +62,7 @@ fn sentinel_config_lines(
 
     let ports = sentinels[usize::from(id.0)];
     let from = ports.from.unwrap_or(Ipv4Addr::LOCALHOST);
-    let mut lines = if binary.is_at_least(7, 0) {
+    let mut lines = if is_at_least(binary, 7, 0) {
         vec![
             "bind 127.0.0.1".to_owned(),
             format!("bind-source-addr {from}"),

@@ -15,7 +15,50 @@ use rebound_view::RunState;
 /// # Errors
 /// Returns the reason if the check needs information that is not visible from outside.
 pub const fn check_live_support(check: CheckId) -> Result<(), &'static str> {
-    check.description().real_time
+    match check {
+        CheckId::Bounce
+        | CheckId::LostWrite
+        | CheckId::TwoPrimaries
+        | CheckId::NoPrimary
+        | CheckId::StuckClient
+        | CheckId::ErrorSurfaced
+        | CheckId::ConnectionStorm => Ok(()),
+        CheckId::DuplicateWrite => Err("needs a server's dataset before each write"),
+        CheckId::LostMessage => Err("needs each message's path through the servers"),
+        CheckId::UndoneMigration => Err("needs each node's view of slot ownership at every moment"),
+        CheckId::TwoInOneEpoch | CheckId::UnvotedElection => {
+            Err("needs to know who voted for whom, which servers only write to their logs")
+        }
+        CheckId::StaleRedirect => Err(
+            "needs each server's role at the instant of a redirect, and polling is only \
+             accurate to a few milliseconds",
+        ),
+        CheckId::ThunderingHerd => Err("needs the instant at which a server reads each request"),
+        CheckId::EarlyUnblock => {
+            Err("needs the instant at which a server releases a blocked command")
+        }
+        CheckId::StaleRead => Err("needs the order of writes inside a server"),
+        CheckId::Linearizability => {
+            Err("needs one clock for all clients and servers, to the microsecond")
+        }
+        CheckId::BudgetExceeded => Err("it concerns only the model's budget"),
+        CheckId::OrphanedReplica => Err("needs a run that outlasts a full resync"),
+        CheckId::ServerCrash => Err("the model has no crashes to compare with"),
+        CheckId::FalseQuorum => Err("needs the instants at which each Sentinel marks a node down"),
+        CheckId::DivergedReplica
+        | CheckId::OverstatedWait
+        | CheckId::InconsistentSlots
+        | CheckId::SentinelDisagreement => Err("needs the state of several servers at one instant"),
+        CheckId::MissingRedirect => Err("needs the node and the keys of each refused command"),
+        CheckId::UnsafeElection => Err("needs the bytes that each server reads and writes"),
+        CheckId::BrokenInvariant => Err("the model has no log to compare with"),
+        CheckId::StillBlocked => Err("needs the action exercise, which runs only in virtual time"),
+        CheckId::NotSimulated => Err("it concerns only the model's limits"),
+        CheckId::BrokenDurability => Err("the model has no system calls to compare with"),
+        CheckId::NotJudged => Err("it concerns only real clients"),
+        CheckId::LongOutage => Err("needs the outages of the model's clients"),
+        CheckId::ProgramFailed => Err("programs run only in virtual time"),
+    }
 }
 
 /// The findings of the checks in a live run.

@@ -26,7 +26,6 @@ use serde_json::Value;
 
 /// One line of a recording.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "Line")]
 pub struct RecordingFileLine {
     /// Milliseconds since the start.
     pub t: f64,
@@ -77,7 +76,7 @@ impl RecordingFileLine {
 
 /// A direction through a proxy.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename = "Way", rename_all = "lowercase")]
+#[serde(rename_all = "lowercase")]
 pub enum ProxyDirection {
     /// From the connecting side to the server behind the proxy.
     C2s,
@@ -87,18 +86,15 @@ pub enum ProxyDirection {
 
 /// A redirect that a command received: the node, the time and the reply.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "Hop")]
 pub struct RecordedRedirect(pub String, pub f64, pub String);
 
 /// A failed attempt of a command: the node, the time and the error.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "Failure")]
 pub struct FailedCommandAttempt(pub String, pub f64, pub String);
 
 /// One entry of `CLUSTER NODES`: flags such as `master,fail`, the primary or `-`, the config epoch,
 /// the link state and the slots.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "NodeSeen")]
 pub struct ClusterNodesEntry(pub String, pub String, pub u64, pub String, pub String);
 
 /// Deserializes a name, with `null` as the empty string.
@@ -109,7 +105,7 @@ fn null_as_empty<'de, D: serde::Deserializer<'de>>(from: D) -> Result<String, D:
 /// The content of a line, tagged by `ev`. Each variant's description starts with its source, if
 /// that is fixed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[serde(rename = "Event", tag = "ev", rename_all = "snake_case")]
+#[serde(tag = "ev", rename_all = "snake_case")]
 pub enum RecordedEvent {
     /// `lab`: the first line, which identifies the recording.
     Meta {

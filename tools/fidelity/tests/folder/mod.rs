@@ -8,8 +8,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use flate2::read::MultiGzDecoder;
 use rebound_conform::agreement::ModelAgreement;
-use rebound_fidelity::parse;
 use rebound_fidelity::recording::RecordingFileLine;
+use rebound_fidelity::{agreement_table, agreement_title, parse};
 
 /// Returns all recordings below the directory, sorted.
 pub fn files() -> Vec<PathBuf> {
@@ -62,11 +62,11 @@ pub fn all_agree(files: &[PathBuf], compare: impl Fn(&Path) -> Option<ModelAgree
     let (agree, differ) = (AtomicUsize::new(0), AtomicUsize::new(0));
     for_each(files, |path| match compare(path) {
         Some(agreement) if agreement.agrees() => {
-            println!("{}: agrees", agreement.title());
+            println!("{}: agrees", agreement_title(&agreement));
             agree.fetch_add(1, Ordering::Relaxed);
         }
         Some(agreement) => {
-            println!("{}", agreement.table());
+            println!("{}", agreement_table(&agreement));
             differ.fetch_add(1, Ordering::Relaxed);
         }
         None => {}

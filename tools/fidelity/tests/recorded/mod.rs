@@ -11,6 +11,7 @@ mod fidelity;
 mod mutants;
 mod recordings;
 
+use rebound_fidelity::agreement_table;
 use rebound_sim::valkey::Behaviour;
 
 use crate::sampling::{each_in_ci, few_or_all};
@@ -29,7 +30,7 @@ fn all_agree() {
     );
     let differ: Vec<_> = agreements.iter().filter(|a| !a.agrees()).collect();
     for agreement in &differ {
-        println!("{}", agreement.table());
+        println!("{}", agreement_table(agreement));
     }
     assert!(
         differ.is_empty(),
@@ -39,7 +40,11 @@ fn all_agree() {
     );
     for agreement in agreements {
         let compared = agreement.compared();
-        assert!(compared >= LEAST, "only {compared}: {}", agreement.table());
+        assert!(
+            compared >= LEAST,
+            "only {compared}: {}",
+            agreement_table(&agreement)
+        );
     }
     let compared: u32 = agreements.iter().map(|a| a.compared()).sum();
     assert!(
@@ -61,7 +66,7 @@ fn the_version_with_the_defect_is_told_from_the_one_with_the_fix() {
     let fixed = Behaviour::named("8.0.1").expect("a version");
     for bounce in each_in_ci(3, recordings::of("8.0.0-rc1", "S2-hold")) {
         let agreement = recordings::compare(bounce, fixed);
-        let table = agreement.table();
+        let table = agreement_table(&agreement);
         assert!(!agreement.agrees(), "{table}");
         assert!(table.contains("redirects"), "{table}");
     }

@@ -7,7 +7,7 @@ use rebound_fidelity::cluster::{
     compare_histories, histories,
 };
 use rebound_fidelity::recording::RecordingFileLine;
-use rebound_fidelity::{compare_recording, parse};
+use rebound_fidelity::{agreement_table, compare_recording, parse};
 use rebound_sim::valkey::{
     Behaviour, ClusterRules, ElectionDelayRule, ElectionReset, HASH_SLOTS, VoteRefusal,
 };
@@ -228,8 +228,8 @@ fn what_the_model_does_agrees_when_it_is_read_from_logs() {
         for name in names {
             let servers = &runs(script, behaviour(name), 1)[0];
             let agreement = compared(script, servers, name);
-            assert!(agreement.agrees(), "{}", agreement.table());
-            assert!(agreement.compared() > 20, "{}", agreement.table());
+            assert!(agreement.agrees(), "{}", agreement_table(&agreement));
+            assert!(agreement.compared() > 20, "{}", agreement_table(&agreement));
         }
     }
 }
@@ -285,7 +285,7 @@ fn a_replica_without_a_rank_is_detected() {
         }
         vec![milestone]
     });
-    assert!(!agreement.agrees(), "{}", agreement.table());
+    assert!(!agreement.agrees(), "{}", agreement_table(&agreement));
 }
 
 #[test]
@@ -301,7 +301,7 @@ fn a_second_vote_in_an_election_is_detected() {
         }
         votes
     });
-    assert!(!agreement.agrees(), "{}", agreement.table());
+    assert!(!agreement.agrees(), "{}", agreement_table(&agreement));
 }
 
 /// A single run does not show this: one of two failed primaries may be detected late, and the best

@@ -12,8 +12,8 @@ use rebound_fidelity::cluster::{
     self, ManualFailoverHistory, RecordedRunsCompleteness, SEEDS, bus_paths,
     compare_manual_failovers, fact_sets, facts, model_runs,
 };
-use rebound_fidelity::compare_recording;
 use rebound_fidelity::recording::RecordingFileLine;
+use rebound_fidelity::{agreement_table, compare_recording};
 use rebound_sim::valkey::{Behaviour, ClusterFailover};
 
 use crate::sampling::one_in;
@@ -113,8 +113,8 @@ fn assert_each_agrees(bus: &str) {
         let version = Behaviour::named(version).expect("a known behaviour");
         let agreement =
             compare_recording(&lines, version).unwrap_or_else(|error| panic!("{path:?}: {error}"));
-        assert!(agreement.agrees(), "{}", agreement.table());
-        assert!(agreement.compared() > 50, "{}", agreement.table());
+        assert!(agreement.agrees(), "{}", agreement_table(&agreement));
+        assert!(agreement.compared() > 50, "{}", agreement_table(&agreement));
     }
 }
 

@@ -38,7 +38,6 @@ pub struct DistributionComparison {
 
 /// One metric's values on both sides.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
-#[serde(rename = "MetricRow")]
 pub struct MetricComparisonRow {
     /// The nodes or clients concerned. `a > b` is what `a` does to or at `b`.
     pub subject: String,

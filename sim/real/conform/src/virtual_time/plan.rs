@@ -21,7 +21,8 @@ const CONNECT: Duration = Duration::millis(300);
 #[derive(Clone, Debug)]
 pub struct ModelVsRealPlan {
     plan: Arc<Plan>,
-    begins_at: Time,
+    /// The time in the adjusted plan at which the scenario starts.
+    pub(crate) begins_at: Time,
 }
 
 impl ModelVsRealPlan {
@@ -56,11 +57,6 @@ impl ModelVsRealPlan {
     /// Returns the adjusted plan.
     pub fn plan(&self) -> &Arc<Plan> {
         &self.plan
-    }
-
-    /// Returns the time in the adjusted plan at which the scenario starts.
-    pub(crate) fn begins(&self) -> Time {
-        self.begins_at
     }
 
     /// Runs `seed` and measures it. `runner` must have been built for [`Self::plan`].

@@ -12,7 +12,7 @@ pub fn render(scenarios: &[PathBuf]) -> Result<String, Error> {
     let mut text = String::new();
     for plan in load_all(scenarios, |_| true)? {
         let obstacles = live_obstacles(&plan);
-        let word = match (plan.live, obstacles.is_empty()) {
+        let word = match (plan.document.live, obstacles.is_empty()) {
             (true, _) => "live",
             (false, true) => "can",
             (false, false) => "cannot",

@@ -64,7 +64,7 @@ type ModelRunCache = Mutex<BTreeMap<(String, &'static str), Arc<Mutex<ReferenceM
 /// Runs and compares all jobs. If one fails, `results` has the completed runs.
 pub fn run(arguments: &Arguments, results: &mut ConformResults) -> Result<(), Error> {
     let binaries = arguments.servers.binaries()?;
-    let plans = load_all(&arguments.scenarios, |plan| plan.live)?;
+    let plans = load_all(&arguments.scenarios, |plan| plan.document.live)?;
     for plan in &plans {
         check_supported(plan, arguments.seed)?;
     }

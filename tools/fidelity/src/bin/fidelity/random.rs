@@ -15,7 +15,7 @@ use rebound_conform::report::{
 };
 use rebound_conform::stories::LiveAndModelEvents;
 use rebound_fidelity::live::{LiveError, LiveRunResult, verdict};
-use rebound_fidelity::{ReferenceModelRuns, after_warm_up};
+use rebound_fidelity::{ReferenceModelRuns, after_warm_up, agreement_table};
 use rebound_sim::scenario::{Plan, validate_document};
 use serde_json::Value;
 
@@ -153,7 +153,7 @@ impl LiveRandomScenarioJob<'_> {
             let stem = format!("random-{}-{}", self.seed, self.binary.label);
             let path = folder.join(format!("{stem}.json"));
             files::write_json(&path, &scenario)?;
-            let log = format!("{}{stories}", last_run.agreement.table());
+            let log = format!("{}{stories}", agreement_table(&last_run.agreement));
             files::write(&path.with_extension("txt"), log.as_bytes())?;
             file = Some(path.display().to_string());
         }

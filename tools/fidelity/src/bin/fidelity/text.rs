@@ -1,10 +1,10 @@
 //! The text output of the comparisons.
 
-use rebound_conform::agreement::format_observations;
 use rebound_conform::confirmation::FindingConfirmation;
 use rebound_conform::report::{
     ConformReport, ConformRun, LiveVsModelStatistics, LiveVsModelStatsVerdict,
 };
+use rebound_fidelity::{agreement_table, agreement_title, format_observations};
 use rebound_sim::scenario::escape;
 
 /// Returns the report. Among several runs, those that agree get one line each.
@@ -18,7 +18,7 @@ pub fn render(report: &ConformReport) -> String {
             let agreement = &run.agreement;
             text += &format!(
                 "agrees  {}, against {}: {} facts\n",
-                agreement.title(),
+                agreement_title(agreement),
                 agreement.version,
                 agreement.compared()
             );
@@ -44,7 +44,7 @@ pub fn render(report: &ConformReport) -> String {
 /// Returns the run's table, followed by what was left out, its findings, and its files.
 fn render_run(run: &ConformRun) -> String {
     let word = if run.agrees() { "agrees" } else { "DIFFERS" };
-    let mut text = format!("{word}  {}", run.agreement.table());
+    let mut text = format!("{word}  {}", agreement_table(&run.agreement));
     let mut field = |label: &str, value: &str| text += &format!("  {label:<14}{value}\n");
 
     for step in &run.left_out {

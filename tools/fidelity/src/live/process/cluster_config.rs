@@ -11,6 +11,7 @@ use rebound_sim::scenario::{ClusterPlan, Plan};
 use rebound_sim::valkey::{Config, NodeId};
 
 use super::ports::{BusPorts, ServerPorts};
+use crate::live::release::is_at_least;
 
 /// Returns a node's initial `nodes.conf` (`clusterSaveConfig`, `clusterGenNodeDescription`, 8.0.1,
 /// cluster_legacy.c). `with_shards` adds shard IDs.
@@ -73,13 +74,13 @@ pub(crate) fn cluster_directives(
         // Failure reports and votes are logged only at this level.
         "loglevel verbose".to_owned(),
     ];
-    if binary.is_at_least(7, 0) {
+    if is_at_least(binary, 7, 0) {
         // The default is the server's port plus 10000, which may be taken or out of range.
         lines.push(format!("cluster-port {}", bus.own));
     }
     lines.extend(config_files::cluster_settings(
         config,
-        binary.is_at_least(8, 1),
+        is_at_least(binary, 8, 1),
     ));
     lines
 }

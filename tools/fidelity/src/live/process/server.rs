@@ -17,6 +17,7 @@ use rustix::process::{Signal, kill_process};
 use super::ports::ServerPorts;
 use super::{cleanup, cluster_config};
 use crate::live::error::LiveError;
+use crate::live::release::is_at_least;
 
 /// A server's place in the topology at its first start.
 #[derive(Clone, Debug)]
@@ -59,7 +60,7 @@ impl LiveProcess {
         let plan = &plan.nodes[usize::from(node.0)];
         let folder = root.join(rebound_sim::scenario::portable_file_name(&plan.name));
 
-        let mut lines = server_config_lines(plan, &folder, ports, binary.is_at_least(7, 0));
+        let mut lines = server_config_lines(plan, &folder, ports, is_at_least(binary, 7, 0));
         if saves && plan.config.persistence != Persistence::None && plan.config.save.is_none() {
             // This save point is never reached, but having one makes `SHUTDOWN` save.
             lines.push("save 1000000000 1000000000".to_owned());

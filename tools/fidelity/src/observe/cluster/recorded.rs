@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::Time;
 use rebound_sim::valkey::Behaviour;
 use rebound_sim::{ScenarioRunner, scenario};
@@ -12,6 +12,7 @@ use super::compare::{compare_distributions, compare_histories};
 use super::history::ClusterHistory;
 use super::script::RecordedClusterScenario;
 use super::trace::ClusterTraceSink;
+use crate::agreement::not_compared_reason;
 use crate::observe::containment::compare_with_more_runs;
 use crate::observe::live_plan::use_loopback_tcp;
 use crate::recording::error::RecordingError;

@@ -9,6 +9,7 @@ use rebound_sim::valkey::{Behaviour, HashSlot};
 
 use super::script::RecordedClusterScenario;
 use super::*;
+use crate::agreement::agreement_table;
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::{compare_recording, parse};
 
@@ -267,10 +268,10 @@ fn a_replica_may_take_over_by_force_or_without_a_vote() {
     ];
     for (how, log) in [("TAKEOVER", &takeover[..]), ("FORCE", &force)] {
         let agreement = agreement(&without_the_primary(how, &[log, &AFTERWARDS].concat()));
-        assert!(agreement.agrees(), "{}", agreement.table());
+        assert!(agreement.agrees(), "{}", agreement_table(&agreement));
     }
     // A takeover has no vote, so a log with a vote must differ.
     let confused = without_the_primary("TAKEOVER", &[&force[..], &AFTERWARDS].concat());
     let confused = agreement(&confused);
-    assert!(!confused.agrees(), "{}", confused.table());
+    assert!(!confused.agrees(), "{}", agreement_table(&confused));
 }

@@ -15,7 +15,7 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rebound_conform::agreement::{self, ComparedAspect, compared_aspect};
+use rebound_conform::agreement::{ComparedAspect, compared_aspect};
 use rebound_conform::statistics::{MeasurementWithBounds, holm_threshold};
 use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
@@ -25,6 +25,7 @@ use rebound_sim::world::ScenarioRunner;
 use super::live_plan::after_warm_up;
 use super::observed::ObservedRun;
 use super::statistics::kuiper::p_value;
+use crate::agreement::not_compared_reason;
 use measurements::{PhaseOrCountMetricKey, TO_THE_END};
 
 pub use measurements::PhaseTimesAndCounts;
@@ -67,10 +68,7 @@ pub fn compare(
 
 /// Returns the single row which reports that the distributions were not compared.
 pub fn not_compared(why: String) -> Vec<ComparedAspect> {
-    vec![agreement::not_compared_reason(
-        "lengths of phases, and counts",
-        why,
-    )]
+    vec![not_compared_reason("lengths of phases, and counts", why)]
 }
 
 /// The samples and the test result of one metric.

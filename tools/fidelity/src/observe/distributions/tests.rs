@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use rebound_conform::agreement::{ConformanceOutcome, format_observations};
+use rebound_conform::agreement::ConformanceOutcome;
 use rebound_engine::{RandomChooser, Time};
 use rebound_sim::scenario::parse;
 use rebound_sim::trace::{Event, Record, Sink};
 
 use super::*;
+use crate::agreement::format_observations;
 use crate::observe::statistics::kuiper::{p_value, scaled_statistic};
 
 /// A primary restarts, and its replica's cron decides when the replica reconnects.

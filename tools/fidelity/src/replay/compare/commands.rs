@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::{Duration, Time};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
+use crate::agreement::not_compared_reason;
 use crate::recording::client_group;
 use crate::replay::clients::{RecordedCommand, RedirectReply};
 use crate::replay::playback::ReplayedCommandReplies;

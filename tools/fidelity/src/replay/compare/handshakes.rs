@@ -6,13 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::Time;
 use rebound_harness::WireEvent;
 use rebound_host::server_log::ReplicationLogEvent;
 use rebound_sim::valkey::{Command, Message, NodeId, Request};
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
+use crate::agreement::not_compared_reason;
 use crate::recording::traffic::{self, HandshakeLog, connection_openers, first_word};
 use crate::recording::{RecordedEvent, RecordingFileLine};
 use crate::replay::replies;

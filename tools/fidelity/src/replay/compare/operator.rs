@@ -1,10 +1,11 @@
 //! Compares a recording with its replay on admin command replies and on awaited server states.
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::Time;
 use serde_json::Value;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
+use crate::agreement::not_compared_reason;
 use crate::recording::{RecordedEvent, RecordingFileLine, time_from_millis};
 use crate::replay::replies;
 use crate::replay::script::{ScriptAction, ScriptStepKind};

@@ -5,11 +5,12 @@
 //! plus the recorder's lag. `waiting-for-sync` lasts until the replica's next periodic ACK arrives.
 //! If the recording does not show those ACKs, any duration up to [`MAX_ACK_INTERVAL`] matches.
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
+use crate::agreement::not_compared_reason;
 use crate::replay::milestones::{FailoverMilestone, FailoverMilestoneKind};
 
 /// Tolerance for a phase's duration, in addition to a tenth of its length.

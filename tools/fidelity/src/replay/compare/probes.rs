@@ -3,11 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use rebound_conform::agreement::{ComparedAspect, not_compared_reason};
+use rebound_conform::agreement::ComparedAspect;
 use rebound_engine::Time;
 
 use super::commands::reply_came_in_phase;
 use super::{CompareContext, ConformanceCheckBuilder, TimeAlignedReplay};
+use crate::agreement::not_compared_reason;
 use crate::recording::to_millis;
 use crate::replay::clients::RecordedRawClient;
 use crate::replay::playback::RawClientReplies;

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rebound_conform::agreement::{
-    ComparedAspect, compared_aspect, mismatch_at, not_compared_reason,
-};
+use rebound_conform::agreement::{ComparedAspect, compared_aspect, mismatch_at};
 use rebound_sim::valkey::ClusterFailover;
 
 use super::run::{CommandWithReplies, ManualFailoverHistory};
+use crate::agreement::not_compared_reason;
 use crate::observe::statistics::{Millis, min_and_max};
 
 /// The share of real behaviour that a set of recorded runs is assumed to cover.
