@@ -43,7 +43,7 @@ fn all_agree() {
         assert!(
             compared >= LEAST,
             "only {compared}: {}",
-            agreement_table(&agreement)
+            agreement_table(agreement)
         );
     }
     let compared: u32 = agreements.iter().map(|a| a.compared()).sum();
