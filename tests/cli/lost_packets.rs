@@ -81,7 +81,7 @@ fn the_timeline_of_a_page_draws_losses_without_numbering_them() {
         from: 0,
         until: None,
     };
-    let mut builder = TimelineBuilder::new(&plan, plan.version, window);
+    let mut builder = TimelineBuilder::new(&plan, plan.version, window, None);
     let mut runner = ScenarioRunner::new(Arc::clone(&plan), plan.version);
     let (report, choices) = runner.record(62, &mut builder);
     let timeline = builder.finish(&report);

@@ -270,8 +270,7 @@ fn print_story(
         out,
     };
 
-    let mut sink =
-        NarratingSink::new(&case.plan, case.version, filter.clone(), focus, printer);
+    let mut sink = NarratingSink::new(&case.plan, case.version, filter.clone(), focus, printer);
     let report = case.run(&mut sink);
     let summarized = match sink.focus() {
         Some(focus) if filter.nodes.is_none() => Some(focus.name_others()),

@@ -12,29 +12,24 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
     });
     let (from, to) = connection_ends(subject);
 
+    let times = format_times(answer);
+    let span = span(answer);
+
     match name.what.as_str() {
         "forward-delay" => format!("the {nth} segment from {from} to {to}{part} takes {answer}"),
         "backward-delay" => format!("the {nth} segment from {to} to {from}{part} takes {answer}"),
         // The first segment in each direction belongs to the handshake.
         "forward-losses" if name.number == 1 => {
-            let times = format_times(answer);
             format!("the SYN from {from} to {to}{part} is lost {times}")
         }
         "backward-losses" if name.number == 1 => {
-            let times = format_times(answer);
             format!("the SYN-ACK from {to} to {from}{part} is lost {times}")
         }
         "forward-losses" => {
-            format!(
-                "the {nth} segment from {from} to {to}{part} is lost {}",
-                format_times(answer)
-            )
+            format!("the {nth} segment from {from} to {to}{part} is lost {times}")
         }
         "backward-losses" => {
-            format!(
-                "the {nth} segment from {to} to {from}{part} is lost {}",
-                format_times(answer)
-            )
+            format!("the {nth} segment from {to} to {from}{part} is lost {times}")
         }
         "think" => format!("{subject} pauses {answer} after its {nth} command"),
         "gap" => format!("{subject} schedules its {nth} command {answer} after the previous one"),
@@ -72,22 +67,13 @@ pub fn describe_choice(name: &RandomChoiceName, answer: ChoiceValue) -> String {
         }
         "run-id" => format!("{subject} draws {answer} for its {nth} run ID"),
         "hz" => format!("{subject} adds {answer} to the frequency of its {nth} timer run"),
-        "tick" => format!("the timer of {subject} first runs {} late", span(answer)),
-        "info" => format!(
-            "{subject} delays its {nth} periodic INFO by {}",
-            span(answer)
-        ),
-        "hello" => format!(
-            "{subject} delays its {nth} periodic hello by {}",
-            span(answer)
-        ),
+        "tick" => format!("the timer of {subject} first runs {span} late"),
+        "info" => format!("{subject} delays its {nth} periodic INFO by {span}"),
+        "hello" => format!("{subject} delays its {nth} periodic hello by {span}"),
         "turn" => format!("{subject} handles its {nth} instance at position {answer}"),
         "ping" => format!("{subject} draws {answer} for the time or target of its {nth} PING"),
         "gossip" => format!("{subject} picks node number {answer} as its {nth} subject of gossip"),
-        "silence" => format!(
-            "{subject} last heard its {nth} peer {} before the run",
-            span(answer)
-        ),
+        "silence" => format!("{subject} last heard its {nth} peer {span} before the run"),
         "nodes-conf" => format!("{subject} moves a line of nodes.conf to position {answer}"),
         "order" => format!("the {nth} event has rank {answer} among simultaneous ones"),
         what => format!("{subject} has {answer} as its {nth} {what}"),

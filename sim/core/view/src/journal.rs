@@ -13,15 +13,7 @@ use crate::story::{StoryFilter, StoryKind, StoryLine};
 const NOTABLE_DELAY: Duration = Duration::millis(1);
 
 fn line(at: Time, kind: StoryKind, who: &str, words: &str) -> StoryLine {
-    StoryLine {
-        at_ns: at.nanos(),
-        kind,
-        who: escape(who),
-        other: None,
-        command: None,
-        bounce: false,
-        words: escape(words),
-    }
+    StoryLine::new(at, kind, escape(who), escape(words))
 }
 
 /// Returns the lines that `filter` selects, in order of time.

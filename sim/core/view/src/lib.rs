@@ -22,11 +22,10 @@ mod run;
 mod story;
 mod timeline;
 
-pub use choice::describe_choice;
-pub use choice::ordinal;
-pub use flagged::first_flagged;
+pub use choice::{describe_choice, ordinal};
+pub use flagged::main_finding;
 pub use focus::ClusterFocus;
-pub use format::{count, grouped, join_or_count, short_span};
+pub use format::{count, grouped, join_names, join_or_count, short_span};
 pub use large_cluster::is_routine_bus_event;
 pub use run::{
     ActiveFaultReport, ChangedHost, ClientStateReport, Hop, NodeStateReport, OpenCommandReport,
@@ -42,6 +41,3 @@ pub use timeline::{
     TimeWindow, Timeline, TimelineBuilder, TimelineEventClass, TimelineEventText, TimelineLane,
     TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
 };
-
-pub use flagged::main_finding;
-pub use format::join_names;

@@ -30,7 +30,7 @@ fn run(plan: &Arc<Plan>, sink: &mut dyn Sink) -> RunReport {
 }
 
 fn story(plan: &Arc<Plan>, records: &[Record], filter: StoryFilter) -> Vec<StoryLine> {
-    let mut sink = NarratingSink::new(plan, plan.version, filter, Vec::new());
+    let mut sink = NarratingSink::new(plan, plan.version, filter, None, Vec::new());
     records.iter().for_each(|record| sink.record(record));
     sink.finish()
 }
@@ -66,7 +66,8 @@ fn a_story_summarizes_other_nodes_unless_they_are_selected() {
 #[test]
 fn a_diagram_has_columns_only_for_the_shard_that_fails() {
     let plan = plan();
-    let mut builder = DiagramBuilder::new(&plan, plan.version, StoryFilter::story(Vec::new()));
+    let mut builder =
+        DiagramBuilder::new(&plan, plan.version, StoryFilter::story(Vec::new()), None);
     let report = run(&plan, &mut builder);
     let diagram = builder.finish(&report, None);
     let columns: Vec<&str> = diagram.columns.iter().map(|it| it.name.as_str()).collect();
@@ -83,7 +84,7 @@ fn a_timeline_has_one_lane_for_all_other_nodes() {
     let report = run(&plan, &mut focus);
     focus.rank(&report);
     let (from, until) = (0, None);
-    let mut builder = TimelineBuilder::with_focus(
+    let mut builder = TimelineBuilder::new(
         &plan,
         plan.version,
         TimeWindow { from, until },

@@ -98,7 +98,7 @@ impl SentenceCollector {
     fn new(plan: &Arc<Plan>, version: &'static Behaviour) -> SentenceCollector {
         let filter = StoryFilter::story(vec![ClientId(0)]);
         SentenceCollector {
-            recorder: DiagramBuilder::new(plan, version, filter.clone()),
+            recorder: DiagramBuilder::new(plan, version, filter.clone(), None),
             run: RunState::new(plan, version),
             condensed: Story::default(),
             filter,

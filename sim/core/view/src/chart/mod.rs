@@ -10,6 +10,7 @@ use std::cmp::Reverse;
 
 use rebound_engine::CompactSort;
 use rebound_sim::results::Owner;
+use strum::IntoStaticStr;
 
 /// A whole run, in a size that does not depend on its number of commands.
 #[derive(Default)]
@@ -67,11 +68,13 @@ pub struct ChartBand {
 }
 
 /// The meaning of a band.
-#[derive(Copy, Clone, PartialEq, Eq)]
+#[derive(Copy, Clone, PartialEq, Eq, IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum ChartBandKind {
     Primary,
     Replica,
     /// A replica whose link is not up.
+    #[strum(serialize = "link-down")]
     Unlinked,
     Sentinel,
     /// A process that has not reported its role yet.
@@ -90,19 +93,10 @@ pub enum ChartBandKind {
 impl ChartBandKind {
     /// Returns one word, which also serves as a CSS class.
     pub fn name(self) -> &'static str {
-        match self {
-            Self::Primary => "primary",
-            Self::Replica => "replica",
-            Self::Unlinked => "link-down",
-            Self::Sentinel => "sentinel",
-            Self::Starting => "starting",
-            Self::Paused => "paused",
-            Self::Down => "down",
-            Self::Fault => "fault",
-            Self::Step => "step",
-            Self::Finding => "finding",
-            Self::Difference => "difference",
-            Self::Outage(owner) => owner.name(),
+        if let Self::Outage(owner) = self {
+            owner.name()
+        } else {
+            self.into()
         }
     }
 }

@@ -123,16 +123,8 @@ pub struct DiagramBuilder {
 
 impl DiagramBuilder {
     /// Creates a builder for a run of `plan` under `version`. `filter` selects what is drawn.
+    /// `focus` is what an earlier pass over a large cluster chose.
     pub fn new(
-        plan: &Arc<Plan>,
-        version: &'static Behaviour,
-        filter: StoryFilter,
-    ) -> DiagramBuilder {
-        DiagramBuilder::with_focus(plan, version, filter, None)
-    }
-
-    /// Like [`new`](Self::new), with the focus that an earlier pass over a large cluster chose.
-    pub fn with_focus(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         filter: StoryFilter,

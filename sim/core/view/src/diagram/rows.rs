@@ -184,27 +184,24 @@ fn build_lifeline(
     subject: ColumnSubject,
     drafts: &[UnsortedDiagramRow],
 ) -> DiagramLifeline {
-    let host = match subject {
-        ColumnSubject::Host(host) => host,
-        // The nodes differ in status, so the lifeline is plain, like that of a client.
-        ColumnSubject::OtherNodes => {
-            return DiagramLifeline {
-                name: "others".to_owned(),
-                lives: vec![(0, HostStatus::Client)],
-            };
+    let names = builder.run.names();
+    let constant = |status| vec![(0, status)];
+    let (name, lives) = match subject {
+        ColumnSubject::Host(HostRole::Node(node)) => (
+            names.shortened().node(node).to_owned(),
+            statuses_by_row(builder, node, drafts),
+        ),
+        ColumnSubject::Host(HostRole::Client(client)) => {
+            (names.client(client), constant(HostStatus::Client))
         }
-    };
-
-    let name = match host {
-        HostRole::Node(node) => builder.run.names().shortened().node(node).to_owned(),
-        HostRole::Client(client) => builder.run.names().client(client),
-        HostRole::Operator => "operator".to_owned(),
-        HostRole::Sentinel(sentinel) => builder.run.names().sentinel(sentinel),
-    };
-    let lives = match host {
-        HostRole::Client(_) | HostRole::Operator => vec![(0, HostStatus::Client)],
-        HostRole::Sentinel(_) => vec![(0, HostStatus::Sentinel)],
-        HostRole::Node(node) => statuses_by_row(builder, node, drafts),
+        ColumnSubject::Host(HostRole::Sentinel(sentinel)) => {
+            (names.sentinel(sentinel), constant(HostStatus::Sentinel))
+        }
+        ColumnSubject::Host(HostRole::Operator) => {
+            ("operator".to_owned(), constant(HostStatus::Client))
+        }
+        // The nodes differ in status, so the lifeline is plain, like that of a client.
+        ColumnSubject::OtherNodes => ("others".to_owned(), constant(HostStatus::Client)),
     };
     DiagramLifeline { name, lives }
 }

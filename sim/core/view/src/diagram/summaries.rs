@@ -9,7 +9,7 @@ use crate::story::{EventGroupId, EventGrouper, EventGroupingDecision};
 use rebound_engine::Time;
 use rebound_net::TcpEvent;
 use rebound_sim::scenario::HostRole;
-use rebound_sim::trace::{Event, FaultKind, Record};
+use rebound_sim::trace::{Event, FaultKind, Record, Sink};
 
 /// The most nodes with a column of their own.
 const MAX_NODE_COLUMNS: usize = 6;
@@ -53,7 +53,7 @@ impl DiagramBuilder {
         let Some(DiagramEventGroups { grouper, notes }) = &mut self.summaries else {
             return false;
         };
-        grouper.update_focus(record);
+        grouper.focus.record(record);
         let is_routine = matches!(record.event, Event::Net(TcpEvent::Connected { .. }));
         let is_selected = !is_routine && self.filter.selects(&self.run, record);
         let decision = grouper.place_record(&self.run, record, is_selected);

@@ -195,7 +195,7 @@ fn drawn(play: impl Fn(&mut Fixture)) -> Vec<String> {
     let plan = std::sync::Arc::new(plan);
     let version = Behaviour::named("8.0.1").expect("a behaviour");
     let mut fixture = Fixture {
-        builder: DiagramBuilder::new(&plan, version, StoryFilter::story(vec![CLIENT])),
+        builder: DiagramBuilder::new(&plan, version, StoryFilter::story(vec![CLIENT]), None),
         at: Time::ZERO,
     };
     play(&mut fixture);

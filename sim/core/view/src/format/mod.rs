@@ -8,6 +8,7 @@ pub(super) use fault::{describe_far_ends, describe_fault};
 pub(super) use text::{Describe, DescriptionBuffer, append};
 
 pub use rebound_diagnosis::words::{count, short_span};
+pub use rebound_sim::text::grouped;
 use std::fmt::Write;
 
 use rebound_net::{CloseReason, ConnectFailure};
@@ -52,11 +53,6 @@ pub fn join_or_count(nodes: &[impl AsRef<str>], separator: &str) -> String {
 /// Removes the backticks that quote names in a sentence, for use as a label in a diagram.
 pub(crate) fn without_backticks(sentence: &str) -> String {
     sentence.replace('`', "")
-}
-
-/// Formats `1234567` as `1,234,567`.
-pub fn grouped(n: u64) -> String {
-    rebound_sim::text::grouped(n)
 }
 
 /// Formats a replication ID. Real ones are 40 hexadecimal digits. Here `replid-1.2` is the second

@@ -13,7 +13,6 @@ use rebound_sim::valkey::ClusterHealth;
 /// A node's cluster state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "MemberState")]
 pub struct ClusterStateReport {
     /// The number of slots that it claims.
     pub slots: u16,

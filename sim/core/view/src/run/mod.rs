@@ -7,7 +7,6 @@ mod client;
 mod cluster;
 mod command;
 mod network;
-mod node;
 mod state;
 #[cfg(test)]
 mod tests;
@@ -29,7 +28,7 @@ use std::sync::{Arc, OnceLock};
 use crate::large_cluster::{is_routine_bus_event, is_routine_gossip};
 use network::TrackedNetworkState;
 use rebound_engine::{Duration, Time};
-use rebound_net::{ConnId, HostId, PacketLoss, TcpEvent};
+use rebound_net::{ConnId, HostId, TcpEvent};
 use rebound_sim::client::{ClientEvent, ClientId};
 use rebound_sim::scenario::wire_evidence::HopRoute;
 use rebound_sim::scenario::{DisplayNames, HostRole, Plan};
@@ -55,7 +54,7 @@ pub struct RunState {
     records: u64,
     deployment: DeploymentState,
     clients: Vec<TrackedClientState>,
-    network: TrackedNetworkState,
+    pub(crate) network: TrackedNetworkState,
     changed: Vec<ChangedHost>,
     pub(crate) links: LinksToEarlierRecords,
 }
@@ -197,22 +196,11 @@ impl RunState {
         self.network.recently_lost(self.links.lost_messages)
     }
 
-    /// Returns the undelivered messages in send order, with `true` for those that are lost rather
-    /// than in flight.
-    pub(crate) fn undelivered_messages(&self) -> Vec<(OutgoingMessage, bool)> {
-        self.network.undelivered_messages()
-    }
-
     /// Tracks a sent message. Returns its ID, and `false` if it is already known to be lost. The
     /// routine gossip of a large cluster is not tracked.
     pub(crate) fn on_sent(&mut self, sending: &OutgoingMessage) -> Option<(SentMessageId, bool)> {
         let is_tracked = !is_routine_gossip(&self.plan, &sending.message);
         is_tracked.then(|| self.network.send(sending))
-    }
-
-    /// Tracks a lost packet, so that the record of its retransmission can say so.
-    pub(crate) fn on_loss(&mut self, loss: &PacketLoss<Message>) {
-        self.network.on_loss(loss);
     }
 
     /// Applies the run's next record.

@@ -161,7 +161,7 @@ impl TrackedNetworkState {
     }
 
     /// Remembers a lost packet until its retransmission arrives.
-    pub(super) fn on_loss(&mut self, loss: &PacketLoss<Message>) {
+    pub(crate) fn on_loss(&mut self, loss: &PacketLoss<Message>) {
         match loss.packet {
             LostPacket::Syn(_) | LostPacket::SynAck(_) => {
                 self.lost_handshakes.insert(loss.conn);

@@ -16,7 +16,7 @@ use rebound_sim::valkey::NodeId;
 /// The state of a run at one instant: `rebound replay --state --format json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "StateReport")]
+#[schemars(rename = "StateReport")]
 pub struct RunStateReport {
     /// Always `rebound.state/1`.
     pub schema: String,
@@ -45,7 +45,6 @@ impl RunStateReport {
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "NodeState")]
 pub struct NodeStateReport {
     /// The node's name.
     pub node: String,
@@ -81,7 +80,6 @@ pub struct NodeStateReport {
 /// An active fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "FaultState")]
 pub struct ActiveFaultReport {
     /// The start, in nanoseconds of virtual time.
     pub since_ns: u64,
@@ -92,7 +90,6 @@ pub struct ActiveFaultReport {
 /// The state of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "ClientState")]
 pub struct ClientStateReport {
     /// The client's name, as `group/number`.
     pub client: String,
@@ -117,7 +114,6 @@ pub struct ClientStateReport {
 /// An unfinished command.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "CommandState")]
 pub struct OpenCommandReport {
     /// The command's name and the client's number for it, such as `GET #131`.
     pub command: String,
@@ -136,9 +132,31 @@ impl RunState {
     pub fn node_state(&self, node: NodeId) -> NodeStateReport {
         let host = HostId(u32::from(node.0));
         let names = self.names();
-        let mut state = super::node::report(self.node(node), names, node);
-        state.faults.extend(self.faults_of_paths(host));
-        state
+        let state = self.node(node);
+        let link = state.is.link.name();
+        let faults = state.faults.iter().map(|(kind, since)| ActiveFaultReport {
+            since_ns: since.nanos(),
+            words: format::describe_fault(*kind, None),
+        });
+
+        NodeStateReport {
+            node: names.node(node).to_owned(),
+            up: state.up,
+            role: state.is.role.name().to_owned(),
+            replica_of: state.is.primary.map(|primary| names.listener(primary)),
+            link: link.map(str::to_owned),
+            replid: state
+                .replication
+                .map(|(replid, _)| format::format_replid(replid)),
+            offset: state.replication.map_or(0, |(_, offset)| offset),
+            failover: state.failover.name().to_owned(),
+            target: state.target.map(|target| names.listener(target)),
+            manual_failover: state.manual_failover(),
+            cluster: ClusterStateReport::of(&state.membership, names),
+            postponed: state.held.len() as u64,
+            loading: state.loading,
+            faults: faults.chain(self.faults_of_paths(host)).collect(),
+        }
     }
 
     /// Returns the active faults of a host's paths, merging those of one kind and start time.

@@ -314,7 +314,7 @@ fn messages_to_a_dead_process_are_lost() {
     let mut run = small();
     let (first, can_arrive) = run.on_sent(&sending(ping)).expect("it is tracked");
     assert!(can_arrive);
-    assert_eq!(run.undelivered_messages(), [(sending(ping), false)]);
+    assert_eq!(run.network.undelivered_messages(), [(sending(ping), false)]);
     let crash = Event::Fault {
         kind: FaultKind::Crash,
         of: FaultKind::Crash,
@@ -327,7 +327,10 @@ fn messages_to_a_dead_process_are_lost() {
     // The sender does not know yet.
     let (_, can_arrive) = run.on_sent(&sending(ping)).expect("it is tracked");
     assert!(!can_arrive);
-    assert_eq!(run.undelivered_messages(), [(sending(ping), true); 2]);
+    assert_eq!(
+        run.network.undelivered_messages(),
+        [(sending(ping), true); 2]
+    );
 }
 
 #[test]

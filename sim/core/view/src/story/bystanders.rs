@@ -14,7 +14,7 @@ use crate::run::RunState;
 use rebound_engine::{Duration, Time};
 use rebound_net::{HostId, TcpEvent};
 use rebound_sim::scenario::DisplayNames;
-use rebound_sim::trace::{Event, Record, Sink};
+use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{ClusterEvent, Message, ServerEvent};
 
 /// A group ends after this long without a new member.
@@ -81,11 +81,6 @@ impl EventGrouper {
             groups: BTreeMap::new(),
             next: EventGroupId(0),
         }
-    }
-
-    /// Adds the shard that `record` involves to the focus, if there is room.
-    pub(crate) fn update_focus(&mut self, record: &Record) {
-        self.focus.record(record);
     }
 
     /// Returns whether `host` belongs to a node outside the focus.

@@ -10,7 +10,7 @@ use crate::run::RunState;
 use rebound_engine::Time;
 use rebound_net::{HostId, PacketLoss, TcpEvent};
 use rebound_sim::scenario::Plan;
-use rebound_sim::trace::{Event, Record};
+use rebound_sim::trace::{Event, Record, Sink};
 use rebound_sim::valkey::{Message, Role};
 
 /// The most lines that wait for a summary before them. Beyond it, that summary's group is ended.
@@ -62,7 +62,7 @@ impl<T: Copy> FocusedNarrator<T> {
         let Some(grouper) = &mut self.grouper else {
             return (self.story).render_each(run, record, &self.filter, |line| emit(line, tag));
         };
-        grouper.update_focus(record);
+        grouper.focus.record(record);
         match grouper.place_record(run, record, self.filter.selects(run, record)) {
             EventGroupingDecision::Hidden => {}
             EventGroupingDecision::Alone if is_first_handshake(run, record) => {}

@@ -21,14 +21,11 @@ impl Story {
             return Vec::new();
         }
         let mut lines = self.finish(run);
+        let who = run.host_name(loss.from);
+        let words = describe_loss(run, loss);
         lines.push(StoryLine {
-            at_ns: loss.logged_at.nanos(),
-            kind: StoryKind::Fault,
-            who: run.host_name(loss.from).to_owned(),
             other: Some(run.host_name(loss.to).to_owned()),
-            command: None,
-            bounce: false,
-            words: describe_loss(run, loss),
+            ..StoryLine::new(loss.logged_at, StoryKind::Fault, who, words)
         });
         lines
     }

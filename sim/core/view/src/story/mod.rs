@@ -194,6 +194,21 @@ pub struct StoryLine {
     pub words: String,
 }
 
+impl StoryLine {
+    /// Returns a line that involves no other host and no command.
+    pub fn new(at: Time, kind: StoryKind, who: impl Into<String>, words: String) -> StoryLine {
+        StoryLine {
+            at_ns: at.nanos(),
+            kind,
+            who: who.into(),
+            other: None,
+            command: None,
+            bounce: false,
+            words,
+        }
+    }
+}
+
 /// A record's category and hosts, which are enough to filter it.
 struct EventFilterKey {
     kind: StoryKind,
@@ -211,15 +226,7 @@ struct StoryLineBuffer {
 
 impl Default for StoryLineBuffer {
     fn default() -> StoryLineBuffer {
-        let line = StoryLine {
-            at_ns: 0,
-            kind: StoryKind::Node,
-            who: String::new(),
-            other: None,
-            command: None,
-            bounce: false,
-            words: String::with_capacity(64),
-        };
+        let line = StoryLine::new(Time::ZERO, StoryKind::Node, "", String::with_capacity(64));
         StoryLineBuffer {
             line,
             spare: String::new(),
@@ -298,13 +305,8 @@ impl Story {
         }
         let (who, verb) = program.map_or((run.host_name(host), "logs: "), |name| (name, ""));
         let mut lines = self.finish(run);
-        lines.push(StoryLine {
-            at_ns: at.nanos(),
-            kind: StoryKind::Log,
-            who: who.to_owned(),
-            words: format!("{verb}{}", escape(text)),
-            ..StoryLineBuffer::default().line
-        });
+        let words = format!("{verb}{}", escape(text));
+        lines.push(StoryLine::new(at, StoryKind::Log, who, words));
         lines
     }
 

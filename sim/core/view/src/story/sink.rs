@@ -41,17 +41,8 @@ pub struct NarratingSink<L> {
 
 impl<L: StoryLineOutput> NarratingSink<L> {
     /// Creates a sink for a run of `plan` under `version`.
+    /// `focus` is what an earlier pass over a large cluster chose.
     pub fn new(
-        plan: &Arc<Plan>,
-        version: &'static Behaviour,
-        filter: StoryFilter,
-        output: L,
-    ) -> Self {
-        NarratingSink::with_focus(plan, version, filter, None, output)
-    }
-
-    /// Like [`new`](Self::new), with the focus that an earlier pass over a large cluster chose.
-    pub fn with_focus(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         filter: StoryFilter,
@@ -93,7 +84,7 @@ impl<L: StoryLineOutput> Sink for NarratingSink<L> {
 
     fn annotate(&mut self, _: Time, _: HostId, annotation: &Annotation) {
         if let Annotation::PacketLost(loss) = annotation {
-            self.run.on_loss(loss);
+            self.run.network.on_loss(loss);
             let emit = emit_to(&mut self.output);
             self.story.render_loss(&self.run, loss, None, emit);
         }

@@ -317,24 +317,20 @@ impl RepeatedEventCondenser {
         }
 
         for (client, served) in std::mem::take(&mut self.served) {
-            lines.push(StoryLine {
-                at_ns: served.first_at.nanos(),
-                kind: StoryKind::Command,
-                who: names.client(client),
-                other: None,
-                command: None,
-                bounce: false,
-                words: format!(
-                    "… {} served {} until {}",
-                    format::count(served.count, "command"),
-                    if served.slowest < SLOW {
-                        "without delay".to_owned()
-                    } else {
-                        format!("within {}", served.slowest)
-                    },
-                    served.last_at
-                ),
-            });
+            let commands = format::count(served.count, "command");
+            let delay = if served.slowest < SLOW {
+                "without delay".to_owned()
+            } else {
+                format!("within {}", served.slowest)
+            };
+            let words = format!("… {commands} served {delay} until {}", served.last_at);
+            let who = names.client(client);
+            lines.push(StoryLine::new(
+                served.first_at,
+                StoryKind::Command,
+                who,
+                words,
+            ));
         }
 
         lines.extend(std::mem::take(&mut self.held).into_values().flatten());

@@ -1,7 +1,7 @@
 //! Bands: the intervals during which a node or Sentinel is in some state.
 
 use super::data::{StateBandKind, TimelineStateBand};
-use super::templates::TemplateInterner;
+use super::templates::TextTemplateTable;
 use crate::format;
 use crate::run::{NodeStateReport, TrackedNodeState};
 use rebound_engine::{CompactSort, Time};
@@ -152,7 +152,7 @@ impl StateBandTracker {
         mut self,
         end: Time,
         names: DisplayNames<'_>,
-        texts: &mut TemplateInterner,
+        texts: &mut TextTemplateTable,
     ) -> Vec<TimelineStateBand> {
         for (_, writers, since) in std::mem::take(&mut self.writers) {
             self.close_overlap(&writers, since, end, names);

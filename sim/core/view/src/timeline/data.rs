@@ -5,10 +5,10 @@
 
 use serde::Serialize;
 
-use super::templates::InternedText;
+use super::templates::{InternedText, TextTemplateTable};
 use crate::story::StoryKind;
 use rebound_engine::Time;
-use strum::{EnumCount, IntoStaticStr, VariantArray};
+use strum::VariantNames;
 
 /// A run laid out for drawing. All times are nanoseconds of virtual time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -24,7 +24,7 @@ pub struct Timeline {
     /// The names of event kinds, indexed by [`ColumnarEvents::kind`].
     pub kinds: Vec<&'static str>,
     /// The names of message classes, indexed by [`ColumnarEvents::class`].
-    pub classes: Vec<&'static str>,
+    pub classes: &'static [&'static str],
     /// The text templates that events, states and bands refer to.
     pub texts: TextTemplateTable,
     /// All events in the window.
@@ -93,7 +93,7 @@ pub enum TimelineLaneKind {
 }
 
 /// The class of a message, which decides how its arrow is drawn.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, EnumCount, VariantArray, IntoStaticStr)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, VariantNames)]
 #[repr(u8)]
 #[strum(serialize_all = "kebab-case")]
 pub enum TimelineEventClass {
@@ -111,17 +111,6 @@ pub enum TimelineEventClass {
     Handshake,
     /// All other traffic between nodes.
     Replication,
-}
-
-impl TimelineEventClass {
-    /// Every class, in discriminant order.
-    pub const ALL: [TimelineEventClass; TimelineEventClass::COUNT] =
-        *TimelineEventClass::VARIANTS.first_chunk().unwrap();
-
-    /// Returns the name in kebab case.
-    pub fn name(self) -> &'static str {
-        self.into()
-    }
 }
 
 impl Serialize for TimelineEventClass {
@@ -150,13 +139,6 @@ impl Serialize for CommandEventKind {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_u8(*self as u8)
     }
-}
-
-/// Text templates, in which U+0001 is the placeholder for a number.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct TextTemplateTable {
-    /// The templates, in order of first use.
-    pub sentences: Vec<String>,
 }
 
 /// Events in columnar form, in time order. Index `i` of each column describes event `i`.

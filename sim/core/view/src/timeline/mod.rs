@@ -14,11 +14,12 @@ mod templates;
 mod tests;
 
 pub use data::{
-    ColumnarEvents, ColumnarHostStates, CommandEventKind, StateBandKind, TextTemplateTable,
-    TimeWindow, Timeline, TimelineEventClass, TimelineFindingMarker, TimelineLane,
-    TimelineLaneKind, TimelineStateBand, UndeliveredMessage,
+    ColumnarEvents, ColumnarHostStates, CommandEventKind, StateBandKind, TimeWindow, Timeline,
+    TimelineEventClass, TimelineFindingMarker, TimelineLane, TimelineLaneKind, TimelineStateBand,
+    UndeliveredMessage,
 };
 pub use divergence::{RunDivergence, TimelineEventText};
+pub use templates::TextTemplateTable;
 
 use std::sync::Arc;
 
@@ -38,9 +39,10 @@ use rebound_sim::results::RunReport;
 use rebound_sim::scenario::{HostRole, Plan};
 use rebound_sim::trace::{Annotation, Event, OutgoingMessage, Record, Sink, TraceLevel};
 use rebound_sim::valkey::{Behaviour, BusKind, BusMessage, Flags, Message, Reply, ServerEvent};
+use strum::VariantNames;
 
 use sentinel::TrackedSentinelState;
-use templates::{InternedText, TemplateInterner};
+use templates::InternedText;
 
 /// A sink that builds a [`Timeline`] during a run.
 pub struct TimelineBuilder {
@@ -48,7 +50,7 @@ pub struct TimelineBuilder {
     lanes: TimelineLaneLayout,
     window: TimeWindow,
     left_out: u64,
-    texts: TemplateInterner,
+    texts: TextTemplateTable,
     events: ColumnarEvents,
     states: ColumnarHostStates,
     /// The last entry of `states` for each lane.
@@ -73,16 +75,8 @@ impl TimelineBuilder {
     pub(crate) const MOST_EVENTS: usize = 500_000;
 
     /// Creates a builder for a run of `plan` under `version` that keeps the events in `window`.
+    /// The nodes outside `focus` share one lane.
     pub fn new(
-        plan: &Arc<Plan>,
-        version: &'static Behaviour,
-        window: TimeWindow,
-    ) -> TimelineBuilder {
-        TimelineBuilder::with_focus(plan, version, window, None)
-    }
-
-    /// Like [`new`](Self::new), but the nodes outside `focus` share one lane.
-    pub fn with_focus(
         plan: &Arc<Plan>,
         version: &'static Behaviour,
         window: TimeWindow,
@@ -93,7 +87,7 @@ impl TimelineBuilder {
             run: RunState::new(plan, version),
             window,
             left_out: 0,
-            texts: TemplateInterner::default(),
+            texts: TextTemplateTable::default(),
             events: ColumnarEvents::default(),
             states: ColumnarHostStates::default(),
             latest_states: vec![None; lanes.operator as usize + 1],
@@ -125,7 +119,7 @@ impl TimelineBuilder {
         self.update_stale_lanes(self.keeps_states(self.run.at()));
         self.write_summaries();
 
-        let mut undelivered = self.run.undelivered_messages();
+        let mut undelivered = self.run.network.undelivered_messages();
         if let Some(grouper) = &self.grouper {
             undelivered.retain(|(sending, _)| {
                 !grouper.hides_message(&self.run, [sending.from, sending.to], &sending.message)
@@ -167,10 +161,8 @@ impl TimelineBuilder {
             left_out: self.left_out,
             lanes,
             kinds: StoryKind::ALL.map(StoryKind::name).to_vec(),
-            classes: TimelineEventClass::ALL
-                .map(TimelineEventClass::name)
-                .to_vec(),
-            texts: self.texts.finish(),
+            classes: TimelineEventClass::VARIANTS,
+            texts: self.texts,
             events: self.events,
             states: self.states,
             bands,
@@ -333,7 +325,7 @@ impl TimelineBuilder {
             class = self.event_class(loss.from, loss.to, message);
         }
 
-        self.run.on_loss(loss);
+        self.run.network.on_loss(loss);
         self.lost_packets.push(UndeliveredMessage {
             at: loss.sent_at.nanos(),
             from,
@@ -510,18 +502,15 @@ impl Sink for TimelineBuilder {
 
 /// Classifies a message between two nodes.
 fn class_between_nodes(message: Message) -> TimelineEventClass {
-    let decides = |message: BusMessage| match message.kind {
-        BusKind::Fail
-        | BusKind::FailoverAuthRequest
-        | BusKind::FailoverAuthAck
-        | BusKind::FailoverAuthNack
-        | BusKind::MfStart => true,
-        BusKind::Ping
-        | BusKind::Pong
-        | BusKind::Update
-        | BusKind::Meet
-        | BusKind::Publish
-        | BusKind::PublishShard => false,
+    let decides = |message: BusMessage| {
+        matches!(
+            message.kind,
+            BusKind::Fail
+                | BusKind::FailoverAuthRequest
+                | BusKind::FailoverAuthAck
+                | BusKind::FailoverAuthNack
+                | BusKind::MfStart
+        )
     };
     let of_an_election = matches!(message, Message::Bus(message) if decides(message));
     if of_an_election || is_handshake(message) {

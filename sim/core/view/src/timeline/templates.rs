@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::data::TextTemplateTable;
+use serde::Serialize;
 
 /// The placeholder for a number in a template.
 const PLACEHOLDER: char = '\u{1}';
@@ -15,14 +15,16 @@ pub(super) struct InternedText {
     pub numbers: Vec<u64>,
 }
 
-/// A table of templates, in order of first use.
-#[derive(Default)]
-pub(super) struct TemplateInterner {
-    sentences: Vec<String>,
+/// Text templates, in which U+0001 is the placeholder for a number.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct TextTemplateTable {
+    /// The templates, in order of first use.
+    pub sentences: Vec<String>,
+    #[serde(skip)]
     places: BTreeMap<String, u32>,
 }
 
-impl TemplateInterner {
+impl TextTemplateTable {
     /// Splits `text` into a template and numbers. Digits that would not survive parsing, such as
     /// `007`, stay in the template.
     pub(super) fn intern_template(&mut self, text: &str) -> InternedText {
@@ -65,12 +67,6 @@ impl TemplateInterner {
             next
         })
     }
-
-    pub(super) fn finish(self) -> TextTemplateTable {
-        TextTemplateTable {
-            sentences: self.sentences,
-        }
-    }
 }
 
 /// Fills a template's placeholders from `numbers`.
@@ -95,7 +91,7 @@ mod tests {
 
     #[test]
     fn sentences_are_shared_and_numbers_are_not_lost() {
-        let mut texts = TemplateInterner::default();
+        let mut texts = TextTemplateTable::default();
         let one = texts.intern_template("redirect 2 of GET #131 at 1.5s");
         let other = texts.intern_template("redirect 17 of GET #0 at 3.25s");
         assert_eq!(one.sentence, other.sentence);
@@ -103,9 +99,9 @@ mod tests {
         assert_eq!(other.numbers, [17, 0, 3, 25]);
         let odd = texts.intern_template("1.005s, 12345678901234567890");
         assert_eq!(odd.numbers, [1]);
-        let table = texts.finish();
+
         assert_eq!(
-            table.sentences,
+            texts.sentences,
             [
                 "redirect \u{1} of GET #\u{1} at \u{1}.\u{1}s",
                 "\u{1}.005s, 12345678901234567890"

@@ -28,7 +28,7 @@ fn slow_hand_over() -> Arc<Plan> {
 }
 
 fn timeline(plan: Arc<Plan>, seed: u64, window: TimeWindow) -> (Timeline, Vec<Record>, RunReport) {
-    let mut builder = TimelineBuilder::new(&plan, plan.version, window);
+    let mut builder = TimelineBuilder::new(&plan, plan.version, window, None);
     let mut runner = ScenarioRunner::new(plan.clone(), plan.version);
     let report = runner.run(seed, &mut builder);
     let mut records = Vec::new();
@@ -236,7 +236,7 @@ fn runs_diverge_where_their_rules_differ() {
     let plan = slow_hand_over();
     let under = |name: &str| {
         let version = Behaviour::named(name).expect("a behaviour");
-        let mut builder = TimelineBuilder::new(&plan, version, WHOLE);
+        let mut builder = TimelineBuilder::new(&plan, version, WHOLE, None);
         let report = ScenarioRunner::new(plan.clone(), version).run(1, &mut builder);
         builder.finish(&report)
     };
@@ -287,7 +287,7 @@ fn a_sentinel_whose_host_is_down_has_no_view_of_the_primary() {
                      {"at": "4s", "do": {"host_down": {"node": "sentinel/0", "lasts": "3s"}}}],
         "phases": {"faults_until": "8s", "load_until": "10s"}}"#;
     let plan = Arc::new(rebound_sim::scenario::parse(text, "s").expect("a scenario"));
-    let mut builder = TimelineBuilder::new(&plan, plan.version, WHOLE);
+    let mut builder = TimelineBuilder::new(&plan, plan.version, WHOLE, None);
     let report = ScenarioRunner::new(plan.clone(), plan.version).run(1, &mut builder);
     let timeline = builder.finish(&report);
 
