@@ -1,15 +1,18 @@
 //! The TUI's state and its response to keys, independent of the terminal.
 
+use ratatui::crossterm::event::KeyEvent;
+use ratatui::style::Style;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientId;
 
-use super::breakpoints::{BreakpointList, TraceBreakpoint};
+use super::breakpoints::{self, TraceBreakpoint};
 use super::cursor::{CursorPosition, SeekDirection, TraceCursor};
 use super::findings::LocatedFinding;
-use super::keys::{KEYS, KeyAction, PromptEdit, ZoomAction};
+use super::keys::{KEYS, KeyAction, ZoomAction};
 use super::overview::{LEGEND, OverviewTimeRange};
 use super::prompt::{Prompt, PromptEditOutcome, PromptKind};
 use super::recording::{PositionedStoryLine, Recording};
+use super::text::{BAD, PLAIN};
 use crate::render::text::format::{count, grouped};
 
 /// The state of the TUI.
@@ -23,11 +26,12 @@ pub struct TuiApp<'a> {
     pub story: Vec<PositionedStoryLine>,
     /// The mode of the record pane.
     pub list_mode: TracePaneMode,
-    breakpoints: BreakpointList,
+    /// The breakpoints, oldest first.
+    pub breakpoints: Vec<TraceBreakpoint>,
     /// The open prompt, if any.
     pub prompt: Option<Prompt>,
-    /// The footer's message, if any.
-    pub notice: Option<FooterMessage>,
+    /// The footer's message with its style, shown until the next key.
+    pub notice: Option<(Style, String)>,
     needle: String,
     /// The index of the first node in the node pane.
     pub first_node: usize,
@@ -56,14 +60,6 @@ pub enum TracePaneMode {
     Story,
 }
 
-/// A message in the footer, shown until the next key.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct FooterMessage {
-    pub words: String,
-    /// `true` for an error.
-    pub bad: bool,
-}
-
 /// The event loop's next step after a key.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
 pub enum LoopControl {
@@ -80,7 +76,7 @@ impl<'a> TuiApp<'a> {
             followed: client,
             story: recording.story(client),
             list_mode: TracePaneMode::Everything,
-            breakpoints: BreakpointList::default(),
+            breakpoints: Vec::new(),
             prompt: None,
             notice: None,
             needle: String::new(),
@@ -117,11 +113,6 @@ impl<'a> TuiApp<'a> {
     /// Returns the cursor's position.
     pub fn position(&self) -> CursorPosition {
         self.cursor.position()
-    }
-
-    /// Returns the breakpoints, oldest first.
-    pub fn breakpoints(&self) -> &[TraceBreakpoint] {
-        self.breakpoints.all()
     }
 
     /// Returns the index of the finding at the cursor. Among several, prefers the one last jumped
@@ -164,8 +155,8 @@ impl<'a> TuiApp<'a> {
             KeyAction::Finding(direction) => self.step_finding(direction),
             KeyAction::Choose => self.overlay = Some(TuiOverlay::Findings(self.near_finding())),
             KeyAction::Bounce(direction) => {
-                match TraceBreakpoint::Bounce.next(self.recording, self.position(), direction) {
-                    Some(position) => self.cursor.go(position),
+                match self.next_hit(&[TraceBreakpoint::Bounce], direction) {
+                    Some((position, _)) => self.cursor.go(position),
                     None => {
                         self.show_error(format!("no bounce {}", nothing_further_message(direction)))
                     }
@@ -240,13 +231,17 @@ impl<'a> TuiApp<'a> {
         })
     }
 
-    /// Applies an edit to the open prompt, if there is one.
-    pub fn edit(&mut self, edit: PromptEdit) {
+    /// Applies a key to the open prompt, if there is one.
+    pub fn edit(&mut self, key: KeyEvent) {
         let Some(prompt) = &mut self.prompt else {
             return;
         };
+        let Some(outcome) = prompt.edit(key) else {
+            return;
+        };
+
         self.notice = None;
-        match prompt.edit(edit) {
+        match outcome {
             PromptEditOutcome::More => {}
             PromptEditOutcome::Dropped => self.prompt = None,
             PromptEditOutcome::Done => {
@@ -262,21 +257,15 @@ impl<'a> TuiApp<'a> {
     }
 
     fn show_info(&mut self, words: impl Into<String>) {
-        self.notice = Some(FooterMessage {
-            words: words.into(),
-            bad: false,
-        });
+        self.notice = Some((PLAIN, words.into()));
     }
 
     fn show_error(&mut self, words: impl Into<String>) {
-        self.notice = Some(FooterMessage {
-            words: words.into(),
-            bad: true,
-        });
+        self.notice = Some((BAD, words.into()));
     }
 
     fn ask(&mut self, question: PromptKind) {
-        if question == PromptKind::Delete && self.breakpoints().is_empty() {
+        if question == PromptKind::Delete && self.breakpoints.is_empty() {
             self.show_error("no breakpoint is set: press a to add one");
         } else {
             self.prompt = Some(Prompt::new(question));
@@ -290,17 +279,18 @@ impl<'a> TuiApp<'a> {
             PromptKind::Breakpoint => {
                 let breakpoint = TraceBreakpoint::parse(answer, names)?;
                 let words = breakpoint.words(names);
-                if self.breakpoints.add(breakpoint) {
+                if self.breakpoints.contains(&breakpoint) {
+                    self.show_info(format!("breakpoint {words} is already set"));
+                } else {
+                    self.breakpoints.push(breakpoint);
                     self.show_info(format!(
                         "breakpoint {words}: c finds the next hit, C the previous"
                     ));
-                } else {
-                    self.show_info(format!("breakpoint {words} is already set"));
                 }
             }
             PromptKind::Delete => {
-                self.breakpoints.delete(answer)?;
-                let left = count(self.breakpoints().len() as u64, "breakpoint");
+                breakpoints::delete(&mut self.breakpoints, answer)?;
+                let left = count(self.breakpoints.len() as u64, "breakpoint");
                 self.show_info(format!("deleted; {left} left"));
             }
             PromptKind::Time => {
@@ -419,14 +409,11 @@ impl<'a> TuiApp<'a> {
     }
 
     fn continue_to_breakpoint(&mut self, direction: SeekDirection) {
-        if self.breakpoints().is_empty() {
+        if self.breakpoints.is_empty() {
             self.show_error("no breakpoint is set: press a to add one");
             return;
         }
-        match self
-            .breakpoints
-            .next(self.recording, self.position(), direction)
-        {
+        match self.next_hit(&self.breakpoints, direction) {
             None => self.show_error(format!(
                 "no breakpoint is hit {}",
                 nothing_further_message(direction)
@@ -439,6 +426,27 @@ impl<'a> TuiApp<'a> {
                     self.follow_client(client);
                 }
             }
+        }
+    }
+
+    /// Returns the nearest hit beyond the cursor, and the one of `wanted` that it hits.
+    fn next_hit(
+        &self,
+        wanted: &[TraceBreakpoint],
+        direction: SeekDirection,
+    ) -> Option<(CursorPosition, TraceBreakpoint)> {
+        let hit = |index: CursorPosition| {
+            let record = self.recording.record_at(index)?;
+            let is_hit =
+                |breakpoint: &&TraceBreakpoint| breakpoint.is_hit_by(self.recording, index, record);
+            wanted.iter().find(is_hit).map(|found| (index, *found))
+        };
+
+        let CursorPosition(start) = self.position();
+        let end = self.recording.records().len();
+        match direction {
+            SeekDirection::Forward => (start + 1..=end).map(CursorPosition).find_map(hit),
+            SeekDirection::Back => (1..start).rev().map(CursorPosition).find_map(hit),
         }
     }
 

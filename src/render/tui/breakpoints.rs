@@ -7,7 +7,7 @@ use rebound_sim::scenario::{DisplayNames, no_such};
 use rebound_sim::trace::{Event, Record};
 use rebound_sim::valkey::{Gate, GateVerdict, NodeId, ServerEvent};
 
-use super::cursor::{CursorPosition, SeekDirection};
+use super::cursor::CursorPosition;
 use super::recording::Recording;
 
 /// The breakpoint syntax, for hints and errors.
@@ -107,21 +107,13 @@ impl TraceBreakpoint {
         }
     }
 
-    /// Returns the nearest hit beyond `start`.
-    pub fn next(
+    /// Returns `true` if `record`, the last one before `index`, hits this breakpoint.
+    pub fn is_hit_by(
         self,
         recording: &Recording<'_>,
-        start: CursorPosition,
-        direction: SeekDirection,
-    ) -> Option<CursorPosition> {
-        let alone = BreakpointList(vec![self]);
-        alone
-            .next(recording, start, direction)
-            .map(|(position, _)| position)
-    }
-
-    /// Returns `true` if `record`, the last one before `index`, hits this breakpoint.
-    fn is_hit_by(self, recording: &Recording<'_>, index: CursorPosition, record: &Record) -> bool {
+        index: CursorPosition,
+        record: &Record,
+    ) -> bool {
         let is_node = |wanted: Option<NodeId>, node| wanted.is_none_or(|wanted| wanted == node);
         match (self, record.event) {
             (TraceBreakpoint::Client(client), _) => recording.concerns(record, client),
@@ -184,62 +176,24 @@ fn check_named(name: &str) -> Result<CheckId, String> {
     })
 }
 
-/// The breakpoints that are set, oldest first.
-#[derive(Clone, Debug, Default)]
-pub struct BreakpointList(Vec<TraceBreakpoint>);
-
-impl BreakpointList {
-    pub fn all(&self) -> &[TraceBreakpoint] {
-        &self.0
+/// Deletes the breakpoint with this 1-based number, or `all`.
+///
+/// # Errors
+/// Returns a message with the valid range.
+pub fn delete(breakpoints: &mut Vec<TraceBreakpoint>, which: &str) -> Result<(), String> {
+    if which == "all" {
+        breakpoints.clear();
+        return Ok(());
     }
 
-    /// Adds a breakpoint. Returns `false` if it was already set.
-    pub fn add(&mut self, breakpoint: TraceBreakpoint) -> bool {
-        let new = !self.0.contains(&breakpoint);
-        if new {
-            self.0.push(breakpoint);
+    let last = breakpoints.len();
+    match which.parse::<usize>() {
+        Ok(number) if (1..=last).contains(&number) => {
+            breakpoints.remove(number - 1);
+            Ok(())
         }
-        new
-    }
-
-    /// Deletes the breakpoint with this 1-based number, or `all`.
-    ///
-    /// # Errors
-    /// Returns a message with the valid range.
-    pub fn delete(&mut self, which: &str) -> Result<(), String> {
-        if which == "all" {
-            self.0.clear();
-            return Ok(());
-        }
-        match which.parse::<usize>() {
-            Ok(number) if (1..=self.0.len()).contains(&number) => {
-                self.0.remove(number - 1);
-                Ok(())
-            }
-            Ok(_) | Err(_) => Err(format!(
-                "no breakpoint \"{which}\": expected 1 to {}, or all",
-                self.0.len()
-            )),
-        }
-    }
-
-    /// Returns the nearest hit beyond `start`, and the breakpoint that it hits.
-    pub fn next(
-        &self,
-        recording: &Recording<'_>,
-        start: CursorPosition,
-        direction: SeekDirection,
-    ) -> Option<(CursorPosition, TraceBreakpoint)> {
-        let hit = |index: CursorPosition| {
-            let record = recording.record_at(index)?;
-            let hit =
-                |breakpoint: &&TraceBreakpoint| breakpoint.is_hit_by(recording, index, record);
-            self.0.iter().find(hit).map(|found| (index, *found))
-        };
-        let end = recording.records().len();
-        match direction {
-            SeekDirection::Forward => (start.0 + 1..=end).map(CursorPosition).find_map(hit),
-            SeekDirection::Back => (1..start.0).rev().map(CursorPosition).find_map(hit),
-        }
+        Ok(_) | Err(_) => Err(format!(
+            "no breakpoint \"{which}\": expected 1 to {last}, or all"
+        )),
     }
 }

@@ -5,7 +5,7 @@ use rebound_sim::results::Finding;
 
 use super::app::TuiApp;
 use super::cursor::CursorPosition;
-use super::text::{SemanticTextStyle, StyledText, scroll_to};
+use super::text::{FAINT, PLAIN, SELECTED, StyledText, scroll_to};
 use crate::render::text::format::{affected, count, grouped, instant};
 use crate::render::text::summary::Abbreviations;
 
@@ -29,10 +29,10 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
             let finding = recording.finding(found);
             let is_chosen = chosen == Some(number);
             let (mark, tone) = match found.position {
-                _ if is_chosen => ("▶", SemanticTextStyle::Selected),
-                Some(position) if position <= app.position() => ("•", SemanticTextStyle::Plain),
-                Some(_) => (" ", SemanticTextStyle::Faint),
-                None => ("-", SemanticTextStyle::Faint),
+                _ if is_chosen => ("▶", SELECTED),
+                Some(position) if position <= app.position() => ("•", PLAIN),
+                Some(_) => (" ", FAINT),
+                None => ("-", FAINT),
             };
             let what = format!(
                 "{mark} {:>9} {}",
@@ -42,7 +42,7 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
             if is_chosen {
                 StyledText::new(tone, what)
                     .with(
-                        SemanticTextStyle::Plain,
+                        PLAIN,
                         format!(": {}", Abbreviations::default().explanation(finding)),
                     )
                     .wrap(width, 2)
@@ -59,7 +59,7 @@ pub fn rows(app: &TuiApp<'_>, chosen: Option<usize>, width: usize) -> Vec<Vec<Li
             "  and {} (counted, not kept)",
             count(all - listed, "more finding")
         );
-        let text = StyledText::new(SemanticTextStyle::Faint, words);
+        let text = StyledText::new(FAINT, words);
         rows.push(vec![text.truncate(width)]);
     }
     rows
@@ -71,10 +71,7 @@ pub fn truncate_row(row: &mut Vec<Line<'static>>, room: usize, width: usize) {
         let rest: Vec<String> = row.drain(room - 1..).map(|line| line.to_string()).collect();
         let indent = if room > 1 { "  " } else { "" };
         let words: Vec<&str> = rest.iter().map(|line| line.trim()).collect();
-        let text = StyledText::new(
-            SemanticTextStyle::Plain,
-            format!("{indent}{}", words.join(" ")),
-        );
+        let text = StyledText::new(PLAIN, format!("{indent}{}", words.join(" ")));
         row.push(text.truncate(width));
     }
 }

@@ -7,7 +7,7 @@ use super::app::TuiApp;
 use super::breakpoints::FORMS;
 use super::panes::MAX_LINES;
 use super::prompt::PromptKind;
-use super::text::{SemanticTextStyle, StyledText};
+use super::text::{FAINT, PLAIN, SELECTED, STRONG, StyledText};
 use crate::render::text::format::{count, grouped};
 
 /// Renders the footer.
@@ -21,14 +21,8 @@ pub fn lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
 /// breakpoints or the main keys.
 fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
     let mut lines = Vec::new();
-    let notice = app.notice.as_ref().map(|notice| {
-        let tone = if notice.bad {
-            SemanticTextStyle::Bad
-        } else {
-            SemanticTextStyle::Plain
-        };
-        StyledText::new(tone, notice.words.clone())
-    });
+    let notice = app.notice.as_ref();
+    let notice = notice.map(|(tone, words)| StyledText::new(*tone, words));
 
     if let Some(prompt) = app.prompt.as_ref() {
         let above = notice.unwrap_or_else(|| render_hint(app, prompt.question));
@@ -39,18 +33,18 @@ fn message_lines(app: &TuiApp<'_>, width: usize) -> Vec<Line<'static>> {
         let room = width.saturating_sub(display_width(words) + 1);
         let hidden = prompt.answer.chars().count().saturating_sub(room);
         let answer: String = prompt.answer.chars().skip(hidden).collect();
-        let text = StyledText::new(SemanticTextStyle::Strong, words)
-            .with(SemanticTextStyle::Plain, answer)
-            .with(SemanticTextStyle::Selected, " ");
+        let text = StyledText::new(STRONG, words)
+            .with(PLAIN, answer)
+            .with(SELECTED, " ");
         lines.push(text.truncate(width));
         return lines;
     }
 
     if let Some(notice) = notice {
         lines.extend(notice.wrap(width, 2).into_iter().take(MAX_LINES));
-    } else if app.breakpoints().is_empty() {
+    } else if app.breakpoints.is_empty() {
         let keys = "← → step  n finding  b bounce  s story  ? help  q quit";
-        lines.push(StyledText::new(SemanticTextStyle::Faint, keys).truncate(width));
+        lines.push(StyledText::new(FAINT, keys).truncate(width));
     } else {
         lines.push(render_breakpoints(app).truncate(width));
     }
@@ -61,26 +55,22 @@ fn render_hint(app: &TuiApp<'_>, question: PromptKind) -> StyledText {
     let words = match question {
         PromptKind::Breakpoint => FORMS.to_owned(),
         PromptKind::Delete => {
-            return render_breakpoints(app)
-                .with(SemanticTextStyle::Faint, "; type a number, or all");
+            return render_breakpoints(app).with(FAINT, "; type a number, or all");
         }
         PromptKind::Time => "such as 1.2s; Esc cancels".to_owned(),
         PromptKind::Client => "GROUP/NUMBER, or a number counted across all groups".to_owned(),
         PromptKind::Search => "text in a record; Enter alone repeats the last search".to_owned(),
     };
-    StyledText::new(SemanticTextStyle::Faint, words)
+    StyledText::new(FAINT, words)
 }
 
 fn render_breakpoints(app: &TuiApp<'_>) -> StyledText {
     let names = app.recording.names;
-    let each = app.breakpoints().iter().enumerate();
+    let each = app.breakpoints.iter().enumerate();
     let each: Vec<_> = each
         .map(|(n, point)| format!("{} {}", n + 1, point.words(names)))
         .collect();
-    StyledText::new(
-        SemanticTextStyle::Plain,
-        format!("breakpoints: {}", each.join(", ")),
-    )
+    StyledText::new(PLAIN, format!("breakpoints: {}", each.join(", ")))
 }
 
 /// Returns the status line: time, record, seed and verdict, plus as many details as fit.
@@ -108,5 +98,5 @@ fn status(app: &TuiApp<'_>, width: usize) -> StyledText {
         }
         words.push_str(&more);
     }
-    StyledText::new(SemanticTextStyle::Selected, words)
+    StyledText::new(SELECTED, words)
 }

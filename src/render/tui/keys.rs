@@ -49,20 +49,6 @@ pub enum ZoomAction {
     Whole,
 }
 
-/// The action of a key while a prompt is open.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum PromptEdit {
-    Type(char),
-    /// Deletes the last character.
-    Erase,
-    /// Deletes the whole input.
-    Clear,
-    /// Submits the input.
-    Enter,
-    /// Cancels the prompt.
-    Escape,
-}
-
 /// The size of a step with Shift.
 const LONG_STEP: usize = 10;
 
@@ -126,25 +112,6 @@ pub fn action(key: KeyEvent) -> Option<KeyAction> {
         return Some(KeyAction::Step(direction, LONG_STEP));
     }
     Some(*action)
-}
-
-/// Returns the action of a key while a prompt is open.
-pub fn edit(key: KeyEvent) -> Option<PromptEdit> {
-    let control = key.modifiers.contains(KeyModifiers::CONTROL);
-    if let Char(typed) = key.code {
-        return match typed {
-            'u' if control => Some(PromptEdit::Clear),
-            _ if control => None,
-            typed => Some(PromptEdit::Type(typed)),
-        };
-    }
-    let table = [
-        (KeyCode::Backspace, PromptEdit::Erase),
-        (Enter, PromptEdit::Enter),
-        (KeyCode::Esc, PromptEdit::Escape),
-    ];
-    let (_, edit) = table.into_iter().find(|(code, _)| *code == key.code)?;
-    Some(edit)
 }
 
 /// Returns `true` for Ctrl-C.
@@ -260,13 +227,9 @@ mod tests {
     }
 
     #[test]
-    fn control_is_for_editing_and_interrupts() {
+    fn control_is_for_interrupts() {
         let control = |c| KeyEvent::new(Char(c), KeyModifiers::CONTROL);
         assert_eq!(action(control('c')), None);
         assert!(is_interrupt(control('c')) && !is_interrupt(key(Char('c'))));
-        assert_eq!(edit(control('u')), Some(PromptEdit::Clear));
-        assert_eq!(edit(control('x')), None);
-        assert_eq!(edit(key(Char('q'))), Some(PromptEdit::Type('q')));
-        assert_eq!(edit(key(Left)), None);
     }
 }

@@ -18,7 +18,11 @@ mod tests;
 mod text;
 mod view;
 
+use std::ops::Range;
+use std::time::Duration;
+
 use rebound_batch::verify::RunSpec;
+use rebound_engine::Time;
 use rebound_sim::client::ClientId;
 use rebound_view::StoryLine;
 use signal_hook::consts::SIGINT;
@@ -26,33 +30,30 @@ use signal_hook::consts::SIGINT;
 use crate::exit::{Exit, Failure};
 use crate::output::Output;
 use app::{LoopControl, TuiApp};
-pub use recording::RecordedTraceWindow;
 use recording::Recording;
+use terminal::{POLL_INTERVAL, RawTerminalScreen, TerminalInput};
+
 pub use terminal::check as check_terminal;
-use terminal::{RawTerminalScreen, TerminalInput};
-use text::Palette;
 
 /// Opens the viewer on the run of `case`, following `chosen`, until the user quits.
 pub fn open(
     case: &RunSpec,
     chosen: Option<ClientId>,
-    window: RecordedTraceWindow,
+    window: Range<Time>,
     marks: Vec<StoryLine>,
     out: &Output,
 ) -> Result<Exit, Failure> {
-    let recording = out.with_spinner(&case.title(), || Recording::new(case, window))?;
-    let recording = recording.with_marks(marks);
+    let mut recording = out.with_spinner(&case.title(), || Recording::new(case, window.clone()))?;
+    recording.marks = marks;
     if recording.records().is_empty() {
         return Err(Failure::usage(format!(
             "nothing happens from {} until {}",
-            window.from, window.until
+            window.start, window.end
         )));
     }
     let mut app = TuiApp::open_at_finding(&recording, chosen);
-    let palette = Palette {
-        coloured: out.coloured(),
-    };
-    match event_loop(&mut app, palette)? {
+
+    match event_loop(&mut app, out.coloured())? {
         TerminalInput::Signal(signal) => terminal::raise_signal(signal)?,
         TerminalInput::Key(_) | TerminalInput::Resized | TerminalInput::Nothing => {}
     }
@@ -60,11 +61,16 @@ pub fn open(
 }
 
 /// Runs the event loop and then restores the terminal. Returns the input that ended the loop.
-fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, Failure> {
+fn event_loop(app: &mut TuiApp<'_>, coloured: bool) -> Result<TerminalInput, Failure> {
     let mut screen = RawTerminalScreen::enter()?;
     loop {
-        screen.draw(|frame| view::draw(app, palette, frame))?;
-        let mut input = screen.next()?;
+        screen.draw(|frame| {
+            view::draw(app, frame);
+            if !coloured {
+                text::remove_colours(frame.buffer_mut());
+            }
+        })?;
+        let mut input = screen.next(POLL_INTERVAL)?;
         // Handle all queued keys before the next redraw.
         while input != TerminalInput::Nothing {
             match input {
@@ -79,7 +85,7 @@ fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, F
                 TerminalInput::Signal(_) => return Ok(input),
                 TerminalInput::Resized | TerminalInput::Nothing => {}
             }
-            input = screen.pending()?;
+            input = screen.next(Duration::ZERO)?;
         }
     }
 }
@@ -87,9 +93,7 @@ fn event_loop(app: &mut TuiApp<'_>, palette: Palette) -> Result<TerminalInput, F
 /// Dispatches a key to the prompt or to its binding.
 fn handle_key(app: &mut TuiApp<'_>, key: ratatui::crossterm::event::KeyEvent) -> LoopControl {
     if app.prompt.is_some() {
-        if let Some(edit) = keys::edit(key) {
-            app.edit(edit);
-        }
+        app.edit(key);
         return LoopControl::Continue;
     }
     match keys::action(key) {

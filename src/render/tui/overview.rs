@@ -2,6 +2,7 @@
 //!
 //! Every kind of mark has its own character, so the line is readable without colour.
 
+use ratatui::style::Style;
 use ratatui::text::Line;
 use rebound_engine::{Duration, Time};
 use rebound_sim::client::ClientEvent;
@@ -10,7 +11,7 @@ use rebound_sim::valkey::{FailoverState, NodeId};
 use rebound_view::{ChangedHost, RunState};
 use textwrap::core::display_width;
 
-use super::text::{SemanticTextStyle, StyledText};
+use super::text::{BAD, FAINT, GOOD, PLAIN, SELECTED, STRONG, StyledText, WARNING};
 
 const FINDING: &str = "!";
 
@@ -214,65 +215,45 @@ pub fn line(
 
     // Findings are placed first, because they do not move aside as the other marks do.
     for at in findings {
-        cells.place_mark(
-            at,
-            FINDING,
-            SemanticTextStyle::Bad,
-            OverviewMarkShift::Stays,
-        );
+        cells.place_mark(at, FINDING, BAD, OverviewMarkShift::Stays);
     }
 
     // Brackets enclose each failover.
     let mut before = OverviewFailoverPhase::Idle;
     for (at, phase) in &overview.phases {
         if before == OverviewFailoverPhase::Idle {
-            cells.place_mark(
-                *at,
-                "[",
-                SemanticTextStyle::Warning,
-                OverviewMarkShift::Left,
-            );
+            cells.place_mark(*at, "[", WARNING, OverviewMarkShift::Left);
         } else if *phase == OverviewFailoverPhase::Idle {
-            cells.place_mark(
-                *at,
-                "]",
-                SemanticTextStyle::Warning,
-                OverviewMarkShift::Right,
-            );
+            cells.place_mark(*at, "]", WARNING, OverviewMarkShift::Right);
         }
         before = *phase;
     }
 
     for (at, begins) in &overview.faults {
         if *begins {
-            cells.place_mark(*at, "x", SemanticTextStyle::Strong, OverviewMarkShift::Left)
+            cells.place_mark(*at, "x", STRONG, OverviewMarkShift::Left)
         } else {
-            cells.place_mark(
-                *at,
-                "o",
-                SemanticTextStyle::Strong,
-                OverviewMarkShift::Right,
-            )
+            cells.place_mark(*at, "o", STRONG, OverviewMarkShift::Right)
         }
     }
     for at in &overview.promotions {
-        cells.place_mark(*at, "P", SemanticTextStyle::Good, OverviewMarkShift::Right);
+        cells.place_mark(*at, "P", GOOD, OverviewMarkShift::Right);
     }
 
     if let Some(column) = span.column(here, room) {
-        cells.cells[column] = ("▼", SemanticTextStyle::Selected);
+        cells.cells[column] = ("▼", SELECTED);
     }
-    let mut text = StyledText::new(SemanticTextStyle::Faint, from);
+    let mut text = StyledText::new(FAINT, from);
     for (mark, tone) in cells.cells {
         text.push(tone, mark);
     }
-    text.with(SemanticTextStyle::Faint, until).truncate(width)
+    text.with(FAINT, until).truncate(width)
 }
 
 /// Returns the legend as one line.
 pub fn legend() -> StyledText {
     let each = LEGEND.map(|(mark, what)| format!("{mark} {what}"));
-    StyledText::new(SemanticTextStyle::Faint, each.join("  "))
+    StyledText::new(FAINT, each.join("  "))
 }
 
 /// Returns the character of a column that has no mark.
@@ -281,7 +262,7 @@ fn background_cell(
     span: OverviewTimeRange,
     column: usize,
     width: usize,
-) -> (&'static str, SemanticTextStyle) {
+) -> (&'static str, Style) {
     let from = span.start(column, width);
     let until = span.start(column + 1, width);
     let within = |times: &[Time]| {
@@ -292,18 +273,15 @@ fn background_cell(
     // Each higher bar stands for four times as many bounces.
     let bars = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
     if let Some(fours) = within(&overview.bounces).checked_ilog(4) {
-        return (
-            bars[(fours as usize).min(bars.len() - 1)],
-            SemanticTextStyle::Bad,
-        );
+        return (bars[(fours as usize).min(bars.len() - 1)], BAD);
     }
     if within(&overview.redirects) > 0 {
-        return ("→", SemanticTextStyle::Plain);
+        return ("→", PLAIN);
     }
     match overview.phase_at(from) {
-        OverviewFailoverPhase::Idle => ("·", SemanticTextStyle::Faint),
-        OverviewFailoverPhase::Waiting => ("~", SemanticTextStyle::Warning),
-        OverviewFailoverPhase::InProgress => ("=", SemanticTextStyle::Warning),
+        OverviewFailoverPhase::Idle => ("·", FAINT),
+        OverviewFailoverPhase::Waiting => ("~", WARNING),
+        OverviewFailoverPhase::InProgress => ("=", WARNING),
     }
 }
 
@@ -320,19 +298,13 @@ enum OverviewMarkShift {
 /// The columns of the line.
 struct OverviewCells {
     span: OverviewTimeRange,
-    cells: Vec<(&'static str, SemanticTextStyle)>,
+    cells: Vec<(&'static str, Style)>,
     with_marks: Vec<bool>,
 }
 
 impl OverviewCells {
     /// Places a mark at or near the column of `at`, if there is room.
-    fn place_mark(
-        &mut self,
-        at: Time,
-        mark: &'static str,
-        tone: SemanticTextStyle,
-        shift: OverviewMarkShift,
-    ) {
+    fn place_mark(&mut self, at: Time, mark: &'static str, tone: Style, shift: OverviewMarkShift) {
         let Some(column) = self.span.column(at, self.cells.len()) else {
             return;
         };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use ratatui::style::Style;
 use ratatui::text::Line;
 use rebound_sim::client::ClientId;
 use rebound_sim::valkey::NodeId;
@@ -9,7 +10,7 @@ use rebound_view::{ActiveFaultReport, ChangedHost, NodeStateReport, RunState, jo
 use textwrap::core::display_width;
 
 use super::app::TuiApp;
-use super::text::{SemanticTextStyle, StyledText};
+use super::text::{BAD, FAINT, GOOD, PLAIN, STRONG, StyledText, WARNING};
 use crate::render::text::format::{client_totals, count, grouped};
 use crate::render::text::table::TextAlign;
 
@@ -53,10 +54,7 @@ pub fn nodes(
         let state = now.node_state(node);
         let changed = now.changed().contains(&ChangedHost::Node(node));
         let name = format!("{}{}", state.node, if changed { "*" } else { "" });
-        let name = StyledText::new(
-            SemanticTextStyle::Strong,
-            TextAlign::Left.pad(&name, indent),
-        );
+        let name = StyledText::new(STRONG, TextAlign::Left.pad(&name, indent));
         match detail {
             NodePaneDetailLevel::Whole => {
                 full_line(name, &state, width >= ROOMY_WIDTH).wrap(width, indent)
@@ -75,7 +73,7 @@ pub fn nodes(
         let summary = format!("{others} (] lists them): {roles}");
         lines.insert(
             in_focus,
-            vec![StyledText::new(SemanticTextStyle::Faint, summary).truncate(width)],
+            vec![StyledText::new(FAINT, summary).truncate(width)],
         );
     }
     lines
@@ -83,30 +81,23 @@ pub fn nodes(
 
 fn brief_line(mut text: StyledText, state: &NodeStateReport) -> StyledText {
     let (role, tone) = match (state.up, &state.replica_of) {
-        (false, _) => ("down", SemanticTextStyle::Bad),
-        (true, Some(_)) => ("replica", SemanticTextStyle::Plain),
-        (true, None) => ("primary", SemanticTextStyle::Good),
+        (false, _) => ("down", BAD),
+        (true, Some(_)) => ("replica", PLAIN),
+        (true, None) => ("primary", GOOD),
     };
     text.push(tone, role);
     if state.failover != "no-failover" || state.manual_failover {
-        text.push(SemanticTextStyle::Warning, ", failing over");
+        text.push(WARNING, ", failing over");
     }
     if let Some(link) = &state.link {
-        let tone = if link == "up" {
-            SemanticTextStyle::Plain
-        } else {
-            SemanticTextStyle::Bad
-        };
+        let tone = if link == "up" { PLAIN } else { BAD };
         text.push(tone, format!(", link {link}"));
     }
     if !state.faults.is_empty() {
-        text.push(SemanticTextStyle::Bad, ", fault");
+        text.push(BAD, ", fault");
     }
     if state.postponed > 0 {
-        text.push(
-            SemanticTextStyle::Warning,
-            format!(", {} held", grouped(state.postponed)),
-        );
+        text.push(WARNING, format!(", {} held", grouped(state.postponed)));
     }
     text
 }
@@ -115,13 +106,13 @@ fn brief_line(mut text: StyledText, state: &NodeStateReport) -> StyledText {
 /// offset.
 fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> StyledText {
     let mut clauses = Vec::new();
-    let mut add = |tone: SemanticTextStyle, words: String| clauses.push((tone, words));
+    let mut add = |tone: Style, words: String| clauses.push((tone, words));
     if !state.up {
-        add(SemanticTextStyle::Bad, format!("down, was {}", state.role));
+        add(BAD, format!("down, was {}", state.role));
     } else if let Some(primary) = &state.replica_of {
-        add(SemanticTextStyle::Plain, format!("replica of {primary}"));
+        add(PLAIN, format!("replica of {primary}"));
     } else {
-        add(SemanticTextStyle::Good, state.role.clone());
+        add(GOOD, state.role.clone());
     }
 
     if state.failover != "no-failover" {
@@ -130,38 +121,29 @@ fn full_line(mut text: StyledText, state: &NodeStateReport, roomy: bool) -> Styl
             .as_ref()
             .filter(|target| state.replica_of.as_ref() != Some(target));
         let to = target.map_or(String::new(), |target| format!(" to {target}"));
-        add(
-            SemanticTextStyle::Warning,
-            format!("{}{to}", state.failover),
-        );
+        add(WARNING, format!("{}{to}", state.failover));
     }
     if state.manual_failover {
-        add(SemanticTextStyle::Warning, "manual failover".to_owned());
+        add(WARNING, "manual failover".to_owned());
     }
     match state.link.as_deref() {
-        Some("up") => add(SemanticTextStyle::Plain, "link up".to_owned()),
-        Some(link) => add(SemanticTextStyle::Bad, format!("link {link}")),
+        Some("up") => add(PLAIN, "link up".to_owned()),
+        Some(link) => add(BAD, format!("link {link}")),
         None => {}
     }
     if state.postponed > 0 {
-        add(
-            SemanticTextStyle::Warning,
-            format!("{} postponed", grouped(state.postponed)),
-        );
+        add(WARNING, format!("{} postponed", grouped(state.postponed)));
     }
 
     let cluster = state.cluster.as_ref().map(ToString::to_string);
     if let Some(cluster) = cluster.filter(|cluster| !cluster.is_empty()) {
-        add(SemanticTextStyle::Plain, cluster);
+        add(PLAIN, cluster);
     }
     for fault in &state.faults {
-        add(SemanticTextStyle::Bad, short_description(fault).to_owned());
+        add(BAD, short_description(fault).to_owned());
     }
     if roomy && let Some(replid) = &state.replid {
-        add(
-            SemanticTextStyle::Faint,
-            format!("{replid}, offset {}", grouped(state.offset)),
-        );
+        add(FAINT, format!("{replid}, offset {}", grouped(state.offset)));
     }
 
     let last = clauses.len() - 1;
@@ -187,21 +169,11 @@ pub fn clients(app: &TuiApp<'_>, now: &RunState, width: usize) -> Vec<Line<'stat
         let state = now.client_state(client);
         let changed = now.changed().contains(&ChangedHost::Client(client));
         let bounces = state.open.iter().any(|open| open.bounces > 0);
-        let tone = if bounces {
-            SemanticTextStyle::Bad
-        } else {
-            SemanticTextStyle::Plain
-        };
+        let tone = if bounces { BAD } else { PLAIN };
         let mark = if changed { "*" } else { "" };
-        let text = StyledText::new(
-            SemanticTextStyle::Strong,
-            format!("{}{mark}  ", state.client),
-        )
-        .with(tone, state.to_string())
-        .with(
-            SemanticTextStyle::Faint,
-            format!("; {}", client_totals(&state)),
-        );
+        let text = StyledText::new(STRONG, format!("{}{mark}  ", state.client))
+            .with(tone, state.to_string())
+            .with(FAINT, format!("; {}", client_totals(&state)));
         let mut followed = text.wrap(width, 2);
         followed.truncate(MAX_LINES);
         lines.extend(followed);
@@ -213,8 +185,8 @@ pub fn clients(app: &TuiApp<'_>, now: &RunState, width: usize) -> Vec<Line<'stat
     for client in others.clone() {
         if now.changed().contains(&ChangedHost::Client(client)) {
             let state = now.client_state(client);
-            let text = StyledText::new(SemanticTextStyle::Strong, format!("{}*  ", state.client))
-                .with(SemanticTextStyle::Plain, state.to_string());
+            let text = StyledText::new(STRONG, format!("{}*  ", state.client))
+                .with(PLAIN, state.to_string());
             lines.push(text.truncate(width));
         }
     }
@@ -241,22 +213,16 @@ fn others_text(now: &RunState, others: impl Iterator<Item = ClientId>) -> Styled
     }
 
     if all == 0 {
-        return StyledText::new(SemanticTextStyle::Faint, "no other client");
+        return StyledText::new(FAINT, "no other client");
     }
-    let mut text = StyledText::new(
-        SemanticTextStyle::Plain,
-        format!("{} others: ", grouped(all)),
-    );
+    let mut text = StyledText::new(PLAIN, format!("{} others: ", grouped(all)));
     if bounced > 0 {
-        text.push(
-            SemanticTextStyle::Bad,
-            format!("{} bouncing, ", grouped(bounced)),
-        );
+        text.push(BAD, format!("{} bouncing, ", grouped(bounced)));
     }
-    text.push(SemanticTextStyle::Plain, count(open, "command") + " open, ");
+    text.push(PLAIN, count(open, "command") + " open, ");
     let places: Vec<_> = places
         .into_iter()
         .map(|(position, clients)| format!("{} {position}", grouped(clients)))
         .collect();
-    text.with(SemanticTextStyle::Plain, places.join(", "))
+    text.with(PLAIN, places.join(", "))
 }

@@ -1,6 +1,6 @@
 //! The footer's one-line text prompt.
 
-use super::keys::PromptEdit;
+use ratatui::crossterm::event::{KeyCode, KeyEvent, KeyModifiers};
 
 /// The purpose of a prompt.
 #[derive(Copy, Clone, Debug, PartialEq, Eq)]
@@ -55,56 +55,60 @@ impl Prompt {
         }
     }
 
-    /// Applies an edit.
-    pub fn edit(&mut self, edit: PromptEdit) -> PromptEditOutcome {
-        match edit {
-            PromptEdit::Enter => return PromptEditOutcome::Done,
-            PromptEdit::Escape => return PromptEditOutcome::Dropped,
-            // Backspace on empty input closes the prompt.
-            PromptEdit::Erase if self.answer.is_empty() => return PromptEditOutcome::Dropped,
-            PromptEdit::Erase => {
-                self.answer.pop();
+    /// Applies a key. Returns `None` if it has no meaning in a prompt.
+    pub fn edit(&mut self, key: KeyEvent) -> Option<PromptEditOutcome> {
+        let control = key.modifiers.contains(KeyModifiers::CONTROL);
+        match (key.code, control) {
+            (KeyCode::Enter, _) => return Some(PromptEditOutcome::Done),
+            (KeyCode::Esc, _) => return Some(PromptEditOutcome::Dropped),
+            (KeyCode::Backspace, _) => {
+                // Backspace on empty input closes the prompt.
+                if self.answer.pop().is_none() {
+                    return Some(PromptEditOutcome::Dropped);
+                }
             }
-            PromptEdit::Clear => self.answer.clear(),
-            PromptEdit::Type(typed) => {
+            (KeyCode::Char('u'), true) => self.answer.clear(),
+            (KeyCode::Char(typed), false) => {
                 if self.answer.chars().count() < MAX_INPUT_CHARS && !typed.is_control() {
                     self.answer.push(typed);
                 }
             }
+            (_, _) => return None,
         }
-        PromptEditOutcome::More
+        Some(PromptEditOutcome::More)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use super::PromptEditOutcome::{Done, Dropped, More};
     use super::*;
 
     #[test]
     fn an_answer_is_typed_erased_and_ended() {
         let mut prompt = Prompt::new(PromptKind::Time);
         for typed in "2ß".chars() {
-            assert_eq!(
-                prompt.edit(PromptEdit::Type(typed)),
-                PromptEditOutcome::More
-            );
+            assert_eq!(prompt.edit(KeyCode::Char(typed).into()), Some(More));
         }
-        assert_eq!(prompt.edit(PromptEdit::Erase), PromptEditOutcome::More);
+        assert_eq!(prompt.edit(KeyCode::Backspace.into()), Some(More));
         assert_eq!(prompt.answer, "2");
-        assert_eq!(prompt.edit(PromptEdit::Type('\t')), PromptEditOutcome::More);
-        assert_eq!(prompt.edit(PromptEdit::Type('s')), PromptEditOutcome::More);
+        assert_eq!(prompt.edit(KeyCode::Char('\t').into()), Some(More));
+        assert_eq!(prompt.edit(KeyCode::Char('s').into()), Some(More));
         assert_eq!(prompt.answer, "2s");
-        assert_eq!(prompt.edit(PromptEdit::Enter), PromptEditOutcome::Done);
-        assert_eq!(prompt.edit(PromptEdit::Clear), PromptEditOutcome::More);
-        assert_eq!(prompt.edit(PromptEdit::Erase), PromptEditOutcome::Dropped);
-        assert_eq!(prompt.edit(PromptEdit::Escape), PromptEditOutcome::Dropped);
+        assert_eq!(prompt.edit(KeyCode::Enter.into()), Some(Done));
+        let control = |typed| KeyEvent::new(KeyCode::Char(typed), KeyModifiers::CONTROL);
+        assert_eq!(prompt.edit(control('x')), None);
+        assert_eq!(prompt.edit(KeyCode::Left.into()), None);
+        assert_eq!(prompt.edit(control('u')), Some(More));
+        assert_eq!(prompt.edit(KeyCode::Backspace.into()), Some(Dropped));
+        assert_eq!(prompt.edit(KeyCode::Esc.into()), Some(Dropped));
     }
 
     #[test]
     fn the_input_length_is_limited() {
         let mut prompt = Prompt::new(PromptKind::Search);
         for _ in 0..10_000 {
-            prompt.edit(PromptEdit::Type('x'));
+            prompt.edit(KeyCode::Char('x').into());
         }
         assert_eq!(prompt.answer.len(), MAX_INPUT_CHARS);
     }

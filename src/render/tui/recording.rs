@@ -3,6 +3,8 @@
 //! The state at a record is replayed from the nearest earlier checkpoint, so a step back is as fast
 //! as a step forward.
 
+use std::ops::Range;
+
 use itertools::Itertools;
 use rebound_engine::{CompactSort, Time};
 use rebound_net::{HostId, TcpEvent};
@@ -30,15 +32,6 @@ const MAX_RECORDS: usize = 2_000_000;
 /// The maximum number of findings kept per cause.
 const MAX_FINDINGS: u64 = 1_000;
 
-/// The part of a run that is recorded.
-#[derive(Copy, Clone, Debug)]
-pub struct RecordedTraceWindow {
-    /// The inclusive start.
-    pub from: Time,
-    /// The exclusive end.
-    pub until: Time,
-}
-
 /// The records of a run, or of a window of it.
 pub struct Recording<'a> {
     /// The names of the hosts.
@@ -51,7 +44,7 @@ pub struct Recording<'a> {
     /// The findings, in time order.
     findings: Vec<LocatedFinding>,
     /// The turning points from `rebound cause`, to be merged into the story.
-    marks: Vec<StoryLine>,
+    pub marks: Vec<StoryLine>,
 }
 
 /// A story line with its position in the recording.
@@ -67,7 +60,7 @@ impl<'a> Recording<'a> {
     ///
     /// # Errors
     /// Fails if the model panics.
-    pub fn new(case: &'a RunSpec, window: RecordedTraceWindow) -> Result<Recording<'a>, Failure> {
+    pub fn new(case: &'a RunSpec, window: Range<Time>) -> Result<Recording<'a>, Failure> {
         Recording::with_limit(case, window, MAX_RECORDS)
     }
 
@@ -77,7 +70,7 @@ impl<'a> Recording<'a> {
     /// Fails if the model panics.
     pub fn with_limit(
         case: &'a RunSpec,
-        window: RecordedTraceWindow,
+        window: Range<Time>,
         limit: usize,
     ) -> Result<Recording<'a>, Failure> {
         let clients = case.plan.clients() as usize;
@@ -117,12 +110,6 @@ impl<'a> Recording<'a> {
         Ok(recording)
     }
 
-    /// Adds the turning points of a root cause analysis to the story.
-    #[must_use]
-    pub fn with_marks(self, marks: Vec<StoryLine>) -> Recording<'a> {
-        Recording { marks, ..self }
-    }
-
     /// Returns the shards to show first, if the run has a large cluster.
     pub fn focus(&self) -> Option<&ClusterFocus> {
         self.store.focus.as_ref()
@@ -130,7 +117,7 @@ impl<'a> Recording<'a> {
 
     /// Returns the start of the recorded window.
     pub fn start(&self) -> Time {
-        self.store.window.from
+        self.store.window.start
     }
 
     /// Returns the recorded records.
@@ -405,7 +392,7 @@ impl<'a> Recording<'a> {
         let at = Time(finding.shows_at());
         let (first, end) = self.at_instant(at.nanos());
         let full = self.store.dropped > 0 && end == self.records().len();
-        if at < self.store.window.from || at >= self.store.window.until || full {
+        if !self.store.window.contains(&at) || full {
             return None;
         }
         let client = finding.client_id();
@@ -442,7 +429,7 @@ impl<'a> Recording<'a> {
 
 /// The sink that stores the records of a window.
 struct TraceRecordStore {
-    window: RecordedTraceWindow,
+    window: Range<Time>,
     interval: usize,
     limit: usize,
     now: RunState,
@@ -464,7 +451,7 @@ impl Sink for TraceRecordStore {
     }
 
     fn log(&mut self, at: Time, host: HostId, text: &str) {
-        let is_kept = (self.window.from..self.window.until).contains(&at) && self.dropped == 0;
+        let is_kept = self.window.contains(&at) && self.dropped == 0;
         if is_kept && self.now.names().program(host).is_some() {
             let position = CursorPosition(self.records.len() + 1);
             let lines =
@@ -482,7 +469,7 @@ impl Sink for TraceRecordStore {
             focus.record(record);
         }
         // Routine gossip of a large cluster changes no state, and grows quadratically with nodes.
-        if record.at >= self.window.until || is_routine_bus_event(self.now.plan(), &record.event) {
+        if record.at >= self.window.end || is_routine_bus_event(self.now.plan(), &record.event) {
             return;
         }
         if self.records.len() >= self.limit {
@@ -491,7 +478,7 @@ impl Sink for TraceRecordStore {
         }
 
         // A record before the window is not kept, but still changes the state.
-        let kept = record.at >= self.window.from;
+        let kept = record.at >= self.window.start;
         if kept {
             if self.records.len().is_multiple_of(self.interval) {
                 self.checkpoints.push(self.now.clone());

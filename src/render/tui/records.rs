@@ -6,7 +6,7 @@ use rebound_view::StoryLine;
 use super::app::{TracePaneMode, TuiApp};
 use super::cursor::CursorPosition;
 use super::panes::{MAX_LINES, ROOMY_WIDTH};
-use super::text::{SemanticTextStyle, StyledText, scroll_to};
+use super::text::{BAD, FAINT, PLAIN, SELECTED, STRONG, StyledText, scroll_to};
 use crate::render::text::format::instant;
 use crate::render::text::table::TextAlign;
 
@@ -40,10 +40,7 @@ pub fn story(app: &TuiApp<'_>, width: usize, height: usize) -> Vec<Line<'static>
     let lines: Vec<Vec<Line<'static>>> =
         rows.iter().map(|row| row_lines(app, row, width)).collect();
     if app.position() == CursorPosition(0) {
-        let start = StyledText::new(
-            SemanticTextStyle::Selected,
-            "▶ before the first of these records",
-        );
+        let start = StyledText::new(SELECTED, "▶ before the first of these records");
         let mut all = vec![start.truncate(width)];
         all.extend(lines.into_iter().flatten());
         all.truncate(height);
@@ -117,15 +114,15 @@ fn row_lines(app: &TuiApp<'_>, row: &TracePaneRow, width: usize) -> Vec<Line<'st
         TextAlign::Left.pad(&row.line.who, widest) + "  "
     };
     let words = match (row.here, row.line.bounce, row.in_story) {
-        (true, ..) => SemanticTextStyle::Selected,
-        (false, true, _) => SemanticTextStyle::Bad,
-        (false, false, true) => SemanticTextStyle::Plain,
-        (false, false, false) => SemanticTextStyle::Faint,
+        (true, ..) => SELECTED,
+        (false, true, _) => BAD,
+        (false, false, true) => PLAIN,
+        (false, false, false) => FAINT,
     };
     let (strong, faint) = if row.here {
-        (SemanticTextStyle::Selected, SemanticTextStyle::Selected)
+        (SELECTED, SELECTED)
     } else {
-        (SemanticTextStyle::Strong, SemanticTextStyle::Faint)
+        (STRONG, FAINT)
     };
 
     let text = StyledText::new(strong, format!("{} ", row.mark))

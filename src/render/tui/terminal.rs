@@ -22,7 +22,7 @@ use crate::interrupts;
 static RAW_MODE: AtomicBool = AtomicBool::new(false);
 
 /// The interval at which signals are polled while waiting for a key.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The time that the event loop gets to handle a signal before the watchdog does.
 const SIGNAL_GRACE: Duration = Duration::from_millis(500);
@@ -115,23 +115,11 @@ impl RawTerminalScreen {
             .map_err(|error| terminal_failure("draw", &error))
     }
 
-    /// Waits up to [`POLL_INTERVAL`] for an input.
+    /// Waits up to `timeout` for an input.
     ///
     /// # Errors
     /// Fails if the terminal cannot be read.
-    pub fn next(&mut self) -> Result<TerminalInput, Failure> {
-        self.take(POLL_INTERVAL)
-    }
-
-    /// Returns a queued input without waiting.
-    ///
-    /// # Errors
-    /// Fails if the terminal cannot be read.
-    pub fn pending(&mut self) -> Result<TerminalInput, Failure> {
-        self.take(Duration::ZERO)
-    }
-
-    fn take(&mut self, timeout: Duration) -> Result<TerminalInput, Failure> {
+    pub fn next(&mut self, timeout: Duration) -> Result<TerminalInput, Failure> {
         let event = poll(timeout).and_then(|ready| if ready { read().map(Some) } else { Ok(None) });
         // A hang-up causes both a signal and a read error. Report the signal.
         match i32::try_from(self.signal.load(Ordering::SeqCst)) {

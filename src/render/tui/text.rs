@@ -5,73 +5,44 @@ use ratatui::style::{Color, Style};
 use ratatui::text::{Line, Span};
 use textwrap::core::display_width;
 
-/// The semantic style of a piece of text.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub enum SemanticTextStyle {
-    /// The terminal's default.
-    Plain,
-    /// Names and key facts.
-    Strong,
-    /// A healthy state.
-    Good,
-    /// An error or a fault.
-    Bad,
-    /// A transitional state.
-    Warning,
-    /// Secondary detail.
-    Faint,
-    /// The cursor or the selection.
-    Selected,
-}
+/// The terminal's default.
+pub const PLAIN: Style = Style::new();
+/// Names and key facts.
+pub const STRONG: Style = Style::new().bold();
+/// A healthy state.
+pub const GOOD: Style = Style::new().green();
+/// An error or a fault.
+pub const BAD: Style = Style::new().bold().red();
+/// A transitional state.
+pub const WARNING: Style = Style::new().yellow();
+/// Secondary detail.
+pub const FAINT: Style = Style::new().dim();
+/// The cursor or the selection.
+pub const SELECTED: Style = Style::new().reversed();
 
-/// The colours that the terminal may show.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct Palette {
-    /// `false` to use only bold, dim and reverse.
-    pub coloured: bool,
-}
-
-impl Palette {
-    /// Removes the colours from a drawn screen, unless they are allowed.
-    pub fn apply(self, screen: &mut Buffer) {
-        if !self.coloured {
-            screen.set_style(screen.area, Color::Reset);
-        }
-    }
-}
-
-impl SemanticTextStyle {
-    fn terminal_style(self) -> Style {
-        match self {
-            SemanticTextStyle::Plain => Style::new(),
-            SemanticTextStyle::Strong => Style::new().bold(),
-            SemanticTextStyle::Good => Style::new().green(),
-            SemanticTextStyle::Bad => Style::new().bold().red(),
-            SemanticTextStyle::Warning => Style::new().yellow(),
-            SemanticTextStyle::Faint => Style::new().dim(),
-            SemanticTextStyle::Selected => Style::new().reversed(),
-        }
-    }
+/// Leaves only bold, dim and reverse on a drawn screen.
+pub fn remove_colours(screen: &mut Buffer) {
+    screen.set_style(screen.area, Color::Reset);
 }
 
 /// A sequence of text pieces, each with its tone.
 #[derive(Clone, Debug, Default)]
-pub struct StyledText(Vec<(SemanticTextStyle, String)>);
+pub struct StyledText(Vec<(Style, String)>);
 
 impl StyledText {
     /// Creates a text of one piece.
-    pub fn new(tone: SemanticTextStyle, piece: impl Into<String>) -> StyledText {
+    pub fn new(tone: Style, piece: impl Into<String>) -> StyledText {
         StyledText(vec![(tone, piece.into())])
     }
 
     /// Returns the text with a piece appended.
-    pub fn with(mut self, tone: SemanticTextStyle, piece: impl Into<String>) -> StyledText {
+    pub fn with(mut self, tone: Style, piece: impl Into<String>) -> StyledText {
         self.0.push((tone, piece.into()));
         self
     }
 
     /// Appends a piece.
-    pub fn push(&mut self, tone: SemanticTextStyle, piece: impl Into<String>) {
+    pub fn push(&mut self, tone: Style, piece: impl Into<String>) {
         self.0.push((tone, piece.into()));
     }
 
@@ -87,9 +58,9 @@ impl StyledText {
         for (tone, piece) in &self.0 {
             let (start, rest) = split(piece, left);
             left -= display_width(start);
-            spans.push(Span::styled(start.to_owned(), tone.terminal_style()));
+            spans.push(Span::styled(start.to_owned(), *tone));
             if !rest.is_empty() {
-                spans.push(Span::styled("…", tone.terminal_style()));
+                spans.push(Span::styled("…", *tone));
                 break;
             }
         }
@@ -127,7 +98,7 @@ impl StyledText {
                     };
 
                     used += display_width(head);
-                    push(&mut lines, head, tone.terminal_style());
+                    push(&mut lines, head, *tone);
                     if rest.is_empty() || head.is_empty() {
                         break;
                     }
@@ -188,9 +159,9 @@ mod tests {
     #[test]
     fn text_is_broken_between_words() {
         let text = StyledText::default()
-            .with(SemanticTextStyle::Strong, "old  ")
-            .with(SemanticTextStyle::Plain, "replica of new, ")
-            .with(SemanticTextStyle::Bad, "link down");
+            .with(STRONG, "old  ")
+            .with(PLAIN, "replica of new, ")
+            .with(BAD, "link down");
         assert_eq!(
             texts(&text.wrap(16, 5)),
             ["old  replica of ", "     new, link ", "     down"]
@@ -200,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_long_word_is_broken_anywhere() {
-        let text = StyledText::default().with(SemanticTextStyle::Plain, "abcdefghijkl xy");
+        let text = StyledText::default().with(PLAIN, "abcdefghijkl xy");
         assert_eq!(texts(&text.wrap(5, 1)), ["abcde", " fghi", " jkl ", " xy"]);
         for width in 1..6 {
             for line in texts(&text.wrap(width, 2)) {
@@ -211,28 +182,21 @@ mod tests {
 
     #[test]
     fn truncated_text_ends_in_an_ellipsis() {
-        let text = StyledText::default()
-            .with(SemanticTextStyle::Plain, "ab")
-            .with(SemanticTextStyle::Bad, "cdef");
+        let text = StyledText::default().with(PLAIN, "ab").with(BAD, "cdef");
         assert_eq!(text.truncate(6).to_string(), "abcdef");
         assert_eq!(text.truncate(5).to_string(), "abcd…");
         assert_eq!(text.truncate(2).to_string(), "a…");
-        let wide = StyledText::default().with(SemanticTextStyle::Plain, "日本語");
+        let wide = StyledText::default().with(PLAIN, "日本語");
         assert_eq!(wide.truncate(5).to_string(), "日本…");
         assert_eq!(wide.truncate(4).to_string(), "日…");
     }
 
     #[test]
     fn without_colours_there_are_none() {
-        for tone in [
-            SemanticTextStyle::Good,
-            SemanticTextStyle::Bad,
-            SemanticTextStyle::Warning,
-        ] {
+        for tone in [GOOD, BAD, WARNING] {
             let mut screen = Buffer::with_lines([StyledText::new(tone, "x").truncate(1)]);
-            Palette { coloured: true }.apply(&mut screen);
             assert_ne!(screen[(0, 0)].fg, Color::Reset);
-            Palette { coloured: false }.apply(&mut screen);
+            remove_colours(&mut screen);
             assert_eq!(screen[(0, 0)].fg, Color::Reset);
         }
     }

@@ -11,7 +11,7 @@ use super::keys::KEYS;
 use super::layout::{self, MIN_SIZE, PaneHeights};
 use super::overview::{self, LEGEND};
 use super::panes::{self, NodePaneDetailLevel};
-use super::text::{Palette, SemanticTextStyle, StyledText};
+use super::text::{FAINT, PLAIN, SELECTED, STRONG, StyledText, WARNING};
 use super::{findings, footer, records};
 
 /// The minimum height at which the overview is shown.
@@ -27,20 +27,14 @@ const HELP_ENTRY_WIDTH: usize = 40;
 const HELP_KEY_WIDTH: usize = 8;
 
 /// Draws one frame.
-pub fn draw(app: &TuiApp<'_>, palette: Palette, frame: &mut Frame<'_>) {
-    draw_in_colour(app, frame);
-    palette.apply(frame.buffer_mut());
-}
-
-/// Draws the screen, whatever colours the terminal allows.
-fn draw_in_colour(app: &TuiApp<'_>, frame: &mut Frame<'_>) {
+pub fn draw(app: &TuiApp<'_>, frame: &mut Frame<'_>) {
     let area = frame.area();
     if area.width < MIN_SIZE.0 || area.height < MIN_SIZE.1 {
         let words = format!(
             "This terminal is {} by {}; rebound tui needs {} by {}. q quits.",
             area.width, area.height, MIN_SIZE.0, MIN_SIZE.1
         );
-        let text = StyledText::new(SemanticTextStyle::Plain, words);
+        let text = StyledText::new(PLAIN, words);
         draw_lines(frame, area, text.wrap(usize::from(area.width).max(1), 0));
         return;
     }
@@ -98,7 +92,7 @@ fn draw_findings_overlay(app: &TuiApp<'_>, chosen: usize, frame: &mut Frame<'_>,
     lines.extend(findings::shown(rows, chosen, room));
     lines.resize(room + 1, Line::default());
     let keys = "↓ ↑ choose, Enter goes there, Esc goes back";
-    lines.push(StyledText::new(SemanticTextStyle::Selected, keys).truncate(width));
+    lines.push(StyledText::new(SELECTED, keys).truncate(width));
     draw_lines(frame, area, lines);
 }
 
@@ -185,7 +179,7 @@ fn nodes_shown(nodes: Vec<Vec<Line<'static>>>, first: usize, pane: Rect) -> Vec<
     lines.truncate(room);
     if shown < count && lines.len() < room {
         let words = format!("… {} more: ] and [ show other nodes", count - shown);
-        lines.push(StyledText::new(SemanticTextStyle::Warning, words).truncate(pane.width.into()));
+        lines.push(StyledText::new(WARNING, words).truncate(pane.width.into()));
     }
     lines
 }
@@ -202,9 +196,9 @@ fn title(frame: &mut Frame<'_>, pane: Rect, words: &str) {
 /// Renders a horizontal rule with a title.
 fn horizontal_rule(words: &str, width: usize) -> Line<'static> {
     let rule = "─".repeat(width.saturating_sub(display_width(words) + 4));
-    StyledText::new(SemanticTextStyle::Faint, "── ")
-        .with(SemanticTextStyle::Strong, words)
-        .with(SemanticTextStyle::Faint, format!(" {rule}"))
+    StyledText::new(FAINT, "── ")
+        .with(STRONG, words)
+        .with(FAINT, format!(" {rule}"))
         .truncate(width)
 }
 
@@ -225,12 +219,9 @@ fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     let row = |row: usize| {
         let mut text = StyledText::default();
         for (left, what) in entries.iter().skip(row).step_by(height) {
+            text.push(STRONG, format!("{left:>HELP_KEY_WIDTH$}  "));
             text.push(
-                SemanticTextStyle::Strong,
-                format!("{left:>HELP_KEY_WIDTH$}  "),
-            );
-            text.push(
-                SemanticTextStyle::Plain,
+                PLAIN,
                 format!("{what:<0$}", HELP_ENTRY_WIDTH - HELP_KEY_WIDTH - 2),
             );
         }
@@ -244,7 +235,7 @@ fn draw_help(frame: &mut Frame<'_>, area: Rect, down: usize) {
     };
     let skip = down.min(height.saturating_sub(room));
     let mut lines: Vec<_> = (skip..height).take(room).map(row).collect();
-    lines.push(StyledText::new(SemanticTextStyle::Selected, more).truncate(width));
+    lines.push(StyledText::new(SELECTED, more).truncate(width));
     draw_lines(frame, area, lines);
 }
 

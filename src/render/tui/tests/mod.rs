@@ -1,5 +1,6 @@
 //! Tests of the TUI's state and rendering, without a terminal.
 
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -15,8 +16,8 @@ use rebound_view::{RunState, Story, StoryFilter, StoryKind, StoryLine};
 use super::app::{LoopControl, TracePaneMode, TuiApp};
 use super::breakpoints::TraceBreakpoint;
 use super::cursor::{CursorPosition, SeekDirection};
-use super::recording::{RecordedTraceWindow, Recording};
-use super::text::Palette;
+use super::recording::Recording;
+use super::text::BAD;
 use super::{handle_key, view};
 
 mod moves;
@@ -35,11 +36,8 @@ fn case(scenario: &str) -> RunSpec {
     }
 }
 
-fn until(millis: u64) -> RecordedTraceWindow {
-    RecordedTraceWindow {
-        from: Time::ZERO,
-        until: Time(millis * 1_000_000),
-    }
+fn until(millis: u64) -> Range<Time> {
+    Time::ZERO..Time(millis * 1_000_000)
 }
 
 fn trace(case: &RunSpec) -> Vec<Record> {
@@ -76,9 +74,9 @@ fn keys(app: &mut TuiApp<'_>, keys: &str) -> LoopControl {
 
 fn screen(app: &TuiApp<'_>, width: u16, height: u16) -> String {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).expect("a backend");
-    let palette = Palette { coloured: true };
+
     terminal
-        .draw(|frame| view::draw(app, palette, frame))
+        .draw(|frame| view::draw(app, frame))
         .expect("drawn");
     let buffer = terminal.backend().buffer();
     let lines = buffer.content.chunks(usize::from(width)).map(|line| {
@@ -99,10 +97,10 @@ fn every_position_has_the_state_of_the_run() {
     let case = case("handover-slow.json");
     let records = trace(&case);
     let window = until(1_330);
-    let recording = Recording::new(&case, window).expect("no panic");
+    let recording = Recording::new(&case, window.clone()).expect("no panic");
     let kept = recording.records().len();
     assert_eq!(recording.records(), &records[..kept]);
-    assert!(records[kept].at >= window.until && records[kept - 1].at < window.until);
+    assert!(records[kept].at >= window.end && records[kept - 1].at < window.end);
     let (mut run, mut story) = (RunState::new(&case.plan, case.version), Story::default());
     let tell = |record: &Record| {
         run.observe(record);
@@ -148,10 +146,7 @@ fn every_position_has_the_state_of_the_run() {
 fn a_window_starts_with_the_preceding_state() {
     let case = case("handover-slow.json");
     let whole = Recording::new(&case, until(1_320)).expect("no panic");
-    let window = RecordedTraceWindow {
-        from: Time(1_300_000_000),
-        ..until(1_320)
-    };
+    let window = Time(1_300_000_000)..Time(1_320_000_000);
     let part = Recording::new(&case, window).expect("no panic");
     let before = usize::try_from(part.before()).expect("a place");
     assert_eq!(part.records(), &whole.records()[before..]);
@@ -296,7 +291,7 @@ fn a_run_is_stopped_where_a_breakpoint_is_hit() {
     keys(&mut app, "C");
     assert_eq!(app.position(), second);
     keys(&mut app, "d1<Enter>");
-    assert_eq!(app.breakpoints().len(), 1);
+    assert_eq!(app.breakpoints.len(), 1);
     // Without a further hit the cursor stays.
     keys(&mut app, "dall<Enter>arole new<Enter>c");
     assert_eq!(app.position(), second);
@@ -341,7 +336,7 @@ fn times_words_and_the_story_are_found_both_ways() {
     assert_eq!(app.position(), bounce);
     keys(&mut app, "/no such words<Enter>");
     assert_eq!(app.position(), bounce);
-    assert!(app.notice.as_ref().is_some_and(|notice| notice.bad));
+    assert!(app.notice.as_ref().is_some_and(|(tone, _)| *tone == BAD));
     keys(&mut app, "<Esc>s");
     assert_eq!(app.list_mode, TracePaneMode::Story);
     assert_eq!(keys(&mut app, "?q"), LoopControl::Continue);
@@ -534,8 +529,8 @@ fn marks_of_the_cause_stand_in_the_story() {
         bounce: false,
         words: "DECIDES".to_owned(),
     };
-    let recording = Recording::new(&case, until(1_400)).expect("no panic");
-    let recording = recording.with_marks(vec![mark]);
+    let mut recording = Recording::new(&case, until(1_400)).expect("no panic");
+    recording.marks = vec![mark];
     let story = recording.story(None);
     let position = story
         .iter()

@@ -19,11 +19,8 @@ fn found(app: &TuiApp<'_>) -> (CheckId, String, String) {
     (finding.check, client, Time(finding.shows_at()).to_string())
 }
 
-fn whole() -> RecordedTraceWindow {
-    RecordedTraceWindow {
-        from: Time::ZERO,
-        until: Time::NEVER,
-    }
+fn whole() -> Range<Time> {
+    Time::ZERO..Time::NEVER
 }
 
 #[test]
@@ -88,7 +85,7 @@ fn findings_are_visited_in_order() {
     let mut met = Vec::new();
     loop {
         keys(&mut app, "n");
-        if app.notice.as_ref().is_some_and(|notice| notice.bad) {
+        if app.notice.as_ref().is_some_and(|(tone, _)| *tone == BAD) {
             break;
         }
         met.push(found(&app));
