@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rebound_batch::Error;
 use rebound_batch::check::FileLocation;
 use rebound_batch::verify::RunSpec;
+use rebound_engine::Time;
 use rebound_sim::results::{CheckId, Finding};
 use rebound_sim::scenario::{Plan, escape, replay_command};
 use rebound_sim::sentinel::SentinelEvent;
@@ -99,8 +100,7 @@ impl Reproducer {
             plan: &case.plan,
             steps: Vec::new(),
         };
-        let mut sink =
-            NarratingSink::with_focus(&case.plan, self.version, filter, focus.as_ref(), picker);
+        let mut sink = NarratingSink::new(&case.plan, self.version, filter, focus.as_ref(), picker);
         case.run(&mut sink)?;
         Ok(Some(sink.finish().into_explanation()))
     }
@@ -146,17 +146,12 @@ impl ExplanationStepPicker<'_> {
     fn finding_step(&self) -> PickedExplanationStep {
         let client = self.finding.client.as_deref();
         let origin = client.map_or("checks".to_owned(), |name| json_path::host(self.plan, name));
+        let at = Time(self.finding.at_ns);
+        let words = format!("find {}", title(self.finding));
+        let line = StoryLine::new(at, StoryKind::Command, "checks", words);
         PickedExplanationStep {
             origin: Some(origin),
-            ..PickedExplanationStep::from(StoryLine {
-                at_ns: self.finding.at_ns,
-                kind: StoryKind::Command,
-                who: "checks".to_owned(),
-                other: None,
-                command: None,
-                bounce: false,
-                words: format!("find {}", title(self.finding)),
-            })
+            ..line.into()
         }
     }
 

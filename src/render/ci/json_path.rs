@@ -2,7 +2,7 @@
 
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::scenario::{Action, ActionKind, ActionTarget, HostRole, Plan, StepTiming};
+use rebound_sim::scenario::{Action, ActionKind, ActionTarget, Plan, StepTiming};
 use rebound_sim::trace::{Event, FaultKind, Record};
 use rebound_sim::valkey::ServerEvent;
 
@@ -90,15 +90,12 @@ const fn injected_by(fault: FaultKind) -> Option<ActionKind> {
 /// Returns the path of a host's definition, such as `nodes[1]`.
 pub fn host(plan: &Plan, name: &str) -> String {
     let names = plan.names();
-    let node = names.node_named(name).ok();
-    let client = || names.client_named(name).ok();
-    match node
-        .map(HostRole::Node)
-        .or_else(|| client().map(HostRole::Client))
-    {
-        Some(HostRole::Node(node)) => format!("nodes[{}]", node.0),
-        Some(HostRole::Client(client)) => format!("clients[{}]", plan.group_of(client.0).0),
-        Some(HostRole::Sentinel(_) | HostRole::Operator) | None => "sentinel".to_owned(),
+    if let Ok(node) = names.node_named(name) {
+        format!("nodes[{}]", node.0)
+    } else if let Ok(client) = names.client_named(name) {
+        format!("clients[{}]", plan.group_of(client.0).0)
+    } else {
+        "sentinel".to_owned()
     }
 }
 

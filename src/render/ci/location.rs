@@ -6,7 +6,7 @@ use rebound_batch::check::FileLocation;
 use rebound_sim::scenario::escape;
 
 /// A file, with an optional position in it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SourceLocation {
     /// The path with `/` separators. It is relative if the file is inside the repository.
     pub file: String,

@@ -19,6 +19,7 @@ use crate::render::text::table::AlignedTable;
 use crate::render::text::table::TextAlign::Left;
 
 /// All cases that a command checked.
+#[derive(Default)]
 pub struct CiReport {
     /// The command, such as `rebound check`.
     pub command: &'static str,
@@ -61,15 +62,8 @@ impl CiReport {
             command,
             series: command.to_owned(),
             heading: "stopped".to_owned(),
-            opening: String::new(),
-            table: Vec::new(),
-            explanations: String::new(),
-            recipes: Vec::new(),
-            figures: Vec::new(),
-            cases: Vec::new(),
-            warnings: Vec::new(),
-            page: None,
             default_location: SourceLocation::of(default_location),
+            ..CiReport::default()
         }
     }
 

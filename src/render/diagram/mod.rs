@@ -54,7 +54,7 @@ pub fn print(
         focus.narrow(text::max_nodes(&options, case.names().width()));
     }
 
-    let mut builder = DiagramBuilder::with_focus(&case.plan, case.version, filter, focus.as_ref());
+    let mut builder = DiagramBuilder::new(&case.plan, case.version, filter, focus.as_ref());
     let again = out.with_spinner(&case.title(), || case.run(&mut builder))?;
     check_identical(case.seed, first, &again)?;
 
@@ -79,7 +79,9 @@ pub fn print(
 }
 
 /// The SVG diagrams of one client's story.
-pub struct StoryImages {
+pub struct StoryDiagram {
+    /// The client's name, or `None` if no client was affected.
+    pub client: Option<String>,
     /// The part that a page shows first.
     pub main: String,
     /// The start of the run, if `main` opens later.
@@ -88,24 +90,28 @@ pub struct StoryImages {
     pub columns: usize,
 }
 
-/// Renders the story of `client` as SVG diagrams of at most `rows` rows each.
+/// The row limit of each diagram of a story. The timeline shows the rest.
+const STORY_ROWS: usize = 60;
+
+/// Executes `case` again to draw the story of `client`.
 ///
 /// # Errors
 /// Fails if the model panics.
-pub fn story_svg(
+pub fn story(
     case: &RunSpec,
-    (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
+    client: Option<ClientId>,
+    focus: Option<&ClusterFocus>,
     report: &RunReport,
-    rows: usize,
-) -> Result<StoryImages, Failure> {
+) -> Result<StoryDiagram, Failure> {
     let filter = StoryFilter::story(client.into_iter().collect());
-    let mut builder = DiagramBuilder::with_focus(&case.plan, case.version, filter, focus);
+    let mut builder = DiagramBuilder::new(&case.plan, case.version, filter, focus);
     case.run(&mut builder)?;
     let diagram = builder.finish(report, None);
 
     let start = excerpt::opening_row(&diagram, client, report);
-    let render = |range| svg::render(&excerpt::of(&diagram, range, rows));
-    Ok(StoryImages {
+    let render = |range| svg::render(&excerpt::of(&diagram, range, STORY_ROWS));
+    Ok(StoryDiagram {
+        client: client.map(|client| case.names().client(client)),
         main: render(start..diagram.rows.len()),
         earlier: (start > 0).then(|| render(0..start)),
         columns: diagram.columns.len(),

@@ -5,7 +5,7 @@ use rebound_view::diagram::{
     FoldedDiagramRows, HostStatus, Note, NoteStyle, SequenceDiagram,
 };
 
-use super::layout::{arrow_label, centre, wrap_label};
+use super::layout::{arrow_label, centre, delay, wrap_label};
 use super::{DiagramOptions, omitted_rows_note};
 use crate::exit::Failure;
 use crate::output::{Output, Style};
@@ -25,7 +25,6 @@ struct DiagramGlyphs {
     primary: char,
     lifeline: char,
     stopped: char,
-    down: char,
     shaft: char,
     reply: char,
     bounce: char,
@@ -40,7 +39,6 @@ const UNICODE: DiagramGlyphs = DiagramGlyphs {
     primary: '┃',
     lifeline: '│',
     stopped: '╎',
-    down: ' ',
     shaft: '─',
     reply: '╌',
     bounce: '═',
@@ -55,7 +53,6 @@ const ASCII: DiagramGlyphs = DiagramGlyphs {
     primary: '#',
     lifeline: '|',
     stopped: '!',
-    down: ' ',
     shaft: '-',
     reply: '-',
     bounce: '=',
@@ -281,7 +278,7 @@ impl TextDiagramLayout {
                     (self.glyphs.lifeline, Some(Style::Faint))
                 }
                 HostStatus::Stopped => (self.glyphs.stopped, Some(Style::Warning)),
-                HostStatus::Down => (self.glyphs.down, None),
+                HostStatus::Down => (' ', None),
             };
             line.cells[*at] = (glyph, style);
         }
@@ -318,12 +315,7 @@ impl TextDiagramLayout {
             }
             DiagramRowContent::Arrives(arrow) => {
                 let arrow = &diagram.arrows[*arrow];
-                let took = match arrow.fate {
-                    ArrowOutcome::Arrived(at) => {
-                        format!("… {} after {}", arrow.label, at.since(arrow.sent))
-                    }
-                    ArrowOutcome::Lost | ArrowOutcome::UnderWay => arrow.label.clone(),
-                };
+                let took = format!("… {}{}", arrow.label, delay(arrow, ""));
                 self.render_arrow(arrow, &took, ArrowPart::End, &blank)
             }
         }

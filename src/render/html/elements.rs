@@ -1,5 +1,8 @@
 //! Small HTML elements shared by all pages.
 
+use rebound_sim::results::Verdict;
+
+use super::markup::ToMarkup;
 use super::{Markup, markup};
 use crate::render::text::format::split_at_code;
 
@@ -11,6 +14,35 @@ pub fn prose(mut text: &str) -> Markup {
         text = rest;
     }
     markup!("{}{}", html, text)
+}
+
+/// Renders [`prose`] as a paragraph.
+pub fn paragraph(text: &str) -> Markup {
+    markup!("<p>{}</p>\n", prose(text))
+}
+
+/// Renders a [`paragraph`] for each of `texts`.
+pub fn paragraphs(texts: &[String]) -> Markup {
+    texts.iter().map(|text| paragraph(text)).collect()
+}
+
+/// Renders `text` as code.
+pub fn code(text: &str) -> Markup {
+    markup!("<code>{}</code>", text)
+}
+
+/// Renders `text` in the colour of `verdict`.
+pub fn verdict(verdict: Verdict, text: &str) -> Markup {
+    markup!("<span class=\"verdict {}\">{}</span>", verdict.name(), text)
+}
+
+/// Renders `body`, folded below `summary`.
+pub fn details(summary: &str, body: &Markup) -> Markup {
+    markup!(
+        "<details>\n<summary>{}</summary>\n{}</details>\n",
+        summary,
+        body
+    )
 }
 
 /// Renders the page title with a subtitle.
@@ -40,7 +72,7 @@ pub fn caveats(caveats: &[String]) -> Markup {
 }
 
 /// Renders a definition list.
-pub fn facts(facts: &[(&str, Markup)]) -> Markup {
+pub fn facts(facts: &[(&str, impl ToMarkup)]) -> Markup {
     let facts = facts.iter();
     let facts: Markup = facts
         .map(|(name, value)| markup!("<dt>{}</dt><dd>{}</dd>\n", name, value))

@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Write};
 
+use itertools::Itertools;
 use rebound_sim::scenario::is_unprintable;
 
 use crate::output::sanitize;
@@ -50,9 +51,9 @@ impl Markup {
         self.0.push_str(&more.0);
     }
 
-    /// Joins `parts` with a trusted separator.
-    pub fn joined(parts: &[Markup], between: &'static str) -> Markup {
-        let parts: Vec<&str> = parts.iter().map(|part| part.0.as_str()).collect();
+    /// Escapes `parts`, and joins them with a trusted separator.
+    pub fn joined(parts: impl IntoIterator<Item: ToMarkup>, between: &'static str) -> Markup {
+        let mut parts = parts.into_iter().map(|part| markup!("{}", part).0);
         Markup(parts.join(between))
     }
 

@@ -11,7 +11,10 @@ mod svg;
 mod table;
 
 pub use anchors::anchor;
-pub use elements::{answer, caveats, command, facts, heading, prose, section};
+pub use elements::{
+    answer, caveats, code, command, details, facts, heading, paragraph, paragraphs, prose, section,
+    verdict,
+};
 pub(crate) use markup::markup;
 pub use markup::{HtmlEscaped, Markup};
 pub use page::{HtmlPage, with_notice};

@@ -9,6 +9,8 @@ pub struct Svg {
     width: f64,
     height: f64,
     marks: Markup,
+    /// Further attributes of the element, for scripts.
+    pub attributes: Markup,
 }
 
 /// The SVG `text-anchor`: the part of a text that lies at its position.
@@ -46,6 +48,7 @@ impl Svg {
             width,
             height,
             marks: Markup::default(),
+            attributes: Markup::default(),
         }
     }
 
@@ -96,8 +99,13 @@ impl Svg {
             .push(markup!("<path class=\"{}\" d=\"{}\"/>", class, path));
     }
 
-    /// Adds a text.
-    pub fn text(&mut self, class: &str, at: (f64, f64), anchor: TextAnchor, text: &str) {
+    /// Adds a text that starts `at` a point.
+    pub fn text(&mut self, class: &str, at: (f64, f64), text: &str) {
+        self.anchored(class, at, TextAnchor::Start, text);
+    }
+
+    /// Adds a text whose `anchor` lies `at` a point.
+    pub fn anchored(&mut self, class: &str, at: (f64, f64), anchor: TextAnchor, text: &str) {
         let anchor: &str = anchor.into();
         self.marks.push(markup!(
             "<text class=\"{}\" x=\"{}\" y=\"{}\" text-anchor=\"{}\">{}</text>",
@@ -126,11 +134,12 @@ impl Svg {
     /// Renders the `<svg>` element with `name` as its accessible label and with extra `attributes`.
     pub fn render(&self, name: &str, attributes: &Markup) -> Markup {
         markup!(
-            "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\"{}>{}</svg>\n",
+            "<svg role=\"img\" aria-label=\"{}\" viewBox=\"0 0 {} {}\"{}{}>{}</svg>\n",
             name,
             coordinate(self.width),
             coordinate(self.height),
             attributes,
+            self.attributes,
             self.marks
         )
     }

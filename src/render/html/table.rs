@@ -2,11 +2,12 @@
 
 use super::{Markup, markup};
 use crate::render::text::format::grouped;
+use crate::render::text::table::TextAlign;
 
 /// A table under construction.
 pub struct Table {
     caption: String,
-    headers: Vec<(String, ColumnKind)>,
+    headers: Vec<(String, TextAlign)>,
     rows: Vec<TableRow>,
     class: Option<&'static str>,
 }
@@ -15,12 +16,6 @@ pub struct Table {
 struct TableRow {
     cells: Vec<Cell>,
     note: Option<Markup>,
-}
-
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-enum ColumnKind {
-    Text,
-    Number,
 }
 
 /// A table cell, with an optional sort key and bar.
@@ -78,16 +73,20 @@ impl Table {
         }
     }
 
-    /// Adds a text column.
-    pub fn text(mut self, head: &str) -> Table {
-        self.headers.push((head.to_owned(), ColumnKind::Text));
+    /// Adds a column. One that is aligned to the right has the style of numbers.
+    pub fn column(mut self, head: &str, align: TextAlign) -> Table {
+        self.headers.push((head.to_owned(), align));
         self
     }
 
+    /// Adds a text column.
+    pub fn text(self, head: &str) -> Table {
+        self.column(head, TextAlign::Left)
+    }
+
     /// Adds a numeric column.
-    pub fn number(mut self, head: &str) -> Table {
-        self.headers.push((head.to_owned(), ColumnKind::Number));
-        self
+    pub fn number(self, head: &str) -> Table {
+        self.column(head, TextAlign::Right)
     }
 
     /// Adds a numeric column for each of `heads`.
@@ -108,7 +107,8 @@ impl Table {
     }
 
     /// Adds a row. Its first cell is the row header.
-    pub fn row(&mut self, cells: Vec<Cell>) {
+    pub fn row(&mut self, cells: impl IntoIterator<Item = Cell>) {
+        let cells = cells.into_iter().collect();
         self.rows.push(TableRow { cells, note: None });
     }
 
@@ -133,14 +133,11 @@ impl Table {
             self.caption,
             table_class
         );
-        for (head, kind) in &self.headers {
+        for (head, align) in &self.headers {
             // Allow line breaks between the remedies of a behaviour's name.
-            let parts: Vec<Markup> = head.split('+').map(|part| markup!("{}", part)).collect();
-            html.push(markup!(
-                "<th scope=\"col\"{}>{}</th>",
-                kind.class_attribute(),
-                Markup::joined(&parts, "+<wbr>")
-            ));
+            let head = Markup::joined(head.split('+'), "+<wbr>");
+            let class = class_of_column(*align);
+            html.push(markup!("<th scope=\"col\"{}>{}</th>", class, head));
         }
         html.push(markup!("</tr></thead>\n<tbody>\n"));
 
@@ -149,11 +146,9 @@ impl Table {
             let row_class = row.note.as_ref().map(|_| class_attribute("told"));
             html.push(markup!("<tr{}>", row_class));
             for (index, cell) in row.cells.iter().enumerate() {
-                let kind = self
-                    .headers
-                    .get(index)
-                    .map_or(ColumnKind::Text, |(_, kind)| *kind);
-                html.push(cell.render(index == 0, kind));
+                let header = self.headers.get(index);
+                let class = header.and_then(|(_, align)| class_of_column(*align));
+                html.push(cell.render(index == 0, class));
             }
             html.push(markup!("</tr>\n"));
             if let Some(note) = &row.note {
@@ -175,17 +170,12 @@ fn class_attribute(name: &'static str) -> Markup {
     markup!(" class=\"{}\"", name)
 }
 
-impl ColumnKind {
-    fn class_attribute(self) -> Markup {
-        match self {
-            ColumnKind::Text => Markup::default(),
-            ColumnKind::Number => class_attribute("number"),
-        }
-    }
+fn class_of_column(align: TextAlign) -> Option<Markup> {
+    matches!(align, TextAlign::Right).then(|| class_attribute("number"))
 }
 
 impl Cell {
-    fn render(&self, head: bool, kind: ColumnKind) -> Markup {
+    fn render(&self, head: bool, class: Option<Markup>) -> Markup {
         let key = self.key.map(|key| markup!(" data-key=\"{}\"", key));
         let bar = self.bar.map(|tenths| {
             markup!(
@@ -194,7 +184,7 @@ impl Cell {
                 tenths % 10
             )
         });
-        let class = kind.class_attribute();
+
         let html = &self.html;
         if head {
             markup!("<th scope=\"row\"{}{}>{}{}</th>", class, key, html, bar)

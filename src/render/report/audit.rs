@@ -13,10 +13,9 @@ pub fn page(report: &AuditReport) -> String {
     let verdict = wording::verdict(report).0;
     let headline = wording::headline(report);
     let subtitle = markup!(
-        "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
+        "{}: {}. Model {}.",
         wording::subject(report),
-        verdict.name(),
-        headline,
+        html::verdict(verdict, &headline),
         report.model
     );
     let mut body = vec![
@@ -39,10 +38,7 @@ pub fn page(report: &AuditReport) -> String {
         body.push(html::section(wording::CHANGED_HEADING, &html::facts(&rows)));
     }
 
-    let rows: Vec<_> = wording::coverage_rows(report, true)
-        .into_iter()
-        .map(|(label, value)| (label, markup!("{}", value)))
-        .collect();
+    let rows = wording::coverage_rows(report, true);
     body.push(html::section("Covered", &html::facts(&rows)));
     assets::page(&format!("Audit of {}", report.server), body, None)
 }
@@ -67,11 +63,8 @@ fn render_finding(finding: &AuditFinding) -> Markup {
         ("log", &evidence.log),
     ] {
         if !lines.is_empty() {
-            let lines: Vec<_> = lines
-                .iter()
-                .map(|line| markup!("<code>{}</code>", line))
-                .collect();
-            facts.push((label, Markup::joined(&lines, "<br>")));
+            let lines = lines.iter().map(|line| html::code(line));
+            facts.push((label, Markup::joined(lines, "<br>")));
         }
     }
     if let Some(replay) = &finding.replay {
@@ -104,7 +97,7 @@ fn render_finding(finding: &AuditFinding) -> Markup {
                 Cell::html(if index == marked && !line.is_empty() {
                     markup!("<mark><code>{}</code></mark>", line)
                 } else {
-                    markup!("<code>{}</code>", line)
+                    html::code(line)
                 })
             });
             table.row(vec![Cell::text(label), ours, theirs]);
@@ -115,12 +108,10 @@ fn render_finding(finding: &AuditFinding) -> Markup {
     body.push(html::facts(&facts));
     // A finding in the server's test suite has no scenario.
     if evidence.suite_command.is_none() {
-        let lines: Vec<_> = evidence
-            .text()
-            .lines()
-            .map(|line| markup!("{}", line))
-            .collect();
-        body.push(markup!("<details>\n<summary>The scenario, for seed {}</summary>\n<pre style=\"white-space: pre-wrap\">{}</pre>\n</details>\n", evidence.run_seed, Markup::joined(&lines, "\n")));
+        let summary = format!("The scenario, for seed {}", evidence.run_seed);
+        let lines = Markup::joined(evidence.text().lines(), "\n");
+        let scenario = markup!("<pre style=\"white-space: pre-wrap\">{}</pre>\n", lines);
+        body.push(html::details(&summary, &scenario));
     }
 
     markup!(

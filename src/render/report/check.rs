@@ -1,7 +1,7 @@
 //! The HTML page of `rebound check`: all items with their replay commands, failures first.
 
 use itertools::Itertools;
-use rebound_batch::check::{CheckReport, KeptVersionWarning, SkippedFile};
+use rebound_batch::check::CheckReport;
 use rebound_sim::results::{CheckOutcome, ScenarioTestKind, ScenarioTestResult, Verdict};
 
 use super::assets;
@@ -27,13 +27,8 @@ pub fn page(report: &CheckReport) -> String {
     } else {
         "Kept seeds, retested"
     };
-    let subtitle = markup!(
-        "{}: <span class=\"verdict {}\">{}</span>. Model {}.",
-        subject,
-        verdict.name(),
-        word,
-        report.model
-    );
+    let verdict = html::verdict(verdict, word);
+    let subtitle = markup!("{}: {}. Model {}.", subject, verdict, report.model);
 
     let part = |name, class, count| BarSegment { name, class, count };
     let mut parts = vec![
@@ -46,16 +41,24 @@ pub fn page(report: &CheckReport) -> String {
     }
     let shares = share_bar("Items by outcome", &parts);
 
+    let warnings = report
+        .warnings
+        .iter()
+        .map(|warning| html::prose(&warning.to_string()));
+    let skipped = report
+        .skipped
+        .iter()
+        .map(|file| markup!("<strong>{}</strong>: {}", file.file, file.reason));
     let body = [
         html::heading("Check", &subtitle),
         shares,
         render_retest(report),
         render_next(&report.next),
-        warnings_section(&report.warnings),
+        list_section("Warnings", warnings),
         render_matrix(report),
         render_filter_bar(report),
         render_items(report),
-        skipped_files_section(&report.skipped),
+        list_section("Skipped", skipped),
     ];
     assets::page("Check", body, None)
 }
@@ -172,12 +175,9 @@ fn render_matrix(report: &CheckReport) -> Markup {
         table.row(cells);
     }
 
-    markup!(
-        "<details>\n<summary>{} under {}</summary>\n{}</details>\n",
-        count(scenarios.len() as u64, "scenario"),
-        count(versions.len() as u64, "version"),
-        table.render()
-    )
+    let scenarios = count(scenarios.len() as u64, "scenario");
+    let versions = count(versions.len() as u64, "version");
+    html::details(&format!("{scenarios} under {versions}"), &table.render())
 }
 
 fn outcome_badge(outcome: CheckOutcome) -> Markup {
@@ -243,30 +243,13 @@ fn render_items(report: &CheckReport) -> Markup {
     markup!("<h2>Items</h2>\n<ol class=\"items\">\n{}</ol>\n", items)
 }
 
-fn warnings_section(warnings: &[KeptVersionWarning]) -> Markup {
-    if warnings.is_empty() {
+/// Renders a list below a heading, unless it is empty.
+fn list_section(title: &str, entries: impl ExactSizeIterator<Item = Markup>) -> Markup {
+    if entries.len() == 0 {
         return Markup::default();
     }
-    let entries: Markup = warnings
-        .iter()
-        .map(|warning| markup!("<li>{}</li>\n", html::prose(&warning.to_string())))
-        .collect();
-    markup!("<h2>Warnings</h2>\n<ul>\n{}</ul>\n", entries)
-}
-
-fn skipped_files_section(files: &[SkippedFile]) -> Markup {
-    if files.is_empty() {
-        return Markup::default();
-    }
-    let entry = |skipped: &SkippedFile| {
-        markup!(
-            "<li><strong>{}</strong>: {}</li>\n",
-            skipped.file,
-            skipped.reason
-        )
-    };
-    let entries: Markup = files.iter().map(entry).collect();
-    markup!("<h2>Skipped</h2>\n<ul>\n{}</ul>\n", entries)
+    let entries: Markup = entries.map(|it| markup!("<li>{}</li>\n", it)).collect();
+    markup!("<h2>{}</h2>\n<ul>\n{}</ul>\n", title, entries)
 }
 
 fn render_item((number, item): NumberedCheckItem<'_>) -> Markup {

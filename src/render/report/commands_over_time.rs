@@ -3,8 +3,7 @@
 use rebound_batch::compare::{ExecutedTimelineStep, RedirectPostponeTimeSeries};
 
 use crate::render::html::chart::{
-    AxisUnit, ChartTitleAndCaption, CommandRateScale, ServedAndFailedRates, command_rates, figure,
-    label,
+    AxisUnit, ChartFigure, CommandRateScale, ServedAndFailedRates, command_rates, label,
 };
 use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
@@ -55,16 +54,10 @@ impl CommandRateChartInput<'_> {
             marks: &marks,
             scale,
         };
-        let frame = ChartTitleAndCaption {
-            name: self.name,
-            caption: markup!("Averages over {} of virtual time.", short_span(step_ns)),
-            table: &table,
-            below: self.step_list(),
-            id: None,
-        };
-        figure(&frame, |width| {
-            (command_rates(&rates, width), Markup::default())
-        })
+        let caption = markup!("Averages over {} of virtual time.", short_span(step_ns));
+        let mut figure = ChartFigure::new(self.name, caption, &table);
+        figure.below = self.step_list();
+        figure.render(|width| command_rates(&rates, width))
     }
 
     fn step_list(&self) -> Markup {

@@ -63,14 +63,7 @@ fn row_cells(page: &ReportIndexEntry) -> Vec<Cell> {
         more => count(more as u64, "version"),
     };
     let result = match metadata.verdict {
-        Some(verdict) => {
-            let class = verdict.name();
-            markup!(
-                "<span class=\"verdict {}\">{}</span>",
-                class,
-                metadata.result
-            )
-        }
+        Some(verdict) => html::verdict(verdict, &metadata.result),
         None => markup!("{}", metadata.result),
     };
 

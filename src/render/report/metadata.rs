@@ -21,7 +21,6 @@ const META_NAME: &str = "rebound-page";
 
 /// The columns of a page's row in the index, apart from its title.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename = "PageMetadata")]
 pub struct ReportIndexColumns {
     /// `run`, `sweep`, `compare`, `check`, `audit` or `index`.
     pub kind: String,

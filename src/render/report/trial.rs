@@ -110,11 +110,7 @@ fn preview<'a>(row: &TrialRow, mut above: impl Iterator<Item = &'a TrialRow>) ->
 pub fn recipes<'a>(excerpts: impl IntoIterator<Item = &'a RecipeExcerpt>) -> Markup {
     let sections = excerpts.into_iter().map(|excerpt| {
         let notes = paragraphs(recipe::notes(excerpt));
-        let lines = recipe::lines(excerpt)
-            .into_iter()
-            .map(|line| markup!("{}", line))
-            .collect_vec();
-        let code = Markup::joined(&lines, "\n");
+        let code = Markup::joined(recipe::lines(excerpt), "\n");
         html::section(
             &recipe::heading(excerpt),
             &markup!("{}<pre>{}</pre>\n", notes, code),

@@ -195,9 +195,6 @@ impl<'a> RunOrSweepMetrics<'a> {
     }
 
     fn describe_commands(&self) -> String {
-        if !self.has_real_clients {
-            return commands(self.commands);
-        }
         let CommandCounts {
             issued,
             served,
@@ -206,9 +203,13 @@ impl<'a> RunOrSweepMetrics<'a> {
         } = *self.commands;
         let mut text = format!("{} issued, {} served", grouped(issued), grouped(served));
         for (number, word) in [(failed, "failed"), (unfinished, "unfinished")] {
-            text.extend((number > 0).then(|| format!(", {} {word}", grouped(number))));
+            if number > 0 || !self.has_real_clients {
+                text += &format!(", {} {word}", grouped(number));
+            }
         }
+
         match self.calls {
+            _ if !self.has_real_clients => text,
             Some(calls) => format!(
                 "{text}; {} of {} failed",
                 grouped(calls.failed),
@@ -376,17 +377,6 @@ pub fn bounced_clients(clients: &ClientCounts) -> String {
         grouped(clients.flagged),
         grouped(clients.total),
         share(clients.flagged, clients.total)
-    )
-}
-
-/// Formats the number of commands with each outcome.
-pub fn commands(commands: &CommandCounts) -> String {
-    format!(
-        "{} issued, {} served, {} failed, {} unfinished",
-        grouped(commands.issued),
-        grouped(commands.served),
-        grouped(commands.failed),
-        grouped(commands.unfinished)
     )
 }
 

@@ -20,13 +20,11 @@ pub fn sentence(
         return Some("It also happens without the scenario's steps.".to_owned());
     }
 
+    let named = name_steps(&required.steps, report);
     // An earlier release has stored only the steps that are enough, and no command.
     if required.command.is_none() {
-        let named = name_steps(&required.steps, report);
         return Some(format!("With this seed, it depends on {named}."));
     }
-
-    let named = name_steps(&required.steps, report);
     if !is_each_necessary(required) {
         return Some(format!(
             "With this seed, it also happens with only {named}."

@@ -70,14 +70,19 @@ pub fn draw_x_ticks(svg: &mut Svg, y: f64, right: f64, ticks: &[(f64, String)]) 
         if middle - half < free_from {
             continue;
         }
-        svg.text("label", (middle, y + 18.0), TextAnchor::Middle, text);
+        svg.anchored("label", (middle, y + 18.0), TextAnchor::Middle, text);
         free_from = middle + half + GAP;
     }
 }
 
+/// Draws a label of the vertical axis, whose `baseline` ends before the plot's `left` edge.
+pub fn draw_y_label(svg: &mut Svg, left: f64, baseline: f64, text: &str) {
+    svg.anchored("label", (left - 6.0, baseline), TextAnchor::End, text);
+}
+
 /// Draws the name of the horizontal axis at `y`, below the ticks at its right end.
 pub fn draw_x_name(svg: &mut Svg, y: f64, right: f64, name: &str) {
-    svg.text("axis-name", (right, y + 36.0), TextAnchor::End, name);
+    svg.anchored("axis-name", (right, y + 36.0), TextAnchor::End, name);
 }
 
 /// Returns about `wanted` ticks for a time axis from zero at `left` to `end_ns` at `right`.

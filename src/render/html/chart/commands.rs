@@ -3,7 +3,7 @@
 use super::ChartWidth;
 use super::axis::{self, AxisUnit};
 use super::time_series::draw_series;
-use crate::render::html::svg::{Svg, TextAnchor, text_width};
+use crate::render::html::svg::{Svg, text_width};
 
 /// The data of the chart.
 pub struct ServedAndFailedRates<'a> {
@@ -53,7 +53,7 @@ pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
     let mut floor = MARKS;
     for (class, values, max, height) in plots {
         let name = format!("{class} per second");
-        svg.text("axis-name", (0.0, floor + 21.0), TextAnchor::Start, &name);
+        svg.text("axis-name", (0.0, floor + 21.0), &name);
         floor += NAME + height;
 
         let ticks = axis::linear(max, 2);
@@ -62,12 +62,7 @@ pub fn command_rates(of: &ServedAndFailedRates<'_>, width: ChartWidth) -> Svg {
         for tick in ticks {
             svg.line("grid", (LEFT, y(tick)), (right, y(tick)));
             let label = axis::label(AxisUnit::Count, tick);
-            svg.text(
-                "label",
-                (LEFT - 6.0, y(tick) + 4.0),
-                TextAnchor::End,
-                &label,
-            );
+            axis::draw_y_label(&mut svg, LEFT, y(tick) + 4.0, &label);
         }
 
         let start_of = |bin: usize| x(bin as f64 * of.step_ns as f64);
@@ -97,7 +92,7 @@ fn draw_marks(svg: &mut Svg, marks: &[f64], bottom: f64, right: f64) {
             _ => format!("{}–{}", first + 1, first + count),
         };
         let x = (start - 4.0).min(right - text_width(&label));
-        svg.text("strong", (x, MARKS - 4.0), TextAnchor::Start, &label);
+        svg.text("strong", (x, MARKS - 4.0), &label);
         first += count;
     }
 }

@@ -2,8 +2,8 @@
 
 use super::ChartWidth;
 use super::axis::{self, AxisUnit};
+use crate::render::html::markup;
 use crate::render::html::svg::{Svg, TextAnchor, coordinate, text_width};
-use crate::render::html::{Markup, markup};
 
 /// The data of a heat map.
 pub struct HeatMapData<'a> {
@@ -23,8 +23,8 @@ const TOP: f64 = 22.0;
 const BELOW: f64 = 90.0;
 const RIGHT: f64 = 6.0;
 
-/// Draws the map. Also returns the attributes with which scripts locate its cells.
-pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
+/// Draws the map, with the attributes by which scripts locate its cells.
+pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> Svg {
     let rows = heat.slots.last().map_or(1, |last| last + 1);
     let columns = heat.rows.iter().map(|(_, cells)| cells.len()).max();
     let columns = columns.unwrap_or(0).max(1);
@@ -66,7 +66,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
             svg.path(&format!("shade-{shade}"), path);
         }
     }
-    svg.text("axis-name", (0.0, 12.0), TextAnchor::Start, heat.row_name);
+    svg.text("axis-name", (0.0, 12.0), heat.row_name);
     // Rows can be lower than a line of text, so a name that would overlap the last one is skipped.
     let mut free_from = f64::NEG_INFINITY;
     for ((name, _), place) in heat.rows.iter().zip(heat.slots) {
@@ -74,7 +74,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
         if middle - 6.0 < free_from {
             continue;
         }
-        svg.text("label", (left - 6.0, middle + 4.0), TextAnchor::End, name);
+        axis::draw_y_label(&mut svg, left, middle + 4.0, name);
         free_from = middle + 10.0;
     }
     let whole = columns as f64 * heat.cell_ns as f64;
@@ -82,14 +82,9 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
     let ticks = axis::time_ticks(whole, wanted, left, right);
     axis::draw_x_ticks(&mut svg, floor, right, &ticks);
     axis::draw_x_name(&mut svg, floor, right, "virtual time");
-    svg.text(
-        "axis-name",
-        (0.0, floor + 54.0),
-        TextAnchor::Start,
-        "per run, up to",
-    );
+    svg.text("axis-name", (0.0, floor + 54.0), "per run, up to");
     draw_legend(&mut svg, floor + 60.0, max);
-    let attributes = markup!(
+    svg.attributes = markup!(
         " data-left=\"{}\" data-right=\"{}\" data-top=\"{}\" data-row=\"{}\" \
          data-columns=\"{}\"",
         coordinate(left),
@@ -98,7 +93,7 @@ pub fn heat_map(width: ChartWidth, heat: &HeatMapData<'_>) -> (Svg, Markup) {
         row_height,
         columns
     );
-    (svg, attributes)
+    svg
 }
 
 /// Returns the shade of a value, or `None` for zero. The square-root scale keeps a few redirects
@@ -124,7 +119,7 @@ fn draw_legend(svg: &mut Svg, y: f64, max: f64) {
         let x = step * shade as f64;
         svg.rect(&format!("shade-{shade}"), (x, y), (step - 2.0, 10.0), "");
         let end = axis::label(AxisUnit::Count, round_for_legend(max * share * share));
-        svg.text("label", (x + step - 2.0, y + 24.0), TextAnchor::End, &end);
+        svg.anchored("label", (x + step - 2.0, y + 24.0), TextAnchor::End, &end);
     }
 }
 

@@ -1,21 +1,12 @@
 //! A histogram with bars of equal width and logarithmic height.
 
 use itertools::Itertools;
+use rebound_sim::results::HistogramBucket;
 
 use super::ChartWidth;
 use super::axis::{self, AxisUnit};
-use crate::render::html::svg::{Svg, TextAnchor, text_width};
+use crate::render::html::svg::{Svg, text_width};
 use crate::render::text::format::{grouped, short_span};
-
-/// A histogram bin for the values in `from..to`.
-#[derive(Copy, Clone, Debug, PartialEq, Eq)]
-pub struct HistogramBin {
-    /// The inclusive lower bound.
-    pub from: u64,
-    /// The exclusive upper bound.
-    pub to: u64,
-    pub count: u64,
-}
 
 /// One series of a histogram.
 pub struct HistogramSeries<'a> {
@@ -24,7 +15,7 @@ pub struct HistogramSeries<'a> {
     /// The CSS class that sets the colour.
     pub class: &'a str,
     /// The bins, in ascending order.
-    pub columns: Vec<HistogramBin>,
+    pub columns: Vec<HistogramBucket>,
 }
 
 /// The labels and unit of a histogram's axes.
@@ -65,9 +56,9 @@ pub fn histogram(
         let y = floor - height(power);
         svg.line("grid", (LEFT, y), (right, y));
         let label = axis::label(AxisUnit::Count, power as f64);
-        svg.text("label", (LEFT - 6.0, y + 4.0), TextAnchor::End, &label);
+        axis::draw_y_label(&mut svg, LEFT, y + 4.0, &label);
     }
-    svg.text("axis-name", (0.0, 12.0), TextAnchor::Start, axes.y_label);
+    svg.text("axis-name", (0.0, 12.0), axes.y_label);
     axis::draw_x_name(&mut svg, floor, right, axes.x_label);
     svg.line("axis", (LEFT, floor), (right, floor));
 
@@ -99,13 +90,13 @@ pub fn histogram(
 }
 
 /// Returns the ranges of the horizontal axis: one for each bin, and one for each gap between bins.
-fn slots<'a>(bins: impl Iterator<Item = &'a HistogramBin>) -> Vec<HistogramBin> {
+fn slots<'a>(bins: impl Iterator<Item = &'a HistogramBucket>) -> Vec<HistogramBucket> {
     let edges = bins.flat_map(|bin| [bin.from, bin.to]).sorted().dedup();
-    let slot = |(from, to): (u64, u64)| HistogramBin { from, to, count: 0 };
+    let slot = |(from, to): (u64, u64)| HistogramBucket { from, to, count: 0 };
     edges.tuple_windows().map(slot).collect()
 }
 
-fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &HistogramBin) -> String {
+fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &HistogramBucket) -> String {
     format!(
         "{}: {} {name}",
         range(axes.unit, column),
@@ -114,7 +105,7 @@ fn tooltip(axes: HistogramAxes<'_>, name: &str, column: &HistogramBin) -> String
 }
 
 /// Describes a bin's range, such as `1,024 to 1,535`.
-pub fn range(unit: AxisUnit, column: &HistogramBin) -> String {
+pub fn range(unit: AxisUnit, column: &HistogramBucket) -> String {
     match unit {
         AxisUnit::Count if column.to <= column.from + 1 => grouped(column.from),
         AxisUnit::Count => format!("{} to {}", grouped(column.from), grouped(column.to - 1)),
@@ -129,14 +120,14 @@ mod tests {
 
     #[test]
     fn series_share_slots_and_a_gap_takes_one() {
-        let of = |from, to| HistogramBin { from, to, count: 0 };
+        let of = |from, to| HistogramBucket { from, to, count: 0 };
         let bins = [of(1, 2), of(8, 12), of(1, 2)];
         assert_eq!(slots(bins.iter()), [of(1, 2), of(2, 8), of(8, 12)]);
     }
 
     #[test]
     fn a_column_says_which_values_it_has() {
-        let of = |from, to| HistogramBin { from, to, count: 1 };
+        let of = |from, to| HistogramBucket { from, to, count: 1 };
         assert_eq!(range(AxisUnit::Count, &of(0, 1)), "0");
         assert_eq!(range(AxisUnit::Count, &of(1_024, 1_536)), "1,024 to 1,535");
         assert_eq!(range(AxisUnit::Nanos, &of(0, 1)), "none");

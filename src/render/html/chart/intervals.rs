@@ -46,10 +46,9 @@ pub fn intervals(differences: &[ForestPlotRow<'_>], tick: impl Fn(f64) -> String
         svg.text(
             "label strong",
             (0.0, top + 13.0),
-            TextAnchor::Start,
             &truncate_to(row.name, WIDTH - value_width - 12.0),
         );
-        svg.text("label", (WIDTH, top + 13.0), TextAnchor::End, &row.words);
+        svg.anchored("label", (WIDTH, top + 13.0), TextAnchor::End, &row.words);
 
         let y = top + 25.0;
         svg.line("grid", (EDGE, y), (WIDTH - EDGE, y));

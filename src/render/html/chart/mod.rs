@@ -23,13 +23,13 @@ use super::{Markup, markup};
 pub use axis::{AxisUnit, label};
 pub use commands::{CommandRateScale, ServedAndFailedRates, command_rates};
 pub use heat::{HeatMapData, heat_map};
-pub use histogram::{HistogramAxes, HistogramBin, HistogramSeries, histogram, range};
+pub use histogram::{HistogramAxes, HistogramSeries, histogram, range};
 pub use intervals::{ForestPlotRow, intervals};
 pub use phase_bars::phase_bars;
 pub use run::{run_figure, run_image};
 pub use share::{BarSegment, share_bar};
 pub use strips::outage_strips;
-pub use time_series::{TimeSeriesChartData, time_series};
+pub use time_series::time_series;
 
 /// The two widths at which a chart is drawn.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, IntoStaticStr)]
@@ -49,43 +49,52 @@ impl ChartWidth {
             ChartWidth::Narrow => 344.0,
         }
     }
-
-    /// Returns the CSS class.
-    fn css_class(self) -> &'static str {
-        self.into()
-    }
 }
 
 /// The text and data that surround a chart.
-pub struct ChartTitleAndCaption<'a> {
+pub struct ChartFigure<'a> {
     /// The chart's title.
-    pub name: &'a str,
+    name: &'a str,
     /// The explanation after the title.
-    pub caption: Markup,
-    pub table: &'a Table,
+    caption: Markup,
+    table: &'a Table,
     /// Markup between the chart and its table.
     pub below: Markup,
     /// The element ID by which scripts find the figure.
     pub id: Option<&'static str>,
 }
 
-/// Renders a figure with its chart at both widths. CSS shows the one that fits.
-pub fn figure(of: &ChartTitleAndCaption<'_>, draw: impl Fn(ChartWidth) -> (Svg, Markup)) -> Markup {
+impl<'a> ChartFigure<'a> {
+    pub fn new(name: &'a str, caption: Markup, table: &'a Table) -> Self {
+        ChartFigure {
+            name,
+            caption,
+            table,
+            below: Markup::default(),
+            id: None,
+        }
+    }
+
+    /// Renders the figure around the chart that `draw` returns.
+    pub fn render(&self, draw: impl Fn(ChartWidth) -> Svg) -> Markup {
+        markup!(
+            "<figure{}>\n<figcaption><strong>{}</strong> {}</figcaption>\n{}{}\
+             <details><summary>The data as a table</summary>\n{}</details>\n</figure>\n",
+            self.id.map(|id| markup!(" id=\"{}\"", id)),
+            self.name,
+            self.caption,
+            at_both_widths(self.name, draw),
+            self.below,
+            self.table.render()
+        )
+    }
+}
+
+/// Renders a chart at both widths. CSS shows the one that fits.
+fn at_both_widths(name: &str, draw: impl Fn(ChartWidth) -> Svg) -> Markup {
     let chart = |width: ChartWidth| {
-        let (svg, attributes) = draw(width);
-        let attributes = markup!(" class=\"chart {}\"{}", width.css_class(), attributes);
-        svg.render(of.name, &attributes)
+        let class: &str = width.into();
+        draw(width).render(name, &markup!(" class=\"chart {}\"", class))
     };
-    let id = of.id.map(|id| markup!(" id=\"{}\"", id));
-    markup!(
-        "<figure{}>\n<figcaption><strong>{}</strong> {}</figcaption>\n{}{}{}\
-         <details><summary>The data as a table</summary>\n{}</details>\n</figure>\n",
-        id,
-        of.name,
-        of.caption,
-        chart(ChartWidth::Wide),
-        chart(ChartWidth::Narrow),
-        of.below,
-        of.table.render()
-    )
+    markup!("{}{}", chart(ChartWidth::Wide), chart(ChartWidth::Narrow))
 }

@@ -2,8 +2,8 @@
 
 use rebound_trial::benchmark::PhaseChange;
 
-use super::{ChartTitleAndCaption, ChartWidth, axis, figure};
-use crate::render::html::svg::{Svg, TextAnchor, truncate_to};
+use super::{ChartFigure, ChartWidth, axis};
+use crate::render::html::svg::{Svg, truncate_to};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::benchmark::sentences::{mean_span, phase_name, signed, with_interval};
 
@@ -21,11 +21,7 @@ pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseCh
     for PhaseChange { phase, mean } in phases {
         let label = phase_name(*phase);
         let [old, new] = mean.means_ns.map(mean_span);
-        table.row(
-            [label, &old, &new, &with_interval(mean)]
-                .map(Cell::text)
-                .into(),
-        );
+        table.row([label, &old, &new, &with_interval(mean)].map(Cell::text));
 
         let change = (old != new).then(|| signed(mean.change_ns));
         let mut entry = markup!("{} {}", label, change);
@@ -39,16 +35,10 @@ pub fn phase_bars(name: &str, result: &str, builds: [&str; 2], phases: &[PhaseCh
         ));
     }
 
-    let frame = ChartTitleAndCaption {
-        name,
-        caption: markup!("{}. The bars are the mean outages.", result),
-        table: &table,
-        below: markup!("<ul class=\"legend\">{}</ul>\n", legend),
-        id: None,
-    };
-    figure(&frame, |width| {
-        (draw(width, builds, phases), Markup::default())
-    })
+    let caption = markup!("{}. The bars are the mean outages.", result);
+    let mut figure = ChartFigure::new(name, caption, &table);
+    figure.below = markup!("<ul class=\"legend\">{}</ul>\n", legend);
+    figure.render(|width| draw(width, builds, phases))
 }
 
 fn draw(width: ChartWidth, builds: [&str; 2], phases: &[PhaseChange]) -> Svg {
@@ -66,12 +56,7 @@ fn draw(width: ChartWidth, builds: [&str; 2], phases: &[PhaseChange]) -> Svg {
             truncate_to(label, right * 0.8),
             mean_span(totals[build])
         );
-        svg.text(
-            "label strong",
-            (EDGE, top + 14.0),
-            TextAnchor::Start,
-            &label,
-        );
+        svg.text("label strong", (EDGE, top + 14.0), &label);
 
         let mut left = EDGE;
         for PhaseChange { phase, mean } in phases {

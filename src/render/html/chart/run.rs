@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_view::chart::{ChartBand, ChartBandKind, ChartLane, ChartSeries, RunChart};
 
 use super::time_series::draw_series;
-use super::{ChartTitleAndCaption, ChartWidth, axis, figure};
+use super::{ChartFigure, ChartWidth, axis};
 use crate::render::html::svg::{Svg, TextAnchor, text_width, truncate_to};
 use crate::render::html::{Cell, Markup, Table};
 use crate::render::text::chart::{name_ending, value_label};
@@ -28,7 +28,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
         .text("Subject")
         .text("Value");
     let mut add = |at: u64, subject: &str, value: &str| {
-        table.row(vec![
+        table.row([
             Cell::number(&short_time(at), at as f64),
             Cell::text(subject),
             Cell::text(value),
@@ -62,16 +62,7 @@ pub fn run_figure(chart: &RunChart, name: &str, caption: Markup) -> Markup {
         add(bin as u64 * chart.bin_ns, "commands", &values.join(", "));
     }
 
-    let frame = ChartTitleAndCaption {
-        name,
-        caption,
-        table: &table,
-        below: Markup::default(),
-        id: None,
-    };
-    figure(&frame, |width| {
-        (draw(chart, width, None), Markup::default())
-    })
+    ChartFigure::new(name, caption, &table).render(|width| draw(chart, width, None))
 }
 
 /// Renders the chart as an SVG file.
@@ -151,22 +142,12 @@ impl StackedChart<'_> {
 
     fn heading(&mut self, class: &str, text: &str) {
         let text = truncate_to(text, self.right - self.left);
-        self.svg.text(
-            class,
-            (self.left, self.y + ROW - 2.0),
-            TextAnchor::Start,
-            &text,
-        );
+        self.svg.text(class, (self.left, self.y + ROW - 2.0), &text);
         self.y += ROW + 3.0;
     }
 
     fn label(&mut self, below: f64, text: &str) {
-        self.svg.text(
-            "label",
-            (self.left - GAP, self.y + below),
-            TextAnchor::End,
-            text,
-        );
+        axis::draw_y_label(&mut self.svg, self.left, self.y + below, text);
     }
 
     fn band(&mut self, class: &str, band: &ChartBand, height: f64) {
@@ -202,7 +183,8 @@ impl StackedChart<'_> {
             } else {
                 (self.x(event.until_ns).max(width), TextAnchor::End)
             };
-            self.svg.text("label", (x, self.y + 12.0), anchor, &text);
+            self.svg
+                .anchored("label", (x, self.y + 12.0), anchor, &text);
             self.y += ROW - 3.0;
             self.band("event-bar", event, GAP);
             self.y += GAP;
@@ -288,8 +270,7 @@ impl StackedChart<'_> {
             }
             self.svg
                 .rect(&format!("is-{name}"), (x, self.y + 4.0), (10.0, 10.0), "");
-            self.svg
-                .text("label", (x + 14.0, self.y + 13.0), TextAnchor::Start, name);
+            self.svg.text("label", (x + 14.0, self.y + 13.0), name);
             x += width;
         }
         self.y += ROW;

@@ -1,6 +1,6 @@
 //! Stacked bar of shares, with a legend.
 
-use super::ChartWidth;
+use super::{ChartWidth, at_both_widths};
 use crate::render::html::svg::Svg;
 use crate::render::html::{Markup, markup};
 use crate::render::text::format::{grouped, share};
@@ -31,11 +31,9 @@ pub fn share_bar(name: &str, parts: &[BarSegment<'_>]) -> Markup {
     let label = format!("{name}: {}", labels.join(", "));
 
     let mut html = markup!("<div class=\"shares\">\n");
-    for width in [ChartWidth::Wide, ChartWidth::Narrow] {
-        let svg = render_bar(width, parts, whole);
-        let class = markup!(" class=\"chart {}\"", width.css_class());
-        html.push(svg.render(&label, &class));
-    }
+    html.push(at_both_widths(&label, |width| {
+        render_bar(width, parts, whole)
+    }));
 
     html.push(markup!("<ul class=\"legend\">"));
     for (part, words) in parts.iter().zip(&labels) {

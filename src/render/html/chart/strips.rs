@@ -2,8 +2,8 @@
 
 use rebound_trial::benchmark::BenchmarkSample;
 
-use super::{ChartTitleAndCaption, axis, figure};
-use crate::render::html::svg::{Svg, TextAnchor, truncate_to};
+use super::{ChartFigure, axis};
+use crate::render::html::svg::{Svg, truncate_to};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
@@ -27,11 +27,7 @@ pub fn outage_strips(
 ) -> Markup {
     let mut table = Table::new(name).number("Seed").numbers(builds);
     for &(seed, [old, new]) in seeds {
-        table.row(
-            [seed.to_string(), describe(old), describe(new)]
-                .map(|text| Cell::text(&text))
-                .into(),
-        );
+        table.row([seed.to_string(), describe(old), describe(new)].map(|text| Cell::text(&text)));
     }
 
     // The axis spans at least one millisecond.
@@ -44,15 +40,7 @@ pub fn outage_strips(
         "{} Each dot is the outage of one seed. A red one never ended.",
         description
     );
-    let frame = ChartTitleAndCaption {
-        name,
-        caption,
-        table: &table,
-        below: Markup::default(),
-        id: None,
-    };
-
-    figure(&frame, |width| {
+    ChartFigure::new(name, caption, &table).render(|width| {
         let mut svg = Svg::new(width.units(), 2.0 * STRIP + 26.0);
         let right = width.units() - EDGE;
         for (build, label) in builds.into_iter().enumerate() {
@@ -60,7 +48,6 @@ pub fn outage_strips(
             svg.text(
                 "label strong",
                 (0.0, top + 14.0),
-                TextAnchor::Start,
                 &truncate_to(label, right),
             );
             svg.rect(
@@ -90,12 +77,8 @@ pub fn outage_strips(
             }
         }
 
-        axis::draw_x_ticks(
-            &mut svg,
-            2.0 * STRIP,
-            width.units(),
-            &axis::time_ticks(end, 6, EDGE, right),
-        );
-        (svg, Markup::default())
+        let ticks = axis::time_ticks(end, 6, EDGE, right);
+        axis::draw_x_ticks(&mut svg, 2.0 * STRIP, width.units(), &ticks);
+        svg
     })
 }

@@ -1,48 +1,32 @@
 //! Small time-series chart, for side-by-side comparison.
 
 use super::axis::{self, AxisUnit};
-use crate::render::html::svg::{Svg, TextAnchor, coordinate};
-
-/// The data of a time-series chart.
-pub struct TimeSeriesChartData<'a> {
-    /// One value per time bin.
-    pub values: &'a [f64],
-    /// The duration of a bin, in nanoseconds.
-    pub step_ns: u64,
-    /// The maximum over all charts that share the scale.
-    pub max: f64,
-    /// The CSS class that sets the colour.
-    pub class: &'a str,
-}
+use crate::render::html::svg::{Svg, coordinate};
 
 const WIDTH: f64 = 300.0;
 const TOP: f64 = 8.0;
 const PLOT: f64 = 84.0;
 const LEFT: f64 = 46.0;
 
-/// Draws the chart at panel size.
-pub fn time_series(of: &TimeSeriesChartData<'_>) -> Svg {
+/// Draws the chart at panel size, with one of `values` for each bin of `step_ns`. `max` is the
+/// maximum over all charts that share the scale, and the CSS `class` sets the colour.
+pub fn time_series(class: &str, values: &[f64], step_ns: u64, max: f64) -> Svg {
     let floor = TOP + PLOT;
     let right = WIDTH - 4.0;
     let mut svg = Svg::new(WIDTH, floor + 24.0);
-    let scale = axis::linear(of.max, 3);
+    let scale = axis::linear(max, 3);
     let top = scale.last().copied().unwrap_or(0.0).max(f64::MIN_POSITIVE);
     let y = |value: f64| floor - (value / top).clamp(0.0, 1.0) * PLOT;
     for tick in &scale {
         svg.line("grid", (LEFT, y(*tick)), (right, y(*tick)));
         let label = axis::label(AxisUnit::Count, *tick);
-        svg.text(
-            "label",
-            (LEFT - 6.0, (y(*tick) + 4.0).min(floor)),
-            TextAnchor::End,
-            &label,
-        );
+        axis::draw_y_label(&mut svg, LEFT, (y(*tick) + 4.0).min(floor), &label);
     }
-    let whole = of.values.len().max(1) as f64;
+    let whole = values.len().max(1) as f64;
     let x = |index: usize| LEFT + index as f64 / whole * (right - LEFT);
-    draw_series(&mut svg, of.class, of.values, x, y);
+    draw_series(&mut svg, class, values, x, y);
     svg.line("axis", (LEFT, floor), (right, floor));
-    let end = whole * of.step_ns as f64;
+    let end = whole * step_ns as f64;
     let ticks = axis::time_ticks(end, 4, LEFT, right);
     axis::draw_x_ticks(&mut svg, floor, WIDTH, &ticks);
     svg

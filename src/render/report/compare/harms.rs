@@ -11,12 +11,7 @@ pub fn table(corner: &str, harms: &HarmTable) -> Markup {
     let grid = HarmGrid::new(harms);
     let mut table = Table::new(&grid.caption).text(corner);
     for column in &grid.columns {
-        let head = column.head.join(" ");
-        table = if column.is_numeric {
-            table.number(&head)
-        } else {
-            table.text(&head)
-        };
+        table = table.column(&column.head.join(" "), column.align);
     }
 
     for row in &grid.rows {

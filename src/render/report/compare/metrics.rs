@@ -2,7 +2,7 @@
 
 use rebound_batch::compare::ScenarioComparison;
 
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::text::comparison::rows::{ComparisonRow, figures};
 use crate::render::text::format::count;
 
@@ -16,11 +16,9 @@ pub fn table(scenario: &ScenarioComparison) -> Markup {
         html.push(render_rows(scenario, &differ));
     }
     if !same.is_empty() {
-        html.push(markup!(
-            "<details>\n<summary>{} the same under all versions</summary>\n{}</details>\n",
-            count(same.len() as u64, "figure"),
-            render_rows(scenario, &same)
-        ));
+        let figures = count(same.len() as u64, "figure");
+        let summary = format!("{figures} the same under all versions");
+        html.push(html::details(&summary, &render_rows(scenario, &same)));
     }
     html
 }

@@ -3,7 +3,7 @@
 use rebound_batch::compare::{RedirectPostponeTimeSeries, ScenarioComparison};
 use strum::{IntoStaticStr, VariantArray};
 
-use crate::render::html::chart::{AxisUnit, TimeSeriesChartData, label, time_series};
+use crate::render::html::chart::{AxisUnit, label, time_series};
 use crate::render::html::{Cell, Markup, Table, markup};
 use crate::render::text::format::short_span;
 
@@ -91,12 +91,7 @@ fn render_row(
 
     html.push(markup!("<div class=\"panels\">\n"));
     for ((name, activity), values) in activities.iter().zip(&values) {
-        let chart = time_series(&TimeSeriesChartData {
-            values,
-            step_ns: activity.bin_ns.max(1),
-            max,
-            class: measure.into(),
-        });
+        let chart = time_series(measure.into(), values, activity.bin_ns.max(1), max);
         let (index, peak) = peak(values);
         let peak_label = label(AxisUnit::Count, round_to_three_digits(peak));
         let alt_text = format!(

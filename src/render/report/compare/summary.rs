@@ -25,7 +25,7 @@ pub fn scenarios(report: &CompareReport) -> Markup {
             let runs = column.verdicts.total();
             Cell::html(colour_by_runs(flagged, markup!("{}", share(flagged, runs))))
         });
-        table.row([Cell::html(link)].into_iter().chain(flagged).collect());
+        table.row([Cell::html(link)].into_iter().chain(flagged));
     }
     table.render()
 }

@@ -52,7 +52,7 @@ fn render_table(report: &CompareReport, rows: &[ComparisonRow]) -> Markup {
     for row in rows {
         let cells = row.cells.iter().zip(&row.values);
         let cells = cells.map(|(shown, value)| Cell::number(shown, *value));
-        table.row([Cell::text(&row.label)].into_iter().chain(cells).collect());
+        table.row([Cell::text(&row.label)].into_iter().chain(cells));
     }
     table.render()
 }
@@ -62,13 +62,12 @@ fn render_effects(
     harms: Option<&HarmTable>,
     rows: &[ComparisonRow],
 ) -> Markup {
-    let paragraph = |text: String| markup!("<p>{}</p>\n", html::prose(&text));
     let mut html = Markup::default();
     for (index, row) in rows.iter().enumerate().skip(1) {
-        let notes = paragraph(notes(variants, harms, index, false).join(" "));
+        let notes = html::paragraph(&notes(variants, harms, index, false).join(" "));
         html.push(markup!("<h3>{}</h3>\n{}", row.label, notes));
     }
-    html.push(discarded(variants).into_iter().map(paragraph).collect());
+    html.push(html::paragraphs(&discarded(variants)));
     if html == Markup::default() {
         return html;
     }

@@ -5,7 +5,6 @@ use rebound_batch::cause::RootCauseReport;
 use rebound_batch::explain::RunExplanation;
 use rebound_engine::Time;
 use rebound_net::HostId;
-use rebound_sim::client::ClientId;
 use rebound_sim::results::{RunReport, Verdict};
 use rebound_sim::scenario::DisplayNames;
 use rebound_sim::trace::{
@@ -17,7 +16,7 @@ use rebound_view::{ClusterFocus, TimeWindow, Timeline, TimelineBuilder};
 use super::logs::RunLogs;
 use crate::exit::Failure;
 use crate::render::chart::ChartCollector;
-use crate::render::diagram::{self, DiagramClientPicker, StoryImages};
+use crate::render::diagram::{self, DiagramClientPicker, StoryDiagram};
 use crate::render::focus;
 use crate::render::report::command_line;
 use crate::render::text::summary::{Abbreviations, warnings};
@@ -72,14 +71,6 @@ pub struct RunPageDetails {
     pub names: Abbreviations,
 }
 
-/// The sequence diagram of one client's story.
-pub struct StoryDiagram {
-    /// The client's name, or `None` if no client was affected.
-    pub client: Option<String>,
-    /// The diagram, as `rebound replay --format svg` renders it.
-    pub images: StoryImages,
-}
-
 /// Executes `case` and captures the data of its page.
 ///
 /// # Errors
@@ -99,7 +90,7 @@ pub fn capture_with_focus(
 ) -> Result<RunPageData, Failure> {
     let mut sink = RunPageCollector {
         names: case.names(),
-        builder: TimelineBuilder::with_focus(&case.plan, case.version, window, focus.as_ref()),
+        builder: TimelineBuilder::new(&case.plan, case.version, window, focus.as_ref()),
         affected: DiagramClientPicker::default(),
         logs: RunLogs::of(&case.plan),
         chart: ChartCollector::new(case, None),
@@ -112,7 +103,7 @@ pub fn capture_with_focus(
         description: case.plan.document.description.clone(),
         source: case.plan.document.source.clone(),
         warnings: warnings::of_run(case, None, &report),
-        story: story(case, (client, focus.as_ref()), &report)?,
+        story: diagram::story(case, client, focus.as_ref(), &report)?,
         timeline: with_main_finding(case, sink.builder.finish(&report), &report, focus.as_ref())?,
         focus,
         logs: sink.logs,
@@ -173,12 +164,8 @@ fn with_main_finding(
     let mut timeline = timeline;
     for lead in [last / 3, 0] {
         let from = finding_at - lead;
-        let mut builder = TimelineBuilder::with_focus(
-            &case.plan,
-            case.version,
-            TimeWindow { from, until },
-            focus,
-        );
+        let mut builder =
+            TimelineBuilder::new(&case.plan, case.version, TimeWindow { from, until }, focus);
         let report = case.run(&mut builder)?;
         timeline = builder.finish(&report);
         if timeline.left_out == 0 || last_event(&timeline) >= finding_at {
@@ -187,25 +174,6 @@ fn with_main_finding(
     }
     Ok(timeline)
 }
-
-/// Executes `case` again to draw the story of `client`.
-///
-/// # Errors
-/// Fails if the model panics.
-pub fn story(
-    case: &RunSpec,
-    (client, focus): (Option<ClientId>, Option<&ClusterFocus>),
-    report: &RunReport,
-) -> Result<StoryDiagram, Failure> {
-    let images = diagram::story_svg(case, (client, focus), report, STORY_ROWS)?;
-    Ok(StoryDiagram {
-        client: client.map(|client| case.names().client(client)),
-        images,
-    })
-}
-
-/// The row limit of the sequence diagram. The timeline shows the rest.
-const STORY_ROWS: usize = 60;
 
 /// A sink that feeds the timeline, the choice of client, the server logs and the chart.
 struct RunPageCollector<'a> {

@@ -23,7 +23,7 @@ use rebound_view::TimeWindow;
 use super::{baseline, fix};
 use crate::exit::Failure;
 use crate::render::html::chart::run_figure;
-use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use crate::render::html::{self, Cell, Markup, Table, code, command, markup};
 use crate::render::text::format::{
     self, RunOrSweepMetrics, URI_ESCAPED, count, found_by, grouped, instant, unvalidated,
 };
@@ -35,18 +35,14 @@ pub fn page(run: &RunPageData, since: &[FindingWithStatus]) -> String {
     let report = &run.report;
     let details = run.details.as_ref();
     let title = format::run_title(report);
-    let verdict = markup!(
-        "<span class=\"verdict {0}\">{0}</span>{1}",
-        report.verdict.name(),
-        found_by(report)
-    );
+    let verdict = html::verdict(report.verdict, report.verdict.name());
 
     // A stored result that could not be run again has no details, and lacks these parts.
     let with_details =
         |part: &dyn Fn(&RunPageDetails) -> Markup| details.map(part).unwrap_or_default();
     let body = [
         with_details(&|_| markup!("<a class=\"skip\" href=\"#detail\">To the diagram</a>\n")),
-        html::heading(&title, &verdict),
+        html::heading(&title, &markup!("{}{}", verdict, found_by(report))),
         overview::render(run),
         with_details(&|details| html::caveats(&details.warnings)),
         with_details(&scenario_section),
@@ -139,7 +135,7 @@ fn render_programs(all: &[ProgramReport]) -> Markup {
 fn labelled_metrics(run: &RunPageData) -> Vec<(&'static str, Markup)> {
     let report = &run.report;
     let text = |text: String| markup!("{}", text);
-    let code = |text: &str| markup!("<code>{}</code>", text);
+
     let mut facts = vec![("events", text(format::events(report)))];
     let totals = RunOrSweepMetrics::of_run(report)
         .explained(&run.explanation)
@@ -216,11 +212,8 @@ fn finding_article(finding: &Finding, run: &RunPageData) -> Markup {
         ));
     }
     if !finding.chain.is_empty() {
-        html.push(markup!(
-            "<details>\n<summary>{}</summary>\n{}</details>\n",
-            count(finding.chain.len() as u64, "redirect"),
-            render_chain(&finding.chain)
-        ));
+        let summary = count(finding.chain.len() as u64, "redirect");
+        html.push(html::details(&summary, &render_chain(&finding.chain)));
     }
     html.push(markup!("<p>{}</p>\n</article>\n", command(&finding.replay)));
     html

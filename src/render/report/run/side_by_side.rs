@@ -5,12 +5,13 @@ use itertools::Itertools;
 use rebound_batch::verify::RunSpec;
 use rebound_view::{RunDivergence, TimeWindow, Timeline, TimelineEventText};
 
-use super::capture::{RunPageData, capture_with_focus, story, verify_reproduces};
+use super::capture::{RunPageData, capture_with_focus, verify_reproduces};
 use super::{
     bounced_clients, labelled_metrics, overview, scenario_section, summary, timeline,
     timeline_fragment,
 };
 use crate::exit::Failure;
+use crate::render::diagram::story;
 use crate::render::focus;
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::instant;
@@ -44,7 +45,7 @@ impl SideBySideRuns {
                     && let Ok(details) = &mut run.details
                     && let Ok(client) = case.names().client_named(&name)
                 {
-                    details.story = story(case, (Some(client), focus.as_ref()), &run.report)?;
+                    details.story = story(case, Some(client), focus.as_ref(), &run.report)?;
                 }
             }
         }

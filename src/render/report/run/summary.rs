@@ -8,8 +8,9 @@ use base64::engine::general_purpose::STANDARD;
 use itertools::Itertools;
 use rebound_sim::results::{CheckId, Finding, FindingsOfCause, Verdict};
 
-use super::capture::{RunPageData, StoryDiagram};
+use super::capture::RunPageData;
 use super::finding_fragment;
+use crate::render::diagram::StoryDiagram;
 use crate::render::html::{self, Markup, command, markup};
 use crate::render::text::format::{affected_suffix, count, finding_background, short_span};
 use crate::render::text::required_steps;
@@ -30,10 +31,8 @@ pub fn outages(run: &RunPageData) -> Markup {
         )
     };
     let outage = |outage: &SharedOutage<'_>| {
-        let parts = outage
-            .parts()
-            .into_iter()
-            .map(|part| markup!("<p>{}</p>\n", html::prose(&run.shorten(&part))));
+        let parts = outage.parts().into_iter();
+        let parts = parts.map(|part| html::paragraph(&run.shorten(&part)));
         let phases = outages::rows(outage.longest, Some(MAX_PHASES))
             .into_iter()
             .map(phase);
@@ -134,7 +133,7 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
 
     if run.details.is_ok() {
         // One link for each client or, if a finding has none, for each instant.
-        let links: Vec<Markup> = findings
+        let links = findings
             .iter()
             .unique_by(|finding| {
                 finding
@@ -143,9 +142,8 @@ fn render_cause(alike: &FindingsOfCause<'_>, run: &RunPageData) -> Markup {
                     .unwrap_or_else(|| findings::when(finding))
             })
             .take(MAX_LINKS)
-            .map(|finding| finding_link(finding))
-            .collect();
-        html.push(markup!("In the diagram: {}.", Markup::joined(&links, ", ")));
+            .map(|finding| finding_link(finding));
+        html.push(markup!("In the diagram: {}.", Markup::joined(links, ", ")));
     }
     html.push(markup!("</p>\n<p>{}</p>\n", command(&worst.replay)));
 
@@ -182,19 +180,17 @@ pub fn story(story: &StoryDiagram) -> Markup {
         Some(client) => format!("What happened to {client}"),
         None => "What happened to the servers".to_owned(),
     };
-    let earlier = story.images.earlier.as_ref().map(|svg| {
-        markup!(
-            "<details>\n<summary>Earlier events</summary>\n{}</details>\n",
-            scrolling_image(&format!("{of} earlier"), svg)
-        )
+    let earlier = story.earlier.as_ref().map(|svg| {
+        let image = scrolling_image(&format!("{of} earlier"), svg);
+        html::details("Earlier events", &image)
     });
-    let fits_beside_text = story.images.columns <= 3;
+    let fits_beside_text = story.columns <= 3;
 
     markup!(
         "<figure class=\"story{}\">\n<figcaption>{}</figcaption>\n{}{}</figure>\n",
         if fits_beside_text { "" } else { " wide" },
         of,
-        scrolling_image(&of, &story.images.main),
+        scrolling_image(&of, &story.main),
         earlier
     )
 }

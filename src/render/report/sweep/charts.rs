@@ -9,8 +9,8 @@ use serde::Serialize;
 
 use super::summary::replay_line;
 use crate::render::html::chart::{
-    AxisUnit, BarSegment, ChartTitleAndCaption, HeatMapData, HistogramAxes, HistogramBin,
-    HistogramSeries, figure, heat_map, histogram, range, share_bar,
+    AxisUnit, BarSegment, ChartFigure, HeatMapData, HistogramAxes, HistogramSeries, heat_map,
+    histogram, range, share_bar,
 };
 use crate::render::html::{self, Cell, Markup, Table, command, markup};
 use crate::render::text::format::{grouped, share, short_span};
@@ -100,7 +100,7 @@ fn histogram_figure(
     name: &str,
     caption: &str,
     axes: HistogramAxes<'_>,
-    kinds: &[(&str, &str, Vec<HistogramBin>)],
+    kinds: &[(&str, &str, Vec<HistogramBucket>)],
 ) -> Markup {
     let head = match axes.unit {
         AxisUnit::Nanos => "Outage",
@@ -113,7 +113,7 @@ fn histogram_figure(
     // The table has a row for every bin that occurs in any series.
     let bins = kinds.iter().flat_map(|(_, _, bins)| bins);
     for (from, to) in bins.map(|bin| (bin.from, bin.to)).sorted().dedup() {
-        let column = HistogramBin { from, to, count: 0 };
+        let column = HistogramBucket { from, to, count: 0 };
         let mut row = vec![Cell::text(&range(axes.unit, &column))];
         for (_, _, columns) in kinds {
             let found = columns.iter().find(|column| column.from == from);
@@ -136,7 +136,7 @@ fn histogram_figure(
         .collect();
 
     // A bar for the commands without a bounce would look like the most bounces.
-    let is_drawn = |bin: &HistogramBin| bin.from > 0 || axes.unit == AxisUnit::Nanos;
+    let is_drawn = |bin: &HistogramBucket| bin.from > 0 || axes.unit == AxisUnit::Nanos;
     let series = kinds.iter().map(|(name, class, columns)| HistogramSeries {
         name: match axes.unit {
             AxisUnit::Count => "commands",
@@ -147,35 +147,26 @@ fn histogram_figure(
     });
     let series: Vec<HistogramSeries<'_>> = series.collect();
 
-    let frame = ChartTitleAndCaption {
-        name,
-        caption: markup!("{} {}", caption, legend),
-        table: &table,
-        below: Markup::default(),
-        id: None,
-    };
-    figure(&frame, |width| {
-        (histogram(width, axes, &series), Markup::default())
-    })
+    let caption = markup!("{} {}", caption, legend);
+    ChartFigure::new(name, caption, &table).render(|width| histogram(width, axes, &series))
 }
 
-fn histogram_bins(buckets: &[HistogramBucket]) -> Vec<HistogramBin> {
-    let column = |bucket: &HistogramBucket| HistogramBin {
-        from: bucket.from,
+fn histogram_bins(buckets: &[HistogramBucket]) -> Vec<HistogramBucket> {
+    let column = |bucket: &HistogramBucket| HistogramBucket {
         to: bucket.to.max(bucket.from.saturating_add(1)),
-        count: bucket.count,
+        ..*bucket
     };
     buckets.iter().map(column).collect()
 }
 
-fn from_histogram(report: &SweepReport) -> Vec<HistogramBin> {
+fn from_histogram(report: &SweepReport) -> Vec<HistogramBucket> {
     let last = report.hops.histogram.len().saturating_sub(1);
     let counts = report.hops.histogram.iter().enumerate();
     let column = |(place, count): (usize, &u64)| {
         let from = place as u64;
         let open = place == last && place > 0;
         let to = if open { report.hops.max_chain } else { from };
-        HistogramBin {
+        HistogramBucket {
             from,
             to: to.max(from).saturating_add(1),
             count: *count,
@@ -230,7 +221,6 @@ fn worst_seed(row: &HeatMapRow) -> &str {
 
 /// Renders the heat map of redirects by seed and time.
 pub fn redirects(map: &RedirectHeatMap) -> Markup {
-    let section = |body: Markup| html::section("Redirects over time", &body);
     let has_redirects = map
         .rows
         .iter()
@@ -280,23 +270,20 @@ pub fn redirects(map: &RedirectHeatMap) -> Markup {
         which_seed
     );
 
-    let frame = ChartTitleAndCaption {
-        name: "Redirects by seed and time",
-        caption,
-        table: &table,
-        below: markup!(
-            "<p class=\"story no-print\" aria-live=\"polite\" hidden>{}</p>\n",
-            command("")
-        ),
-        id: Some("heat"),
-    };
+    let mut figure = ChartFigure::new("Redirects by seed and time", caption, &table);
+    figure.id = Some("heat");
+    figure.below = markup!(
+        "<p class=\"story no-print\" aria-live=\"polite\" hidden>{}</p>\n",
+        command("")
+    );
     let data = HeatMapData {
         rows: &rows,
         slots: &slots,
         cell_ns: map.column_ns.max(1),
         row_name: "seed",
     };
-    section(figure(&frame, |width| heat_map(width, &data)))
+    let figure = figure.render(|width| heat_map(width, &data));
+    html::section("Redirects over time", &figure)
 }
 
 /// Parses a seed leniently, since the report may have been edited.

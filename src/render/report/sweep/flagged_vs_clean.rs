@@ -4,7 +4,7 @@ use rebound_batch::compare::Metric;
 use rebound_engine::CompactSort;
 use rebound_sim::results::{FlaggedCleanContrast, SweepReport};
 
-use crate::render::html::{Cell, Markup, Table, markup};
+use crate::render::html::{self, Cell, Markup, Table, markup};
 use crate::render::text::comparison::rows;
 use crate::render::text::format::grouped;
 
@@ -43,7 +43,7 @@ pub fn section(report: &SweepReport) -> Markup {
 
     let flagged = grouped(flagged);
     let clean = grouped(clean);
-    let mut html = markup!("<section>\n<h2>How flagged runs differ</h2>\n");
+    let mut html = Markup::default();
     if clear.is_empty() {
         html.push(markup!(
             "<p>No figure clearly differs between {} flagged and {} clean runs.</p>\n",
@@ -67,8 +67,7 @@ pub fn section(report: &SweepReport) -> Markup {
         html.push(table.render());
     }
     html.push(render_note());
-    html.push(markup!("</section>\n"));
-    html
+    html::section("How flagged runs differ", &html)
 }
 
 /// Renders the list of compared metrics.
@@ -99,32 +98,16 @@ fn effect_size(figure: &FlaggedCleanContrast, flagged: u64, clean: u64) -> Optio
 
 /// Returns `true` for metrics that checks flag runs for, which differ by definition.
 const fn is_checked(metric: Metric) -> bool {
-    match metric {
-        Metric::Flagged
-        | Metric::FlaggedClients
-        | Metric::Hops
-        | Metric::Bounces
-        | Metric::LongestChain
-        | Metric::Failed
-        | Metric::Unfinished
-        | Metric::LostWrites
-        | Metric::LostWriteRuns
-        | Metric::TwoPrimaries
-        | Metric::TwoPrimariesRuns
-        | Metric::StaleReads
-        | Metric::StaleReadRuns
-        | Metric::DuplicateWrites
-        | Metric::Connections
-        | Metric::BusiestNode
-        | Metric::Rush => true,
+    !matches!(
+        metric,
         Metric::HandOver
-        | Metric::ReadOutage
-        | Metric::WriteOutage
-        | Metric::Postponed
-        | Metric::LongestPostponement
-        | Metric::FullResyncs
-        | Metric::PartialResyncs => false,
-    }
+            | Metric::ReadOutage
+            | Metric::WriteOutage
+            | Metric::Postponed
+            | Metric::LongestPostponement
+            | Metric::FullResyncs
+            | Metric::PartialResyncs
+    )
 }
 
 fn median_cell(metric: Metric, value: u64) -> Cell {

@@ -4,7 +4,7 @@ use itertools::Itertools;
 use rebound_engine::CompactSort;
 use rebound_sim::results::{HarmTotals, SweepReport, TruncatedSeedList, Verdict};
 
-use crate::render::html::{self, Cell, Markup, Table, command, markup};
+use crate::render::html::{self, Cell, Markup, Table, code, command, markup};
 use crate::render::report::command_line;
 use crate::render::text::format::{
     RunOrSweepMetrics, abridged, count, grouped, has_unjudged_parts, not_judged, share, unvalidated,
@@ -29,16 +29,15 @@ pub fn title(report: &SweepReport) -> String {
 
 /// Renders the title, the verdict and the impact.
 pub fn heading(report: &SweepReport) -> Markup {
-    let class = verdict(report).name();
+    let verdict = verdict(report);
     let word = if report.verdicts.total() == 0 {
         "nothing ran"
     } else {
-        class
+        verdict.name()
     };
     let below = markup!(
-        "Sweep: <span class=\"verdict {}\">{}</span>, {} of {} seeds done.",
-        class,
-        word,
+        "Sweep: {}, {} of {} seeds done.",
+        html::verdict(verdict, word),
         grouped(report.seeds.done),
         grouped(requested_seeds(report))
     );
@@ -98,7 +97,7 @@ fn requested_seeds(report: &SweepReport) -> u64 {
 /// Renders the totals over all runs.
 pub fn facts(report: &SweepReport, harm: HarmTotals) -> Markup {
     let text = |text: String| markup!("{}", text);
-    let code = |text: &str| markup!("<code>{}</code>", text);
+
     let totals = RunOrSweepMetrics::of_sweep(report)
         .with_risk(harm.writes_at_risk)
         .named()
@@ -179,7 +178,7 @@ pub fn findings(report: &SweepReport) -> Markup {
 
 /// Renders the seeds with the longest chains, and the lowest inconclusive seeds.
 pub fn worst(report: &SweepReport) -> Markup {
-    let mut section = markup!("<section>\n<h2>Seeds worth a look</h2>\n");
+    let mut section = Markup::default();
 
     // One redirect is how a failover should look.
     let seeds: Vec<_> = report
@@ -209,8 +208,7 @@ pub fn worst(report: &SweepReport) -> Markup {
         section.push(markup!("<p>No run was flagged.</p>\n"));
     }
     section.push(inconclusive_seeds(&report.inconclusive_seeds));
-    section.push(markup!("</section>\n"));
-    section
+    html::section("Seeds worth a look", &section)
 }
 
 /// Lists the flagged seeds.
@@ -226,11 +224,7 @@ pub fn flagged_seeds(report: &SweepReport) -> Markup {
     );
     let numbers = seeds.first.join(", ");
     let list = if seeds.first.len() > MAX_UNFOLDED_SEEDS {
-        markup!(
-            "<details>\n<summary>{}</summary>\n<p>{}</p>\n</details>\n",
-            caption,
-            numbers
-        )
+        html::details(&caption, &markup!("<p>{}</p>\n", numbers))
     } else {
         markup!("<p>{}: {}.</p>\n", caption, numbers)
     };

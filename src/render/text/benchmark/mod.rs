@@ -104,11 +104,7 @@ fn result_cell(row: &BenchmarkRow) -> String {
     }
     // The tail is the 95th percentile of the outage.
     if let Some(tail) = result.tail {
-        let direction = if tail.change_ns() > 0 {
-            "longer"
-        } else {
-            "shorter"
-        };
+        let direction = sentences::longer_or_shorter(tail.change_ns() > 0);
         changes.push(format!("{direction} tail"));
     }
 

@@ -61,6 +61,18 @@ pub fn with_interval(mean: &MeanChange) -> String {
     }
 }
 
+pub(super) fn longer_or_shorter(is_longer: bool) -> &'static str {
+    if is_longer { "longer" } else { "shorter" }
+}
+
+fn doubt(is_confirmed: bool) -> &'static str {
+    if is_confirmed {
+        ""
+    } else {
+        " That may be chance."
+    }
+}
+
 /// Words a difference without its subject, as in "940ms sooner".
 pub(super) fn change(difference: &BuildDifference) -> String {
     let size = difference.change.unsigned_abs();
@@ -73,11 +85,7 @@ pub(super) fn change(difference: &BuildDifference) -> String {
         NoRecovery => return format!("{number} runs that never recover"),
         Outage => return format!("{} {time}", mean_span(difference.change)),
         Pause => {
-            let length = if difference.is_worse() {
-                "longer"
-            } else {
-                "shorter"
-            };
+            let length = longer_or_shorter(difference.is_worse());
             return format!("{} {length} pause", short_span(size));
         }
         LongDelay => format!("over {LONG_DELAY} {time}"),
@@ -151,11 +159,7 @@ pub(super) fn of_suspicion(row: &BenchmarkRow) -> Option<String> {
         .result
         .suspicion
         .filter(|harm| harm.measure != LongDelay)?;
-    let doubt = if row.check == RegressionCheck::Failed {
-        ""
-    } else {
-        " That may be chance."
-    };
+    let doubt = doubt(row.check == RegressionCheck::Failed);
     Some(of_difference(row, &suspicion) + doubt)
 }
 
@@ -170,22 +174,14 @@ pub(super) fn of_likely_change(row: &BenchmarkRow) -> Option<String> {
 pub(super) fn of_tail(row: &BenchmarkRow) -> Option<String> {
     let tail = row.result.tail?;
     let [old, new] = tail.p95_ns.map(mean_span);
-    let direction = if tail.change_ns() > 0 {
-        "longer"
-    } else {
-        "shorter"
-    };
+    let direction = longer_or_shorter(tail.change_ns() > 0);
 
     let is_confirmed = row
         .result
         .differences
         .iter()
         .any(|difference| difference.measure == LongDelay);
-    let doubt = if is_confirmed {
-        ""
-    } else {
-        " That may be chance."
-    };
+    let doubt = doubt(is_confirmed);
     Some(format!(
         "The tail of {} is {direction}: p95 outage {old} → {new}.{doubt}",
         row.case

@@ -6,6 +6,7 @@ use itertools::Itertools;
 use rebound_batch::compare::{FindingChange, FindingTrend, GroupHarm, HarmRow, HarmTable};
 
 use crate::render::text::format::{count, grouped, short_span};
+use crate::render::text::table::TextAlign;
 
 /// The mark of a count that the runs could not establish.
 const UNKNOWN: &str = "?";
@@ -26,8 +27,8 @@ pub struct HarmGrid {
 pub struct HarmColumn {
     /// The lines of the head.
     pub head: Vec<String>,
-    /// True if each cell is one figure.
-    pub is_numeric: bool,
+    /// To the right if each cell is one figure.
+    pub align: TextAlign,
 }
 
 pub struct HarmGridRow {
@@ -79,10 +80,10 @@ impl HarmLine {
 }
 
 impl HarmColumn {
-    fn new(head: &[&str], is_numeric: bool) -> HarmColumn {
+    fn new(head: &[&str], align: TextAlign) -> HarmColumn {
         HarmColumn {
             head: head.iter().map(|&line| line.to_owned()).collect(),
-            is_numeric,
+            align,
         }
     }
 }
@@ -96,15 +97,19 @@ impl HarmGrid {
         let names: Vec<&str> = groups.map(|group| &*group.group).unique().collect();
         let has_one_group = names.len() == 1;
 
-        let mut columns = vec![HarmColumn::new(&["flagged", "runs"], true)];
+        let mut columns = vec![HarmColumn::new(&["flagged", "runs"], TextAlign::Right)];
         let has_inconclusive = table.rows.iter().any(|row| row.inconclusive > 0);
         if has_inconclusive {
-            columns.push(HarmColumn::new(&["inconclusive", "runs"], true));
+            columns.push(HarmColumn::new(&["inconclusive", "runs"], TextAlign::Right));
         }
         if has_one_group {
             columns.extend(columns_of_harms());
         } else {
-            columns.extend(names.iter().map(|name| HarmColumn::new(&[name], false)));
+            columns.extend(
+                names
+                    .iter()
+                    .map(|name| HarmColumn::new(&[name], TextAlign::Left)),
+            );
         }
 
         let row = |row: &HarmRow| {
@@ -139,12 +144,12 @@ impl HarmGrid {
 /// Returns the columns for [`cells_of_harms`].
 fn columns_of_harms() -> [HarmColumn; 6] {
     [
-        HarmColumn::new(&["bounced", "clients"], true),
-        HarmColumn::new(&["read", "wait"], true),
-        HarmColumn::new(&["write", "wait"], true),
-        HarmColumn::new(&["lost", "writes"], true),
-        HarmColumn::new(&["stale", "reads"], true),
-        HarmColumn::new(&["errors"], false),
+        HarmColumn::new(&["bounced", "clients"], TextAlign::Right),
+        HarmColumn::new(&["read", "wait"], TextAlign::Right),
+        HarmColumn::new(&["write", "wait"], TextAlign::Right),
+        HarmColumn::new(&["lost", "writes"], TextAlign::Right),
+        HarmColumn::new(&["stale", "reads"], TextAlign::Right),
+        HarmColumn::new(&["errors"], TextAlign::Left),
     ]
 }
 

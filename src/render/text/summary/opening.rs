@@ -112,8 +112,7 @@ impl SummaryOpening {
     pub fn sweep_caveats(report: &SweepReport) -> Vec<String> {
         let runs = report.verdicts.total();
         let mut caveats = Vec::new();
-        let unsimulated = report.causes.get(CheckId::NotSimulated.name());
-        if unsimulated.is_some_and(|causes| causes.contains_key(Cause::KnownProblem.name())) {
+        if count_of_cause(&report.causes, Cause::KnownProblem).is_some() {
             caveats.push(
                 "The result is unknown, because the scenario has \"known_problems\".".to_owned(),
             );
@@ -124,8 +123,7 @@ impl SummaryOpening {
         }
 
         if let Some(stop) = &report.stopped {
-            let causes = report.causes.get(CheckId::BudgetExceeded.name());
-            let cause = causes.and_then(|causes| causes.get(Cause::Stopped.name()));
+            let cause = count_of_cause(&report.causes, Cause::Stopped);
             let incomplete = cause.map_or(0, |cause| cause.runs);
             caveats.push(format!(
                 "{} of {} {} incomplete: the shortest {}",
@@ -178,11 +176,8 @@ impl SummaryOpening {
 
 /// Returns the numbers of lost writes that `WAIT` had confirmed, and that it had failed to confirm.
 fn count_lost_after_wait<T>(causes: &Causes<T>, findings: impl Fn(&T) -> u64) -> [u64; 2] {
-    let lost = causes.get(CheckId::LostWrite.name());
-    [Cause::ConfirmedByWait, Cause::UnconfirmedByWait].map(|cause| {
-        lost.and_then(|lost| lost.get(cause.name()))
-            .map_or(0, &findings)
-    })
+    [Cause::ConfirmedByWait, Cause::UnconfirmedByWait]
+        .map(|cause| count_of_cause(causes, cause).map_or(0, &findings))
 }
 
 /// Says in how many seeds a step took effect, and why it did not in one of the others.
