@@ -122,6 +122,11 @@ const IRRELEVANT: &str = "
 /// The same for the words that follow `sentinel`: its saved state, its address and a guard on `SET`.
 const IRRELEVANT_TO_SENTINEL: &str = "*-epoch announce-* deny-scripts-reconfig myid";
 
+fn find(table: &[(&str, &'static str)], name: &str) -> Option<&'static str> {
+    let (_, text) = table.iter().find(|(setting, _)| *setting == name)?;
+    Some(text)
+}
+
 /// Returns whether the model has the setting with this current name.
 pub(crate) fn is_modelled(name: &str) -> bool {
     static FIELDS: LazyLock<Value> = LazyLock::new(|| json!(Config::default()));
@@ -146,11 +151,7 @@ pub(crate) fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'s
         return (SettingTreatment::Simulated, None);
     }
 
-    let find = |table: &[(&str, &'static str)]| {
-        let (_, text) = table.iter().find(|(setting, _)| *setting == name)?;
-        Some(*text)
-    };
-    if let Some(default) = find(RELEVANT) {
+    if let Some(default) = find(RELEVANT, name) {
         let is_same_size =
             parse_bytes(value).is_some_and(|size| Some(size) == parse_bytes(default));
         if is_same_size || value.eq_ignore_ascii_case(default) {
@@ -162,7 +163,7 @@ pub(crate) fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'s
         };
     }
 
-    if let Some(reason) = find(UNSUPPORTED) {
+    if let Some(reason) = find(UNSUPPORTED, name) {
         // `ip` is the default of `cluster-preferred-endpoint-type`.
         let is_default = value.is_empty() || (name.starts_with("cluster-") && value == "ip");
         return if is_default {
@@ -191,11 +192,7 @@ pub(crate) fn classify(name: &str, value: &str) -> (SettingTreatment, Option<&'s
 /// # Errors
 /// A description of the valid values.
 pub(crate) fn check_value(name: &str, value: &str) -> Result<(), String> {
-    let default = RELEVANT
-        .iter()
-        .find(|(setting, _)| *setting == name)
-        .map_or("", |(_, default)| default);
-
+    let default = find(RELEVANT, name).unwrap_or_default();
     let words: &[&str] = match default {
         // Its default is `no`, but it also takes the name of an algorithm, such as `lz4`.
         _ if name == "repl-compression" => return Ok(()),

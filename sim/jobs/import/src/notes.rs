@@ -297,7 +297,12 @@ impl ImportNotes {
     }
 
     /// Notes that a directive of `process` is invalid. That is an error only if its value is known.
-    pub(crate) fn reject(&mut self, process: &ProcessConfig, directive: &ConfigDirective, error: String) {
+    pub(crate) fn reject(
+        &mut self,
+        process: &ProcessConfig,
+        directive: &ConfigDirective,
+        error: String,
+    ) {
         match &process.container {
             Some(facts) if facts.is_uncertain => {}
             Some(facts) if is_unknown(&directive.value()) => {
@@ -332,32 +337,27 @@ impl ImportNotes {
     #[track_caller]
     pub(crate) fn problem(&mut self, text: impl Into<String>) {
         let text = text.into();
-        self.concerns.push(Concern::of_caller());
-        self.problems.push(KnownProblem {
-            warning: text.clone(),
-            is_about_topology: false,
-            text,
-        });
+        self.add_problem(text.clone(), text, false);
     }
 
     #[track_caller]
     pub(crate) fn topology_problem(&mut self, text: String) {
-        self.concerns.push(Concern::of_caller());
-        self.problems.push(KnownProblem {
-            warning: text.clone(),
-            is_about_topology: true,
-            text,
-        });
+        self.add_problem(text.clone(), text, true);
     }
 
     #[track_caller]
     pub(crate) fn problem_at(&mut self, place: &impl Display, text: impl Into<String>) {
         let text = text.into();
+        self.add_problem(format!("{place}: {text}"), text, false);
+    }
+
+    #[track_caller]
+    fn add_problem(&mut self, warning: String, text: String, is_about_topology: bool) {
         self.concerns.push(Concern::of_caller());
         self.problems.push(KnownProblem {
-            warning: format!("{place}: {text}"),
-            is_about_topology: false,
             text,
+            warning,
+            is_about_topology,
         });
     }
 
@@ -375,14 +375,7 @@ impl ImportNotes {
 
     #[track_caller]
     pub(crate) fn unknown_within(&mut self, scope: UnknownScope, text: impl Into<String>) {
-        self.concerns.push(Concern::of_caller());
-        self.unknowns.push(ImportUnknown {
-            text: text.into(),
-            script: None,
-            scope,
-            settings_of: self.settings_of.clone(),
-            is_missing_file: false,
-        });
+        self.add_unknown(scope, None, text.into());
     }
 
     /// Notes an unknown that a run with the deployment's own scripts answers. Of those that differ
@@ -395,7 +388,7 @@ impl ImportNotes {
         message: String,
     ) {
         if self.mark_reported(&message) {
-            self.push_script_unknown(script, format!("{place}: {message}"));
+            self.add_unknown(self.scope, Some(script), format!("{place}: {message}"));
         }
     }
 
@@ -408,21 +401,22 @@ impl ImportNotes {
         }
     }
 
-    /// Like [`Self::unknown_in_script_at`], for a text that has no place. A repeated text is dropped.
+    /// Like [`Self::unknown_in_script_at`], for a start script and a text without a place. A
+    /// repeated text is dropped.
     #[track_caller]
-    pub(crate) fn unknown_in_script(&mut self, script: &'static str, text: String) {
+    pub(crate) fn unknown_in_script(&mut self, text: String) {
         if self.mark_reported(&text) {
-            self.push_script_unknown(script, text);
+            self.add_unknown(self.scope, Some("start"), text);
         }
     }
 
     #[track_caller]
-    fn push_script_unknown(&mut self, script: &'static str, text: String) {
+    fn add_unknown(&mut self, scope: UnknownScope, script: Option<&'static str>, text: String) {
         self.concerns.push(Concern::of_caller());
         self.unknowns.push(ImportUnknown {
             text,
-            script: Some(script),
-            scope: self.scope,
+            script,
+            scope,
             settings_of: self.settings_of.clone(),
             is_missing_file: false,
         });

@@ -1,5 +1,6 @@
 //! The configuration of one server or Sentinel, whichever format it came from.
 
+pub use rebound_host::script_folder::VolumeLifetime;
 pub use rebound_trial::site::RestartPolicy;
 
 use crate::directive::ConfigDirective;
@@ -51,7 +52,7 @@ pub struct ContainerFacts {
     pub workload: String,
     /// The product and the image's tag, such as `valkey:8.1`.
     pub version: Option<String>,
-    pub storage: DataStorage,
+    pub storage: VolumeLifetime,
     /// Whether that is persistent only for as long as its Compose container exists.
     pub has_unnamed_volume: bool,
     /// Whether it is a pod without any persistent mount, whichever directory its data is in.
@@ -181,17 +182,6 @@ pub enum SecondStart {
     Unknown,
 }
 
-/// The lifetime of a container's data directory.
-#[derive(Copy, Clone, Default, PartialEq, Eq, Hash)]
-pub enum DataStorage {
-    #[default]
-    Persistent,
-    /// An `emptyDir`, which survives the container but not the pod.
-    Pod,
-    /// Nothing survives a restart.
-    Container,
-}
-
 impl ProcessConfig {
     /// Describes the process that reads a file with these directives.
     pub(crate) fn of_file(place: &InputPlace, directives: Vec<ConfigDirective>) -> ProcessConfig {
@@ -202,6 +192,14 @@ impl ProcessConfig {
                 .any(|directive| directive.name == "sentinel"),
             directives,
             ..ProcessConfig::default()
+        }
+    }
+
+    /// Describes the process that has replied with these settings.
+    pub(crate) fn of_reply(place: &InputPlace, directives: Vec<ConfigDirective>) -> ProcessConfig {
+        ProcessConfig {
+            is_reply: true,
+            ..ProcessConfig::of_file(place, directives)
         }
     }
 
@@ -228,6 +226,20 @@ impl ProcessConfig {
                 SettingSource::WritableFile
             },
         )
+    }
+
+    /// Returns the value of the setting `name`, unless it is empty.
+    pub(crate) fn value(&self, name: &str) -> Option<String> {
+        self.directives
+            .iter()
+            .rfind(|directive| directive.is(name))
+            .map(ConfigDirective::value)
+            .filter(|value| !value.is_empty())
+    }
+
+    /// Returns whether its settings are a guess.
+    pub(crate) fn is_uncertain(&self) -> bool {
+        self.container.iter().any(|facts| facts.is_uncertain)
     }
 
     /// Returns whether a directive sets `name`.

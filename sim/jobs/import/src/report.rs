@@ -2,12 +2,11 @@
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use strum::VariantArray;
+use strum::{Display, VariantArray};
 
 /// An input file.
 #[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "InitInputReport")]
 pub struct InitInputFileEntry {
     /// Its path, or `standard input`.
     pub file: String,
@@ -18,7 +17,7 @@ pub struct InitInputFileEntry {
 }
 
 /// The format of an input.
-#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
+#[derive(Copy, Clone, PartialEq, Eq, Serialize, JsonSchema, Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum InitInputFormat {
     /// `valkey.conf` or `redis.conf`.
@@ -62,7 +61,6 @@ pub enum InitInputFormat {
 /// A line of an input. The value is left out, because it may be a password.
 #[derive(Clone, Serialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SettingReport")]
 pub struct SettingImportReport {
     /// The line's number, from 1.
     pub line: usize,
@@ -79,7 +77,7 @@ pub struct SettingImportReport {
 }
 
 /// The place from which a process takes a setting or its role when it starts.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, strum::Display)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingSource {
     /// A file in which the process saves its changes. A file without a manifest is assumed to be one.
@@ -94,36 +92,28 @@ pub enum SettingSource {
 }
 
 /// The effect of a setting on the scenario.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, VariantArray)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, JsonSchema, VariantArray, Display)]
 #[serde(rename_all = "kebab-case")]
 pub enum SettingTreatment {
     /// The model and real servers use it.
+    #[strum(to_string = "simulated")]
     Simulated,
     /// It can change a failover, and only real servers use it. It is in `server_config`.
+    #[strum(to_string = "needs --server")]
     RealServers,
     /// It can change a failover, but neither the model nor real servers can use it.
+    #[strum(to_string = "left out")]
     Unsupported,
     /// Rebound does not know it, and leaves it out.
+    #[strum(to_string = "unknown")]
     Unknown,
     /// It belongs to another monitored primary.
+    #[strum(to_string = "other primaries")]
     OtherService,
     /// The model lacks it, and it has the value that real servers have anyway.
+    #[strum(to_string = "server default")]
     Default,
     /// It does not affect a failover.
+    #[strum(to_string = "does not matter")]
     Irrelevant,
-}
-
-impl SettingTreatment {
-    /// Returns its heading in the text report.
-    pub const fn label(self) -> &'static str {
-        match self {
-            SettingTreatment::Simulated => "simulated",
-            SettingTreatment::RealServers => "needs --server",
-            SettingTreatment::Unsupported => "left out",
-            SettingTreatment::Unknown => "unknown",
-            SettingTreatment::OtherService => "other primaries",
-            SettingTreatment::Default => "server default",
-            SettingTreatment::Irrelevant => "does not matter",
-        }
-    }
 }

@@ -103,12 +103,6 @@ pub fn display_name(path: &Path) -> String {
     }
 }
 
-fn read_bytes(path: &Path) -> std::io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    (File::open(path)?.take(MAX_BYTES as u64 + 1)).read_to_end(&mut bytes)?;
-    Ok(bytes)
-}
-
 /// A file of the command line or of a ConfigMap, to which other inputs can refer by name.
 pub struct InputText {
     pub path: PathBuf,
@@ -135,8 +129,10 @@ impl InputText {
 
     /// Reads a file from disk.
     pub fn read(path: &Path) -> Result<InputText, String> {
-        let bytes =
-            read_bytes(path).map_err(|why| format!("cannot read {}: {why}", path.display()))?;
+        let mut bytes = Vec::new();
+        File::open(path)
+            .and_then(|file| file.take(MAX_BYTES as u64 + 1).read_to_end(&mut bytes))
+            .map_err(|why| format!("cannot read {}: {why}", path.display()))?;
         InputText::decode(path, &bytes)
     }
 

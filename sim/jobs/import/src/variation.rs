@@ -4,7 +4,8 @@ use std::fmt;
 
 use itertools::Itertools;
 use rebound_engine::Duration;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
+use strum::IntoStaticStr;
 
 use crate::options::{DeploymentMode, HostPlacement, ImportOptions, RolloutPace};
 
@@ -26,49 +27,43 @@ pub struct AssumedRange {
 }
 
 /// A property of a deployment that a drill can assume and vary.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, Hash, Serialize, IntoStaticStr)]
+#[serde(into = "&str")]
 pub enum AssumedSubject {
+    #[strum(to_string = "the boot time")]
     BootTime,
+    #[strum(to_string = "the size of the dataset")]
     DatasetSize,
+    #[strum(to_string = "the speed of the disks")]
     DiskSpeed,
+    #[strum(to_string = "the time of a failed DNS lookup")]
     FailedLookup,
+    #[strum(to_string = "the latency")]
     Latency,
+    #[strum(to_string = "the client library")]
     Library,
+    #[strum(to_string = "the persistence")]
     Persistence,
+    #[strum(to_string = "the placement")]
     Placement,
+    #[strum(to_string = "master-reboot-down-after-period")]
     RebootPeriod,
+    #[strum(to_string = "the number of replicas")]
     Replicas,
+    #[strum(to_string = "the source of the roles")]
     RoleSource,
+    #[strum(to_string = "the pace of the rollout")]
     RolloutPace,
+    #[strum(to_string = "the number of Sentinels")]
     Sentinels,
+    #[strum(to_string = "the version")]
     Version,
 }
 
 impl AssumedSubject {
     /// Returns a noun phrase for a report.
     pub fn phrase(self) -> &'static str {
-        match self {
-            Self::BootTime => "the boot time",
-            Self::DatasetSize => "the size of the dataset",
-            Self::DiskSpeed => "the speed of the disks",
-            Self::FailedLookup => "the time of a failed DNS lookup",
-            Self::Latency => "the latency",
-            Self::Library => "the client library",
-            Self::Persistence => "the persistence",
-            Self::Placement => "the placement",
-            Self::RebootPeriod => "master-reboot-down-after-period",
-            Self::Replicas => "the number of replicas",
-            Self::RoleSource => "the source of the roles",
-            Self::RolloutPace => "the pace of the rollout",
-            Self::Sentinels => "the number of Sentinels",
-            Self::Version => "the version",
-        }
-    }
-}
-
-impl Serialize for AssumedSubject {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(self.phrase())
+        self.into()
     }
 }
 

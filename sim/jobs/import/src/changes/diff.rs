@@ -32,6 +32,7 @@ static FREE_TEXT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r#"\w=|[A-Z]{2}\w*["']?:|value["']?:|#"#).expect("it is valid"));
 
 /// The test for lines that a report must not quote.
+#[derive(Default)]
 pub struct SecretFilter {
     passwords: Vec<String>,
 }

@@ -10,7 +10,7 @@ use crate::files::InitInputs;
 use crate::files::containers::ContainerSpec;
 use crate::notes::ImportNotes;
 use crate::process::{ContainerFacts, ProcessConfig};
-use crate::source::{GivenTexts, InputText};
+use crate::source::{GivenTexts, InputPlace, InputText};
 
 /// The most edits that are tried for one purpose. Each costs an import of all files.
 const MAX_ATTEMPTS: usize = 40;
@@ -68,6 +68,7 @@ impl DraftLine {
 }
 
 /// The inputs of a deployment, some of which are edited.
+#[derive(Default)]
 pub struct EditedInputs {
     /// The result of importing them.
     pub inputs: InitInputs,
@@ -103,10 +104,7 @@ impl EditedInputs {
             inputs,
             secrets: SecretFilter::of(deployment),
             doubts,
-            edited: BTreeMap::new(),
-            replaced: BTreeMap::new(),
-            left_to_owner: BTreeSet::new(),
-            rewritten: BTreeSet::new(),
+            ..EditedInputs::default()
         }
     }
 
@@ -119,6 +117,14 @@ impl EditedInputs {
     pub(crate) fn containers(&self, of_sentinels: bool) -> impl Iterator<Item = &ContainerFacts> {
         self.processes(of_sentinels)
             .flat_map(|process| &process.container)
+    }
+
+    pub(crate) fn container_of<'a>(
+        &'a self,
+        process: &'a ProcessConfig,
+    ) -> Option<(&'a ContainerFacts, &'a ContainerSpec)> {
+        let facts = process.container.as_ref()?;
+        Some((facts, self.spec_of(facts)?))
     }
 
     pub(crate) fn spec_of(&self, facts: &ContainerFacts) -> Option<&ContainerSpec> {
@@ -158,6 +164,10 @@ impl EditedInputs {
             }
         }
         lines
+    }
+
+    pub(crate) fn lines_at(&self, place: &InputPlace) -> Vec<DraftLine> {
+        self.lines_from(&place.file, place.line)
     }
 
     /// Combines `edits` of one file, which are in ascending order.

@@ -54,8 +54,7 @@ fn probed_cli(spec: &ContainerSpec) -> Option<String> {
 }
 
 fn container_cli(draft: &EditedInputs, process: &ProcessConfig) -> Option<String> {
-    let facts = process.container.as_ref()?;
-    let spec = draft.spec_of(facts)?;
+    let (facts, spec) = draft.container_of(process)?;
     if let Some(call) = probed_cli(spec).filter(|call| !draft.secrets.may_hold_secret(call)) {
         return Some(call);
     }
@@ -64,16 +63,11 @@ fn container_cli(draft: &EditedInputs, process: &ProcessConfig) -> Option<String
         Some(program) if program.text.ends_with("redis-server") => "redis",
         Some(_) | None => spec.image.product(),
     };
-    let port = process
-        .directives
-        .iter()
-        .rfind(|directive| directive.is("port"));
-    Some(
-        match port.and_then(|directive| directive.value().parse::<u16>().ok()) {
-            None | Some(0 | 6379) => format!("{product}-cli"),
-            Some(port) => format!("{product}-cli -p {port}"),
-        },
-    )
+    let port = process.value("port").unwrap_or_default();
+    match port.parse::<u16>().ok() {
+        None | Some(0 | 6379) => Some(format!("{product}-cli")),
+        Some(port) => Some(format!("{product}-cli -p {port}")),
+    }
 }
 
 /// Returns whether `cli` has any login that the server needs. A probe that only sends `PING` passes
@@ -81,10 +75,7 @@ fn container_cli(draft: &EditedInputs, process: &ProcessConfig) -> Option<String
 fn can_log_in(cli: &str, process: &ProcessConfig, spec: &ContainerSpec) -> bool {
     let needs_login =
         process.sets("requirepass") || process.sets("user") || process.sets("aclfile");
-    let has_variable = spec
-        .variables
-        .exported()
-        .any(|(name, _)| name.ends_with("CLI_AUTH"));
+    let has_variable = spec.variables.exports_suffix("CLI_AUTH");
     !needs_login || has_variable || cli.contains(" -a ") || cli.contains(" --pass ")
 }
 
@@ -142,7 +133,7 @@ fn fatal_probes(inputs: &InitInputs) -> Vec<&str> {
 }
 
 fn edits(draft: &EditedInputs, process: &ProcessConfig) -> Option<Vec<LineEdit>> {
-    let spec = draft.spec_of(process.container.as_ref()?)?;
+    let (facts, spec) = draft.container_of(process)?;
     let cli = container_cli(draft, process)?;
     if !can_log_in(&cli, process, spec) {
         return None;
@@ -157,12 +148,12 @@ fn edits(draft: &EditedInputs, process: &ProcessConfig) -> Option<Vec<LineEdit>>
         .find(|probe| probe.field == "readinessProbe")?;
     let Some(first) = probe.command.first() else {
         // A period shows a probe of another kind, such as `tcpSocket`.
-        let has_probe = process.container.as_ref()?.readiness.period > 0;
+        let has_probe = facts.readiness.period > 0;
         let field = format!("readinessProbe: {{exec: {{command: {list}}}}}");
         return (!has_probe).then(|| new_field(draft, spec, &field));
     };
 
-    let lines = draft.lines_from(&first.place.file, first.place.line);
+    let lines = draft.lines_at(&first.place);
     let line = lines.first()?;
     if !line.text.trim_start().starts_with("- ") {
         let brackets = line.text.find('[')?..line.text.rfind(']')? + 1;

@@ -93,11 +93,7 @@ impl WantedSetting {
         let mut directives = process.directives.iter();
         if process.is_sentinel != self.is_for_sentinels() {
             false
-        } else if process
-            .container
-            .as_ref()
-            .is_some_and(|facts| facts.is_uncertain)
-        {
+        } else if process.is_uncertain() {
             true
         } else if process.is_sentinel {
             directives.any(|directive| {
@@ -178,9 +174,8 @@ impl WantedSetting {
 
     /// Returns the edits that may give it to `process`, the most natural first.
     fn edits(&self, draft: &EditedInputs, process: &ProcessConfig) -> Vec<LineEdit> {
-        let container = process.container.as_ref();
         // An import that guesses cannot confirm an edit.
-        if container.is_some_and(|facts| facts.is_uncertain) {
+        if process.is_uncertain() {
             return Vec::new();
         }
 
@@ -189,9 +184,7 @@ impl WantedSetting {
             Some(directive) => self.replacements(draft, process, directive),
             None => self.new_lines(draft, process),
         };
-        if let Some(facts) = container
-            && let Some(spec) = draft.spec_of(facts)
-        {
+        if let Some((facts, spec)) = draft.container_of(process) {
             if spec.image.is_bitnami {
                 edits.extend(self.new_variables(draft, spec));
             }
@@ -233,13 +226,11 @@ impl WantedSetting {
     fn new_lines(&self, draft: &EditedInputs, process: &ProcessConfig) -> Vec<LineEdit> {
         const MAX_NEIGHBOURS: usize = 6;
 
-        // An ACL file has only users, and a Sentinel's options must follow its `monitor`.
+        // A Sentinel's options must follow its `monitor`.
         let is_neighbour = |directive: &&ConfigDirective| {
             let is_of_service =
                 self.service.is_none() || directive.arguments.get(1) == self.service.as_ref();
-            directive.source != Some(SettingSource::Argument)
-                && !directive.is("user")
-                && is_of_service
+            is_in_file(directive) && is_of_service
         };
 
         let mut plain = Vec::new();
@@ -255,7 +246,7 @@ impl WantedSetting {
             if self.is_for_sentinels() {
                 words += &format!(" {}", neighbour.arguments[0].to_ascii_lowercase());
             }
-            let lines = draft.lines_from(&neighbour.place.file, neighbour.place.line);
+            let lines = draft.lines_at(&neighbour.place);
             let Some(line) = lines
                 .iter()
                 .find(|line| line.text.to_ascii_lowercase().contains(&words))
@@ -312,7 +303,7 @@ impl WantedSetting {
                 .iter()
                 .any(|word| line.text.contains(word))
         };
-        let lines = draft.lines_from(&start.file, start.line);
+        let lines = draft.lines_at(start);
         for line in lines.iter().take(REACH).filter(is_command) {
             let text = line.text.trim();
             if text.starts_with("- ") {
@@ -361,10 +352,7 @@ impl WantedSetting {
         } else if self.name == "appendonly" {
             ("aof-enabled".to_owned(), self.value.clone())
         } else if spec.image.name.contains("cluster")
-            && !spec
-                .variables
-                .exported()
-                .any(|(name, _)| name.ends_with("_EXTRA_FLAGS"))
+            && !spec.variables.exports_suffix("_EXTRA_FLAGS")
         {
             return None;
         } else {
@@ -389,11 +377,7 @@ impl WantedSetting {
         }
 
         let mut edits = Vec::new();
-        for line in draft
-            .lines_from(&spec.place.file, spec.place.line)
-            .iter()
-            .take(REACH)
-        {
+        for line in draft.lines_at(&spec.place).iter().take(REACH) {
             let text = line.text.trim_start();
             if !others.iter().any(|other| text.contains(other)) {
                 continue;
@@ -416,18 +400,12 @@ impl WantedSetting {
         let line = self.line();
         let current = self.current(process);
         let container = process.container.as_ref();
-        let is_in_file = |directive: &&ConfigDirective| {
-            directive.source != Some(SettingSource::Argument) && !directive.is("user")
-        };
+        let neighbour = process.directives.iter().rfind(|own| is_in_file(own));
 
-        if let Some(facts) = container
-            && let Some(spec) = draft.spec_of(facts)
+        if let Some((facts, spec)) = draft.container_of(process)
             && spec.image.is_bitnami
             && facts.program.is_none()
-            && !process
-                .directives
-                .iter()
-                .any(|directive| is_in_file(&directive))
+            && neighbour.is_none()
         {
             let place = format!("{} ({})", facts.workload, facts.place);
             match self.variable(spec) {
@@ -442,7 +420,7 @@ impl WantedSetting {
             }
         } else if let Some(directive) = current {
             format!("Change `{name}` to `{value}` at {}.", directive.place)
-        } else if let Some(neighbour) = process.directives.iter().rfind(is_in_file) {
+        } else if let Some(neighbour) = neighbour {
             format!("Add `{line}` to the configuration at {}.", neighbour.place)
         } else if let Some(program) = container.and_then(|facts| scripted_program(draft, facts)) {
             format!(
@@ -464,6 +442,11 @@ impl WantedSetting {
     }
 }
 
+/// Returns whether `directive` is in a configuration file. An ACL file has only users.
+fn is_in_file(directive: &ConfigDirective) -> bool {
+    directive.source != Some(SettingSource::Argument) && !directive.is("user")
+}
+
 /// Returns the server's name in a script, which the container's own arguments do not reach.
 fn scripted_program<'f>(draft: &EditedInputs, facts: &'f ContainerFacts) -> Option<&'f InputLine> {
     if facts.is_uncertain {
@@ -477,11 +460,7 @@ fn scripted_program<'f>(draft: &EditedInputs, facts: &'f ContainerFacts) -> Opti
 /// Returns the edits that may add a `field` to a container.
 pub(crate) fn new_field(draft: &EditedInputs, spec: &ContainerSpec, field: &str) -> Vec<LineEdit> {
     let mut edits = Vec::new();
-    for line in draft
-        .lines_from(&spec.place.file, spec.place.line)
-        .iter()
-        .take(REACH / 4)
-    {
+    for line in draft.lines_at(&spec.place).iter().take(REACH / 4) {
         if let Some(brace) = line.text.find('{') {
             edits.push(line.replace(brace + 1..brace + 1, &format!("{field}, ")));
         } else if line.text.trim_start().starts_with("- ") {

@@ -12,7 +12,7 @@ use super::probe;
 use crate::deployment::ImportedDeployment;
 use crate::files::InfoOutput;
 use crate::files::containers::path_below;
-use crate::process::{ContainerFacts, DataStorage, ProcessConfig};
+use crate::process::{ContainerFacts, ProcessConfig, VolumeLifetime};
 use crate::report::SettingSource;
 
 /// Returns whether `path` outlives its container. An `emptyDir`, or Docker's own file system, survives
@@ -25,7 +25,7 @@ fn is_on_volume(draft: &EditedInputs, facts: &ContainerFacts, path: &str) -> boo
     mounts
         .filter(|mount| path_below(path, &mount.target).is_some())
         .max_by_key(|mount| mount.target.len())
-        .is_some_and(|mount| mount.storage == DataStorage::Persistent)
+        .is_some_and(|mount| mount.storage == VolumeLifetime::Persistent)
 }
 
 /// Returns the container without `replicaof`, if a replacement discards the file with a saved role.
@@ -52,10 +52,7 @@ fn module_arguments(draft: &EditedInputs, process: &ProcessConfig) -> ModuleArgu
     let has_own = directives.any(|directive| {
         directive.is("loadmodule") && directive.source == Some(SettingSource::Argument)
     });
-    let Some(facts) = &process.container else {
-        return ModuleArguments::Unknown;
-    };
-    let Some(spec) = draft.spec_of(facts) else {
+    let Some((facts, spec)) = draft.container_of(process) else {
         return ModuleArguments::Unknown;
     };
 

@@ -36,55 +36,49 @@ const MAX_TIMEOUTS: usize = 3;
 const HELLO_PERIOD: Duration = Duration::from_millis(2_500);
 
 /// The reason why there is no reply.
-#[derive(Debug, strum::Display)]
+#[derive(Debug, thiserror::Error)]
 pub enum CollectError {
-    #[strum(to_string = "a URL needs valkey-cli or redis-cli in PATH")]
+    #[error("a URL needs valkey-cli or redis-cli in PATH")]
     NoCli,
-    #[strum(
-        to_string = "expected a program and its arguments, with balanced quotes and no variable in front"
-    )]
+    #[error("expected a program and its arguments, with balanced quotes and no variable in front")]
     Malformed,
-    #[strum(
-        to_string = "expected a URL that begins with valkey://, valkeys:// or valkey+sentinel://, or the same with redis"
+    #[error(
+        "expected a URL that begins with valkey://, valkeys:// or valkey+sentinel://, or the same with redis"
     )]
     UnknownScheme,
-    #[strum(
-        to_string = "expected a URL of the form SCHEME://USER:PASSWORD@HOST:PORT, with %40 for each @ of the password"
+    #[error(
+        "expected a URL of the form SCHEME://USER:PASSWORD@HOST:PORT, with %40 for each @ of the password"
     )]
     MalformedUrl,
-    #[strum(to_string = "cannot run {0}: {1}")]
+    #[error("cannot run {0}: {1}")]
     Start(String, std::io::ErrorKind),
-    #[strum(to_string = "no reply within {0} s")]
+    #[error("no reply within {0} s")]
     Timeout(u64),
-    #[strum(to_string = "the command printed more than 64 MiB or 200,000 lines for one request")]
+    #[error("the command printed more than 64 MiB or 200,000 lines for one request")]
     TooLong,
-    #[strum(to_string = "the command exited with an error, so its reply may be incomplete")]
+    #[error("the command exited with an error, so its reply may be incomplete")]
     Failed,
-    #[strum(to_string = "{0}")]
+    #[error("{0}")]
     Refused(String),
-    #[strum(to_string = "the command's output is not the reply of a server")]
+    #[error("the command's output is not the reply of a server")]
     Unrecognized,
-    #[strum(
-        to_string = "the command printed no reply; a script must pass its arguments on, as in sh -c 'valkey-cli \"$@\"' sh"
+    #[error(
+        "the command printed no reply; a script must pass its arguments on, as in sh -c 'valkey-cli \"$@\"' sh"
     )]
     NoOutput,
-    #[strum(
-        to_string = "no setting matched, perhaps because a shell expanded the *; quote \"$@\" in a script, and use ssh -J for a jump host"
+    #[error(
+        "no setting matched, perhaps because a shell expanded the *; quote \"$@\" in a script, and use ssh -J for a jump host"
     )]
     ExpandedPattern,
-    #[strum(
-        to_string = "a reply has a name or an address with special characters, which is not passed on"
-    )]
+    #[error("a reply has a name or an address with special characters, which is not passed on")]
     UnsafeWord,
-    #[strum(to_string = "the command ignores -h and -p, or the address leads to another server")]
+    #[error("the command ignores -h and -p, or the address leads to another server")]
     WrongServer,
-    #[strum(to_string = "not asked, because there were too many timeouts or too many servers")]
+    #[error("not asked, because there were too many timeouts or too many servers")]
     GaveUp,
-    #[strum(to_string = "Sentinels are connected, but none announced its address")]
+    #[error("Sentinels are connected, but none announced its address")]
     SilentSentinels,
 }
-
-impl std::error::Error for CollectError {}
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct InstanceAddress {

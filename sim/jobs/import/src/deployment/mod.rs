@@ -211,10 +211,7 @@ impl ImportedDeployment {
 
     /// Returns the number of the primary's replicas, if a reply shows it.
     pub(crate) fn observed_replicas(&self) -> Option<usize> {
-        let primaries = self
-            .server_infos
-            .iter()
-            .filter(|info| info.get("role") == Some("master"));
+        let primaries = self.server_infos.iter().filter(|info| info.is_primary());
         let connected = primaries
             .filter_map(|info| info.number("connected_slaves"))
             .max();

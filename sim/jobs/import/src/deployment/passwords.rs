@@ -60,14 +60,6 @@ fn is_open(password: &str) -> bool {
     is_placeholder(password) || is_unknown(password)
 }
 
-/// Returns whether the settings of `process` are a guess.
-fn is_uncertain(process: &ProcessConfig) -> bool {
-    process
-        .container
-        .as_ref()
-        .is_some_and(|facts| facts.is_uncertain)
-}
-
 /// Replaces an unknown `requirepass` among guessed settings with the last one of a peer whose
 /// settings are known. Servers are peers of servers, and Sentinels of Sentinels.
 fn adopt_known_requirepass(processes: &mut [ProcessConfig]) {
@@ -75,7 +67,7 @@ fn adopt_known_requirepass(processes: &mut [ProcessConfig]) {
         let peers = processes
             .iter_mut()
             .filter(|process| process.is_sentinel == is_sentinel);
-        let (guessed, known): (Vec<_>, Vec<_>) = peers.partition(|process| is_uncertain(process));
+        let (guessed, known): (Vec<_>, Vec<_>) = peers.partition(|process| process.is_uncertain());
         let known_password = known
             .iter()
             .flat_map(|process| &process.directives)
@@ -122,7 +114,7 @@ fn match_sent_passwords(processes: &mut [ProcessConfig], notes: &mut ImportNotes
     let hashes = all_accepted('#');
 
     for process in processes {
-        let is_guessed = is_uncertain(process);
+        let is_guessed = process.is_uncertain();
         for directive in &mut process.directives {
             let Some(password) = sent(directive) else {
                 continue;

@@ -6,9 +6,7 @@ use rebound_sim::scenario::{is_access_setting, is_sentinel_setting, quoted, sett
 
 use crate::catalog;
 use crate::deployment::access;
-use crate::deployment::settings::{
-    ImportedSettings, note_placeholder_address, warn_of_missing_file,
-};
+use crate::deployment::settings::{ImportedSettings, note_placeholder_address};
 use crate::directive::{ConfigDirective, is_name};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
@@ -222,9 +220,7 @@ impl ImportedSentinel {
     ) -> Result<(), String> {
         let name = setting_name(&directive.name);
         if matches!(&*name, "include" | "aclfile") {
-            self.settings.has_include |= name == "include";
-            self.settings.has_hidden_users = true;
-            warn_of_missing_file(directive, notes);
+            self.settings.note_missing_file(directive, notes);
         }
         let treatment = match catalog::classify(&name, &directive.value()) {
             _ if matches!(&*name, "requirepass" | "user") => {

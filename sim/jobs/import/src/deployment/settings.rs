@@ -38,14 +38,6 @@ pub struct ImportedSettings {
     pub container: Option<ContainerFacts>,
 }
 
-/// Warns that `directive` has no effect on the drill, because its file is missing.
-pub(crate) fn warn_of_missing_file(directive: &ConfigDirective, notes: &mut ImportNotes) {
-    notes.unknown(directive.error(
-        "the file is not among the inputs, so the drill lacks its settings. Pass \
-            it as well.",
-    ));
-}
-
 /// Tells the user if an address of a plain file is a placeholder.
 pub(crate) fn note_placeholder_address(directive: &ConfigDirective, notes: &mut ImportNotes) {
     if find_placeholder(&directive.value()).is_some() {
@@ -121,6 +113,19 @@ impl ImportedSettings {
         self.container
             .as_ref()
             .is_some_and(|facts| facts.is_uncertain)
+    }
+
+    /// Returns its container, if that is in a Kubernetes pod.
+    pub(crate) fn pod(&self) -> Option<&ContainerFacts> {
+        self.container.as_ref().filter(|facts| facts.is_pod)
+    }
+
+    pub(crate) fn has_server_config(&self, key: &str) -> bool {
+        self.server_config.contains_key(key)
+    }
+
+    pub(crate) fn set_server_config(&mut self, key: &str, value: &str) {
+        self.server_config.insert(key.to_owned(), value.into());
     }
 
     pub(crate) fn is_cluster(&self) -> bool {
@@ -203,11 +208,22 @@ impl ImportedSettings {
             return Err(directive.error("a server refuses this line: start it with --sentinel"));
         }
         if matches!(&*name, "include" | "aclfile") && !value.is_empty() {
-            self.has_include |= name == "include";
-            self.has_hidden_users = true;
-            warn_of_missing_file(directive, notes);
+            self.note_missing_file(directive, notes);
         }
         self.set_unmodelled(name, directive)
+    }
+
+    /// Notes that the file of an `include` or an `aclfile` is not among the inputs.
+    pub(crate) fn note_missing_file(
+        &mut self,
+        directive: &ConfigDirective,
+        notes: &mut ImportNotes,
+    ) {
+        self.has_include |= directive.is("include");
+        self.has_hidden_users = true;
+        notes.unknown(directive.error(
+            "the file is not among the inputs, so the drill lacks its settings. Pass it as well.",
+        ));
     }
 
     /// Keeps a setting that the model lacks for real servers, if it matters and they can use it.
@@ -258,7 +274,11 @@ impl ImportedSettings {
         directive: &ConfigDirective,
     ) -> Result<SettingTreatment, String> {
         let text = directive.value();
-        check_server_syntax(&name, &text)
+        let parameter = Parameter::ALL
+            .iter()
+            .copied()
+            .find(|parameter| parameter.name() == name);
+        check_server_syntax(&name, parameter, &text)
             .map_err(|expected| directive.error(&format!("expected {expected}")))?;
 
         let earlier = self.config.get(&name).and_then(Value::as_str);
@@ -283,10 +303,7 @@ impl ImportedSettings {
             return Ok(SettingTreatment::Simulated);
         };
 
-        let parameter = Parameter::ALL
-            .iter()
-            .find(|parameter| parameter.name() == name);
-        match parameter.map(|parameter| ConfigSetting::read(*parameter, &text)) {
+        match parameter.map(|parameter| ConfigSetting::read(parameter, &text)) {
             // The value is valid, but beyond the limits of the model.
             Some(Ok(_)) => {
                 self.config.remove(&name);
@@ -300,38 +317,30 @@ impl ImportedSettings {
 }
 
 /// Refuses the spellings that a scenario accepts and a server does not, such as `30s` and `true`.
-fn check_server_syntax(name: &str, text: &str) -> Result<(), String> {
-    let parameter = Parameter::ALL
-        .iter()
-        .find(|parameter| parameter.name() == name);
+fn check_server_syntax(
+    name: &str,
+    parameter: Option<Parameter>,
+    text: &str,
+) -> Result<(), &'static str> {
     let accepts =
-        |text| parameter.is_some_and(|parameter| ConfigSetting::read(*parameter, text).is_ok());
+        |text| parameter.is_some_and(|parameter| ConfigSetting::read(parameter, text).is_ok());
 
-    let (fits, expected) = if name == "repl-backlog-size" {
-        (
-            parse_bytes(text).is_some_and(|size| size > 0),
-            "at least one byte, such as 16384 or 1mb",
-        )
+    if name == "repl-backlog-size" {
+        if parse_bytes(text).is_none_or(|size| size == 0) {
+            return Err("at least one byte, such as 16384 or 1mb");
+        }
     } else if accepts("100") {
         // The model's parser accepts a number, so the setting is numeric.
-        (
-            text.parse::<u64>()
-                .is_ok_and(|number| number.to_string() == text),
-            "a number without a unit, a sign or leading zeros",
-        )
-    } else {
-        (
-            !["true", "false"]
-                .iter()
-                .any(|word| word.eq_ignore_ascii_case(text)),
-            "yes or no",
-        )
-    };
-    if fits {
-        Ok(())
-    } else {
-        Err(expected.to_owned())
+        if !text
+            .parse()
+            .is_ok_and(|number: u64| number.to_string() == text)
+        {
+            return Err("a number without a unit, a sign or leading zeros");
+        }
+    } else if text.eq_ignore_ascii_case("true") || text.eq_ignore_ascii_case("false") {
+        return Err("yes or no");
     }
+    Ok(())
 }
 
 /// Requires one argument, unless the setting is a `MULTI_ARG_CONFIG` (8.0.1, config.c).

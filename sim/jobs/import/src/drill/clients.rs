@@ -296,7 +296,7 @@ pub(crate) fn add_pace(
     };
 
     for group in groups.iter_mut().filter(|group| !group.has_pace()) {
-        group.set_think_time_text(&think);
+        group.set_think_time(&think);
         notes.assume(format!("{text} (--set pace.closed.think=DURATION)."));
     }
 }

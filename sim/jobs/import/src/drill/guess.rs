@@ -28,9 +28,5 @@ pub fn with_prompt_clients(drill: &Trial) -> Option<Trial> {
     let library = scenario.client_groups()[probe].library().clone();
     scenario.edit_client_group(index, |group| group.set_library(library));
 
-    let plan = scenario.validate(&drill.plan.path).ok()?;
-    Some(Trial {
-        plan: plan.into(),
-        ..*drill
-    })
+    super::screening::with_scenario(drill, &scenario)
 }

@@ -20,8 +20,7 @@ use rebound_sim::client::preset;
 use rebound_sim::scenario::draft::{RunPhase, ScenarioDraft};
 use rebound_sim::scenario::steps::NameList;
 use rebound_sim::scenario::{Plan, escape, truncate};
-use rebound_trial::catalogue::FailoverIntent;
-use rebound_trial::catalogue::StoppedProcesses;
+use rebound_trial::catalogue::{FailoverIntent, StoppedProcesses};
 use rebound_trial::platform::PlatformReport;
 
 use crate::deployment::ImportedDeployment;
@@ -102,17 +101,14 @@ pub fn build(
         None
     };
     let parameters = DrillParameters {
+        deployment,
+        options,
         upgrade_to,
-        grace_periods: servers.grace_periods(),
         containers: containers.clone(),
         sidecar_sentinels: servers.sidecar_sentinels(),
         rolled_sentinels: servers.rolled_sentinels(),
-        sentinels_down: deployment.service.sentinels_down,
         has_one_host: servers.has_one_host(),
         has_pinned_service: servers.has_pinned_service,
-        keeps_writers_connected: deployment.keeps_writers_connected,
-        pace: options.pace,
-        has_scripts: options.has_scripts,
     };
 
     let mut scenario = sections.into_draft();
@@ -143,7 +139,7 @@ pub fn build(
     add_caveats(&mut scenario, drill, notes);
     // A mismatch between guesses says nothing about the deployment.
     if !is_uncertain {
-        let mut warnings = warnings::of_plan(&plan, parameters.sentinels_down);
+        let mut warnings = warnings::of_plan(&plan, deployment.service.sentinels_down);
         warnings.append(&mut servers.unfit_successors);
         notes.prepend_warnings(warnings, |name| servers.origin_of(name));
     }
@@ -291,7 +287,7 @@ fn doubt_problems(containers: &[(String, ContainerFacts)], notes: &mut ImportNot
     for problem in std::mem::take(&mut notes.problems) {
         let text = format!("{} This may follow from a wrong guess.", problem.warning);
         if is_about_scripts && problem.is_about_topology {
-            notes.unknown_in_script("start", text);
+            notes.unknown_in_script(text);
         } else {
             notes.unknown(text);
         }

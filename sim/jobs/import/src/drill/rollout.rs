@@ -8,15 +8,23 @@ use super::steps::{DrillParameters, resync_seconds, running_sentinels, startup_s
 use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
 use crate::options::{FailoverKind, RolloutPace};
-use crate::process::{ContainerFacts, ReadinessState, UpdateStrategy};
+use crate::process::{ContainerFacts, ReadinessState, SigtermReceiver, UpdateStrategy};
 use crate::variation::{AssumedSubject, Variation};
 
-impl DrillParameters {
+impl DrillParameters<'_> {
     fn pod_of(&self, process: &str) -> Option<&ContainerFacts> {
-        self.containers
-            .iter()
-            .find(|(name, facts)| name == process && facts.is_pod)
-            .map(|(_, facts)| facts)
+        self.container_of(process).filter(|facts| facts.is_pod)
+    }
+
+    /// Returns the seconds from SIGTERM until SIGKILL.
+    fn grace_of(&self, process: &str) -> u64 {
+        let Some(facts) = self.container_of(process) else {
+            return DEFAULT_GRACE;
+        };
+        if facts.sigterm == SigtermReceiver::Nobody && facts.pre_stop_hook.is_none() {
+            return 0;
+        }
+        facts.grace
     }
 
     fn process(&self, name: &str, grace: u64) -> ManagedProcess {
@@ -39,7 +47,6 @@ struct RolloutMember<'a> {
     name: String,
     /// A Sentinel has the times of the first node.
     node: &'a NodePlan,
-    grace_seconds: u64,
 }
 
 /// Returns the nodes, and the running Sentinels that are no sidecars. A rolling drill has only the
@@ -47,7 +54,7 @@ struct RolloutMember<'a> {
 fn members<'a>(
     plan: &'a Plan,
     drill: FailoverKind,
-    parameters: &DrillParameters,
+    parameters: &DrillParameters<'_>,
 ) -> Vec<RolloutMember<'a>> {
     let is_sidecar = |name: &str| {
         parameters
@@ -64,14 +71,7 @@ fn members<'a>(
     let nodes = plan.nodes.iter().map(|node| (node.name.clone(), node));
     nodes
         .chain(sentinels)
-        .map(|(name, node)| {
-            let grace = parameters.grace_periods.get(&name).copied();
-            RolloutMember {
-                name,
-                node,
-                grace_seconds: grace.unwrap_or(DEFAULT_GRACE),
-            }
-        })
+        .map(|(name, node)| RolloutMember { name, node })
         .collect()
 }
 
@@ -79,7 +79,7 @@ fn members<'a>(
 pub(crate) fn of_deployment<'a>(
     plan: &Plan,
     drill: FailoverKind,
-    parameters: &'a DrillParameters,
+    parameters: &'a DrillParameters<'_>,
 ) -> (Rollout<'a>, u64) {
     let is_rolling = drill.is_rolling();
     let controlled_pod = |name: &str| {
@@ -113,7 +113,7 @@ pub(crate) fn of_deployment<'a>(
 
         // A run with scripts holds the later pods back itself.
         let starts_in_order =
-            facts.is_some_and(|facts| facts.starts_in_order) && !parameters.has_scripts;
+            facts.is_some_and(|facts| facts.starts_in_order) && !parameters.options.has_scripts;
         if is_rolling || starts_in_order {
             longest = longest.max(seconds.iter().sum());
         }
@@ -135,7 +135,11 @@ pub(crate) fn of_deployment<'a>(
 
 /// Returns the pod of a member with the conditions for its readiness, and the seconds that its
 /// replacement takes.
-fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) -> (RolloutPod, u64) {
+fn pod(
+    plan: &Plan,
+    member: &RolloutMember<'_>,
+    parameters: &DrillParameters<'_>,
+) -> (RolloutPod, u64) {
     let name = member.name.as_str();
     let node = member.node;
     let facts = parameters.pod_of(name);
@@ -145,7 +149,7 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
 
     // The rollout goes on once the server has this state.
     let is_sentinel = name != node.name;
-    let state = match (parameters.pace, facts) {
+    let state = match (parameters.options.pace, facts) {
         _ if is_sentinel => ReadinessState::Loaded,
         (Some(RolloutPace::Immediate), _) => ReadinessState::Loaded,
         (Some(RolloutPace::InSync), _) | (_, None) => ReadinessState::InSync,
@@ -153,7 +157,7 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
     };
 
     // At worst, a server becomes ready just after a probe, and the next one notices it.
-    let lateness = if parameters.pace == Some(RolloutPace::LateReadiness) {
+    let lateness = if parameters.options.pace == Some(RolloutPace::LateReadiness) {
         readiness.period
     } else {
         0
@@ -176,13 +180,14 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
     let waits_for_cluster = state == ReadinessState::ClusterHealthy
         || (state == ReadinessState::InSync && is_primary_without_pod);
 
+    let grace = parameters.grace_of(name);
     let sidecars = parameters
         .sidecar_sentinels
         .iter()
         .filter(|(server, _)| server == name)
-        .map(|(_, sentinel)| parameters.process(sentinel, member.grace_seconds));
+        .map(|(_, sentinel)| parameters.process(sentinel, grace));
     let pod = RolloutPod {
-        server: parameters.process(name, member.grace_seconds),
+        server: parameters.process(name, grace),
         sidecars: sidecars.collect(),
         delay: (delay > 0 || listens_early).then_some(node.config.boot + Duration::secs(delay)),
         ready_when,
@@ -194,7 +199,7 @@ fn pod(plan: &Plan, member: &RolloutMember<'_>, parameters: &DrillParameters) ->
 }
 
 /// States what the files leave open about the pace of a rolling restart.
-pub(crate) fn note_pace(parameters: &DrillParameters, notes: &mut ImportNotes) {
+pub(crate) fn note_pace(parameters: &DrillParameters<'_>, notes: &mut ImportNotes) {
     let (other, text) = match parameters
         .containers
         .iter()

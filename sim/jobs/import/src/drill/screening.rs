@@ -30,6 +30,15 @@ fn keep_identities(section: &mut Value, members: &str) {
     }
 }
 
+/// Returns `drill` with another scenario, if that is valid.
+pub(super) fn with_scenario(drill: &Trial, scenario: &ScenarioDraft) -> Option<Trial> {
+    let plan = scenario.validate(&drill.plan.path).ok()?;
+    Some(Trial {
+        plan: plan.into(),
+        ..*drill
+    })
+}
+
 /// Returns the scenario of `drill` with one slow client in each group.
 fn lighten(drill: &Trial) -> ScenarioDraft {
     let mut scenario = ScenarioDraft::of(&drill.plan);
@@ -42,11 +51,7 @@ fn lighten(drill: &Trial) -> ScenarioDraft {
 
 /// Returns the drill with one slow client in each group, on the same servers.
 pub fn with_light_load(drill: &Trial) -> Option<Trial> {
-    let plan = lighten(drill).validate(&drill.plan.path).ok()?;
-    Some(Trial {
-        plan: plan.into(),
-        ..*drill
-    })
+    with_scenario(drill, &lighten(drill))
 }
 
 /// Returns the drill with one client in each group, which tries only twice a second. That resolves an
@@ -67,11 +72,7 @@ pub fn with_sparse_load(drill: &Trial) -> Option<Trial> {
         }
     });
 
-    let plan = scenario.validate(&drill.plan.path).ok()?;
-    Some(Trial {
-        plan: plan.into(),
-        ..*drill
-    })
+    with_scenario(drill, &scenario)
 }
 
 /// Returns the drill on the model with one slow client in each group, if that can approximate it.
@@ -85,13 +86,7 @@ pub fn approximate(drill: &Trial) -> Option<Trial> {
         }
     }
 
-    let plan = scenario.validate(&drill.plan.path).ok()?;
-    if why_real_servers(&plan).is_some() {
-        return None;
-    }
-    Some(Trial {
-        version: plan.version,
-        plan: plan.into(),
-        ..*drill
-    })
+    let mut trial = with_scenario(drill, &scenario)?;
+    trial.version = trial.plan.version;
+    why_real_servers(&trial.plan).is_none().then_some(trial)
 }

@@ -1,7 +1,5 @@
 //! Places a failover of the catalogue in an imported deployment, and gives it enough time.
 
-use std::collections::BTreeMap;
-
 use rebound_engine::Duration;
 use rebound_sim::scenario::draft::ScenarioDraft;
 use rebound_sim::scenario::steps::{ActionSpec, StepSpec};
@@ -14,9 +12,10 @@ use rebound_trial::site::{
 };
 
 use super::error::DrillError;
+use crate::deployment::ImportedDeployment;
 use crate::drill::rollout;
 use crate::drill::servers::ZONES;
-use crate::options::{DeploymentMode, RolloutPace};
+use crate::options::{DeploymentMode, ImportOptions};
 use crate::process::ContainerFacts;
 
 /// The second at which a drill starts. Clients, replicas and Sentinels have connected by then.
@@ -29,26 +28,27 @@ const SPARE: u64 = 5;
 pub const SERVICE: &str = "primary-service";
 
 /// The facts about a drill that its plan lacks.
-pub struct DrillParameters {
+pub struct DrillParameters<'d> {
+    pub deployment: &'d ImportedDeployment,
+    pub options: &'d ImportOptions,
     /// The version that an upgrade installs.
     pub upgrade_to: Option<String>,
-    /// The seconds from SIGTERM until SIGKILL for each node and Sentinel, by its name.
-    pub grace_periods: BTreeMap<String, u64>,
-    /// The number of Sentinels that are down, but that their peers still count.
-    pub sentinels_down: usize,
     pub has_one_host: bool,
     /// True if the files show that the clients' name stays with the first primary.
     pub has_pinned_service: bool,
-    pub has_scripts: bool,
-    /// True if a managed service is set not to disconnect the clients of a demoted primary.
-    pub keeps_writers_connected: bool,
-    pub pace: Option<RolloutPace>,
     /// The container of each process that has one.
     pub containers: Vec<(String, ContainerFacts)>,
     /// Each node with a Sentinel that is replaced together with it.
     pub sidecar_sentinels: Vec<(String, String)>,
     /// The Sentinels that a controller of their own replaces.
     pub rolled_sentinels: Vec<String>,
+}
+
+impl DrillParameters<'_> {
+    pub(super) fn container_of(&self, process: &str) -> Option<&ContainerFacts> {
+        let (_, facts) = self.containers.iter().find(|(name, _)| name == process)?;
+        Some(facts)
+    }
 }
 
 /// The timeline of a drill.
@@ -106,7 +106,7 @@ pub(crate) fn move_to_platform(
 pub fn timeline(
     drill: FailoverKind,
     plan: &Plan,
-    parameters: &DrillParameters,
+    parameters: &DrillParameters<'_>,
 ) -> Result<DrillTimeline, DrillError> {
     let primary = NodeId(0);
     let replica = successor_among(plan, replicas_of(plan, primary));
@@ -118,12 +118,9 @@ pub fn timeline(
     // The seconds within which the primary is replaced, or 0 if nothing replaces it.
     let failover = endpoint_time.or(failover_time(plan)).map_or(0, seconds);
 
-    let containers = &parameters.containers;
-    let container = containers
-        .iter()
-        .find(|(process, _)| process == name)
-        .map(|(_, facts)| facts);
-    let companions = containers
+    let container = parameters.container_of(name);
+    let companions = parameters
+        .containers
         .iter()
         .filter(|(_, other)| container.is_some_and(|facts| ends_with(other, facts)));
 
@@ -153,7 +150,7 @@ pub fn timeline(
     };
 
     let is_planned = is_hand_over && drill.properties().follows_runbook;
-    let kind = if is_planned && has_endpoint && parameters.keeps_writers_connected {
+    let kind = if is_planned && has_endpoint && parameters.deployment.keeps_writers_connected {
         FailoverKind::PlannedReadonly
     } else {
         drill
@@ -231,10 +228,10 @@ fn longest_timeout(plan: &Plan) -> u64 {
     timeouts.max().map_or(0, seconds)
 }
 
-pub(crate) fn running_sentinels(plan: &Plan, parameters: &DrillParameters) -> usize {
+pub(crate) fn running_sentinels(plan: &Plan, parameters: &DrillParameters<'_>) -> usize {
     plan.sentinels()
         .count()
-        .saturating_sub(parameters.sentinels_down)
+        .saturating_sub(parameters.deployment.service.sentinels_down)
 }
 
 /// Returns the seconds from a restart until the node has loaded its data.

@@ -99,8 +99,7 @@ pub fn parse(lines: &[InputLine], notes: &mut ImportNotes) -> Result<InitInputCo
 /// Returns whether `text` is a configuration file or a server's reply, even one with mistakes.
 pub fn is_deployment_file(text: &str) -> bool {
     let lines = InputPlace::default().with_lines(text);
-    lines.iter().any(InputLine::has_content)
-        && parse(&lines, &mut ImportNotes::ignoring(Vec::new())).is_ok()
+    lines.iter().any(InputLine::has_content) && parse(&lines, &mut ImportNotes::default()).is_ok()
 }
 
 /// Returns whether the first line that is not a template's starts a YAML or JSON document.

@@ -94,6 +94,10 @@ impl InfoOutput {
         self.mode() == Some("sentinel") || self.get("sentinel_masters").is_some()
     }
 
+    pub(crate) fn is_primary(&self) -> bool {
+        self.get("role") == Some("master")
+    }
+
     pub(crate) fn is_cluster(&self) -> bool {
         self.mode() == Some("cluster") || self.get("cluster_enabled") == Some("1")
     }

@@ -21,11 +21,11 @@ use crate::directive::{self, ConfigDirective};
 use crate::notes::ImportNotes;
 use crate::process::ProcessConfig;
 use crate::report::InitInputFormat;
-use crate::source::{self, GivenTexts, InputLine, InputPlace, InputText, find_by_path};
+use crate::source::{self, GivenTexts, InputLine, InputText, find_by_path};
 pub use client_list::ClientList;
 pub use cluster_nodes::ClusterNodesEntry;
 pub(crate) use concatenation::is_error_reply;
-use containers::{ClusterCreation, Manifest, PodSpec, ServerPods};
+use containers::{ClusterCreation, Manifest, PodSpec};
 pub use detect::is_deployment_file;
 use detect::{EXPECTED, InitInputContent};
 pub use haproxy::{ImportedProxy, ProxyFile};
@@ -60,35 +60,23 @@ pub struct InitInputs {
 impl InitInputs {
     /// Parses the `given` files, and those that they mount.
     pub fn parse(given: Vec<InputText>, notes: &mut ImportNotes) -> InitInputs {
-        let platform = given
-            .iter()
-            .find_map(|text| terminal::prompted_platform(&text.lines));
-        let mut originals = Vec::new();
+        let mut inputs = InitInputs::default();
         for text in &given {
-            originals.push((text.path.clone(), text.lines.clone()));
-            terminal::check_prompted_service(&text.lines, notes);
+            inputs.texts.push((text.path.clone(), text.lines.clone()));
+            // The host name in a prompt can be that of a managed service.
+            for server in text.lines.iter().filter_map(terminal::server_of) {
+                inputs.platform = inputs.platform.or(Platform::with_host(&server));
+                notes.check_service(&server);
+            }
         }
         let (manifests, mut texts, refusals) = separate_manifests(given, notes);
         texts.extend(containers::embedded_files(&manifests));
 
         // The containers come first, because they use up the texts that they mount.
-        let ServerPods {
-            pods,
-            proxy,
-            processes,
-            cluster_creation,
-        } = ServerPods::read(&manifests, &texts, notes);
-        let created = cluster_creation.as_ref().map(|creation| creation.replicas);
-        let mut inputs = InitInputs {
-            texts: originals,
-            platform,
-            pods,
-            proxy,
-            processes,
-            cluster_creation,
-            cluster_replicas: created
-                .or_else(|| manifests.iter().find_map(Manifest::cluster_replicas)),
-            ..InitInputs::default()
+        inputs.read_containers(&manifests, &texts, notes);
+        inputs.cluster_replicas = match &inputs.cluster_creation {
+            Some(creation) => Some(creation.replicas),
+            None => manifests.iter().find_map(Manifest::cluster_replicas),
         };
 
         // Parse the other texts, and drop those that turn out to be included by another.
@@ -175,15 +163,12 @@ impl InitInputs {
         }
 
         if !self.processes.is_empty() {
-            notes.unknown_in_script(
-                "start",
-                format!(
-                    "No container is seen to read {} ({}). The drill assumes that it is in use. \
-                     Check that a container's command names it.",
-                    text.path.display(),
-                    file.place
-                ),
-            );
+            notes.unknown_in_script(format!(
+                "No container is seen to read {} ({}). The drill assumes that it is in use. \
+                 Check that a container's command names it.",
+                text.path.display(),
+                file.place
+            ));
         }
         notes.errors.extend(errors);
         Some(file)
@@ -191,13 +176,8 @@ impl InitInputs {
 
     /// Adds the content of `text`, but returns the configurations of processes.
     fn add(&mut self, text: &InputText, notes: &mut ImportNotes) -> Vec<ProcessConfig> {
-        let place: &InputPlace = &text.lines[0].place;
-        let reply = |directives: Vec<ConfigDirective>| {
-            Some(ProcessConfig {
-                is_reply: true,
-                ..ProcessConfig::of_file(place, directives)
-            })
-        };
+        let place = &text.lines[0].place;
+        let reply = |directives| ProcessConfig::of_reply(place, directives);
 
         let content = detect::parse(&text.lines, notes);
         let Some(content) = notes.accept(content) else {
@@ -223,12 +203,12 @@ impl InitInputs {
                     InitInputFormat::ConfigGet
                 };
                 notes.input(&place.file, format);
-                return settings.into_iter().filter_map(reply).collect();
+                return settings.into_iter().map(reply).collect();
             }
             InitInputContent::ParameterGroup(directives) => {
                 self.platform = Some(Platform::ElastiCache);
                 notes.assume("The parameters that depend on the node type have Valkey's defaults.");
-                (InitInputFormat::Elasticache, reply(directives))
+                (InitInputFormat::Elasticache, Some(reply(directives)))
             }
             InitInputContent::Clients(list) => {
                 self.client_lists.push(list);

@@ -23,14 +23,6 @@ const ESSENTIAL: [&str; 4] = [
 ];
 
 impl ProcessConfig {
-    fn value(&self, name: &str) -> Option<String> {
-        self.directives
-            .iter()
-            .rfind(|directive| directive.is(name))
-            .map(ConfigDirective::value)
-            .filter(|value| !value.is_empty())
-    }
-
     fn is_replica(&self) -> bool {
         self.value("replicaof").is_some()
     }
@@ -205,10 +197,7 @@ impl InitInputs {
             .iter()
             .flat_map(|info| info.list("master"))
             .filter(|entry| member(entry, "name") == Some(service));
-        let primaries = self
-            .infos
-            .iter()
-            .filter(|info| info.get("role") == Some("master"));
+        let primaries = self.infos.iter().filter(|info| info.is_primary());
         (entries.map(|entry| entry.get("ip")))
             .chain(listed.filter_map(|entry| member(entry, "address")))
             .chain(primaries.filter_map(|info| info.server()))

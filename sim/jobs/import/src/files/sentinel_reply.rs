@@ -71,9 +71,6 @@ impl SentinelReplyEntry {
             )
         });
         let directives = [monitor].into_iter().chain(settings).collect();
-        ProcessConfig {
-            is_reply: true,
-            ..ProcessConfig::of_file(self.place(), directives)
-        }
+        ProcessConfig::of_reply(self.place(), directives)
     }
 }

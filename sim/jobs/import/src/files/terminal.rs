@@ -3,12 +3,10 @@
 use std::sync::Arc;
 
 use itertools::Itertools;
-use rebound_trial::platform::Platform;
 
 use super::concatenation::split_lines;
 use super::detect::resembles_yaml;
 use crate::catalog::is_known;
-use crate::notes::ImportNotes;
 use crate::source::{InputLine, is_listed, node_name};
 
 /// The beginnings of lines that `valkey-cli`, `ssh`, `kubectl` and `helm` print besides their output.
@@ -55,7 +53,7 @@ pub(crate) fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
 
         if is_outermost && (is_command || is_prompt(line.text.trim())) && !is_value {
             outputs.push((server, &lines[start.min(index)..index]));
-            server = server_of(&line.text);
+            server = server_of(line);
             // The output begins after the lines that continue the command.
             let continued = lines[index..]
                 .iter()
@@ -87,24 +85,9 @@ pub(crate) fn split_outputs(lines: &[InputLine]) -> Vec<Vec<InputLine>> {
 }
 
 /// Returns the name of the server in a prompt of `valkey-cli`.
-fn server_of(prompt: &str) -> Option<Arc<str>> {
-    let (host, port) = prompt.trim().split_once('>')?.0.rsplit_once(':')?;
+pub(super) fn server_of(prompt: &InputLine) -> Option<Arc<str>> {
+    let (host, port) = prompt.text.trim().split_once('>')?.0.rsplit_once(':')?;
     node_name(host.trim_matches(['[', ']']), port).map(Arc::from)
-}
-
-/// Returns the managed service whose host name is in a prompt of `valkey-cli`.
-pub(crate) fn prompted_platform(lines: &[InputLine]) -> Option<Platform> {
-    lines
-        .iter()
-        .filter_map(|line| server_of(&line.text))
-        .find_map(|server| Platform::with_host(&server))
-}
-
-/// Reports a prompt with the host name of a service that no drill imitates.
-pub(crate) fn check_prompted_service(lines: &[InputLine], notes: &mut ImportNotes) {
-    for server in lines.iter().filter_map(|line| server_of(&line.text)) {
-        notes.check_service(&server);
-    }
 }
 
 fn indentation(line: &InputLine) -> usize {

@@ -14,7 +14,7 @@ use crate::drill::ImportedDrill;
 use crate::files::containers::{
     ContainerEntry, ContainerMount, ContainerSpec, PodSpec, path_below,
 };
-use crate::process::{ContainerFacts, DataStorage, RestartPolicy};
+use crate::process::{ContainerFacts, RestartPolicy};
 use crate::source::InputLine;
 use crate::template::address_of;
 
@@ -78,11 +78,7 @@ impl<'d> DrillPod<'d> {
             // Docker restarts the same container with its files, whereas a pod gets a new one.
             reuses_containers: !facts.is_pod,
             restarts_servers: matches!(facts.restart, RestartPolicy::AfterSeconds(_)),
-            data: match facts.storage {
-                DataStorage::Persistent => VolumeLifetime::Persistent,
-                DataStorage::Pod => VolumeLifetime::Pod,
-                DataStorage::Container => VolumeLifetime::Container,
-            },
+            data: facts.storage,
             containers: spec
                 .containers
                 .iter()
@@ -202,8 +198,8 @@ impl<'d> DrillPod<'d> {
                 _ if !has_files && self.data_source() == Some(&mount.source) => {
                     ScriptMountSource::Data
                 }
-                DataStorage::Persistent => ScriptMountSource::Persistent(path),
-                DataStorage::Pod | DataStorage::Container => ScriptMountSource::Pod(path),
+                VolumeLifetime::Persistent => ScriptMountSource::Persistent(path),
+                VolumeLifetime::Pod | VolumeLifetime::Container => ScriptMountSource::Pod(path),
             },
             read_only: mount.is_read_only,
         }

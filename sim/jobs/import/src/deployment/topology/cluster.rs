@@ -121,11 +121,9 @@ fn created_shards(
     ));
 
     let name = |index: usize| container_name(&members, index);
-    let node = |index| ImportedNode {
-        name: name(index),
-        replica_of: (index >= shards).then(|| name(index % shards)),
-        slots: None,
-        settings: members[index].clone(),
+    let node = |index| {
+        let primary = (index >= shards).then(|| name(index % shards));
+        ImportedNode::new(name(index), primary, members[index].clone())
     };
     (0..shards)
         .map(|shard| (shard..members.len()).step_by(shards).map(node).collect())
@@ -199,11 +197,10 @@ fn assumed_shards(replicas: usize, notes: &mut ImportNotes) -> Vec<Vec<ImportedN
          for yours.",
         count(replicas as u64, "replica")
     ));
-    let node = |shard, ordinal| ImportedNode {
-        name: format!("shard-{shard}-{ordinal}"),
-        replica_of: (ordinal > 0).then(|| format!("shard-{shard}-0")),
-        slots: None,
-        settings: ImportedSettings::default(),
+    let node = |shard, ordinal| {
+        let name = format!("shard-{shard}-{ordinal}");
+        let primary = (ordinal > 0).then(|| format!("shard-{shard}-0"));
+        ImportedNode::new(name, primary, ImportedSettings::default())
     };
     let shard = |shard| (0..=replicas).map(|ordinal| node(shard, ordinal)).collect();
     (0..ASSUMED_SHARDS).map(shard).collect()

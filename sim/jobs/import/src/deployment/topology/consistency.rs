@@ -133,10 +133,8 @@ pub(crate) fn check_priorities(
 ) {
     const NAME: &str = "replica-priority";
     let is_zero = |settings: &ImportedSettings| {
-        settings
-            .config
-            .get(NAME)
-            .is_some_and(|value| *value == 0 || *value == "0")
+        let priority = settings.config.get(NAME);
+        priority.is_some_and(|value| *value == 0 || *value == "0")
     };
 
     // Count the replicas with priority 0 in their own `INFO`, in Sentinel's list, and in the drill.
@@ -211,9 +209,7 @@ pub fn check(
     let linked = infos
         .iter()
         .filter(|info| !is_cluster && !is_unlinked(info));
-    let primaries = linked
-        .clone()
-        .filter(|info| info.get("role") == Some("master"));
+    let primaries = linked.clone().filter(|info| info.is_primary());
     let mut names = primaries.filter_map(InfoOutput::server).unique();
     if names.clone().count() > 1 {
         report(format!("{} are primaries", names.join(" and ")));

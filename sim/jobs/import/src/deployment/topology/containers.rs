@@ -297,11 +297,9 @@ pub fn nodes(
     warn_of_others(&servers, &order, &names[primary], notes);
     check_proxied_primaries(deployment, &servers, &order, notes);
 
-    let node = |index: usize| ImportedNode {
-        name: names[index].clone(),
-        replica_of: parents[index].map(|parent| names[parent].clone()),
-        slots: None,
-        settings: servers[index].clone(),
+    let node = |index: usize| {
+        let parent = parents[index].map(|parent| names[parent].clone());
+        ImportedNode::new(names[index].clone(), parent, servers[index].clone())
     };
     let mut nodes = order.into_iter().map(node).collect();
     if let Some(replicas) = wanted {
@@ -359,15 +357,12 @@ fn complete_parents(
             );
         } else if workload(index) == workload(primary) {
             *parent = Some(primary);
-            notes.unknown_in_script(
-                "start",
-                format!(
-                    "No instance of {} is seen to get replicaof, so each may be a primary with \
-                     its own data. The drill assumes that the others replicate {primary_name}. If \
-                     nothing arranges that, add replicaof to their start script.",
-                    workload(index)
-                ),
-            );
+            notes.unknown_in_script(format!(
+                "No instance of {} is seen to get replicaof, so each may be a primary with \
+                 its own data. The drill assumes that the others replicate {primary_name}. If \
+                 nothing arranges that, add replicaof to their start script.",
+                workload(index)
+            ));
         }
     }
 }
@@ -462,12 +457,8 @@ fn resize(nodes: &mut Vec<ImportedNode>, total: usize) {
     let settings = nodes[nodes.len() - 1].settings.clone();
     for name in (0..total).map(|ordinal| invent_replica_name(&primary, ordinal)) {
         if nodes.iter().all(|node| node.name != name) {
-            nodes.push(ImportedNode {
-                name,
-                replica_of: Some(primary.clone()),
-                slots: None,
-                settings: settings.clone(),
-            });
+            let replica = ImportedNode::new(name, Some(primary.clone()), settings.clone());
+            nodes.push(replica);
         }
     }
     nodes.truncate(total);

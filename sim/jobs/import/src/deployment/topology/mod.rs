@@ -27,6 +27,17 @@ pub struct ImportedNode {
     pub settings: ImportedSettings,
 }
 
+impl ImportedNode {
+    fn new(name: String, replica_of: Option<String>, settings: ImportedSettings) -> ImportedNode {
+        ImportedNode {
+            name,
+            replica_of,
+            slots: None,
+            settings,
+        }
+    }
+}
+
 /// Returns each primary, followed by its replicas. `replicas` is the value of `--replicas`.
 pub fn nodes(
     deployment: &ImportedDeployment,

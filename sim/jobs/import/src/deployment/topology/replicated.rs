@@ -34,12 +34,7 @@ pub fn nodes(
         .primary
         .clone()
         .unwrap_or_else(|| assumed_settings(deployment, &primary, notes));
-    let mut nodes = vec![ImportedNode {
-        name: primary.clone(),
-        replica_of: None,
-        slots: None,
-        settings,
-    }];
+    let mut nodes = vec![ImportedNode::new(primary.clone(), None, settings)];
 
     for name in &names {
         let file = files
@@ -64,12 +59,8 @@ pub fn nodes(
                 settings.config.extend(shown.config.clone());
             }
         }
-        nodes.push(ImportedNode {
-            name: name.clone(),
-            replica_of: Some(primary.clone()),
-            slots: None,
-            settings,
-        });
+        let replica = ImportedNode::new(name.clone(), Some(primary.clone()), settings);
+        nodes.push(replica);
     }
 
     for file in unmatched {
@@ -154,7 +145,7 @@ fn replica_names(
     let mut listed = deployment.service.replicas.clone();
     if listed.is_empty() {
         let infos = deployment.server_infos.iter();
-        let infos = infos.filter(|info| info.get("role") == Some("master"));
+        let infos = infos.filter(|info| info.is_primary());
         let name = |entry| node_name(member(entry, "ip")?, member(entry, "port")?);
         listed.extend(infos.flat_map(|info| info.list("slave")).filter_map(name));
     }

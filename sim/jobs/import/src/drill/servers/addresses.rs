@@ -17,7 +17,7 @@ use crate::deployment::topology::find_by_name;
 use crate::network::is_host_name;
 use crate::notes::{ImportNotes, UnknownScope};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
-use crate::process::{ContainerFacts, DataStorage, UpdateStrategy};
+use crate::process::{ContainerFacts, UpdateStrategy, VolumeLifetime};
 use crate::template::host_of;
 
 /// The value of `--ignore` for pods that keep their addresses.
@@ -81,10 +81,9 @@ impl DrillServers {
         options: &ImportOptions,
         notes: &mut ImportNotes,
     ) -> NewPodAddresses {
-        let pods = self.nodes.iter().enumerate().filter_map(|(index, node)| {
-            let facts = node.settings.container.as_ref()?;
-            facts.is_pod.then_some((index, &node.name, facts))
-        });
+        let nodes = self.nodes.iter().enumerate();
+        let pods =
+            nodes.filter_map(|(index, node)| Some((index, &node.name, node.settings.pod()?)));
         let pods = pods.collect_vec();
         if pods.is_empty() || notes.is_ignored(IGNORED_NAME) {
             return NewPodAddresses::default();
@@ -187,8 +186,9 @@ impl DrillServers {
         // The first Sentinel, which follows the nodes in this list, stands for all.
         let restarts = self.restarted(drill)[self.nodes.len()];
         let container = sentinel.settings.container.as_ref();
-        let keeps_file = container
-            .is_none_or(|facts| facts.storage == DataStorage::Persistent && !facts.resets_config);
+        let keeps_file = container.is_none_or(|facts| {
+            facts.storage == VolumeLifetime::Persistent && !facts.resets_config
+        });
         if index == 0 && drill.stops() == StoppedProcesses::All && !keeps_file {
             // Every Sentinel starts afresh, and looks the primary up again.
             return false;

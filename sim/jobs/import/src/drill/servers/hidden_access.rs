@@ -36,6 +36,11 @@ pub(super) fn entries(settings: &ImportedSettings, key: &str) -> Vec<(String, Ve
         .collect()
 }
 
+/// Returns whether the inputs show no ACL user of a server, and cannot show one.
+fn hides_users(settings: &ImportedSettings) -> bool {
+    settings.has_hidden_users && !settings.has_server_config("user")
+}
+
 impl DrillServers {
     /// Reconciles the users and renamed commands of files with replies, which show neither.
     pub(super) fn add_hidden_logins(
@@ -60,7 +65,7 @@ impl DrillServers {
         }
 
         let has_replies = deployment.servers().any(|server| server.is_observed);
-        let has_users = self.nodes[0].settings.server_config.contains_key("user");
+        let has_users = self.nodes[0].settings.has_server_config("user");
         if has_replies && deployment.platform.is_none() && !has_users {
             notes.assume(
                 "No ACL rule or renamed command hinders a failover. Replies show neither, so pass \
@@ -142,10 +147,7 @@ impl DrillServers {
                 ("sentinel auth-pass", MASK),
             ] {
                 let line = format!("{service} {}", quote_config_word(word));
-                sentinel
-                    .settings
-                    .server_config
-                    .insert(key.into(), line.into());
+                sentinel.settings.set_server_config(key, &line);
             }
         }
     }
@@ -186,7 +188,7 @@ impl DrillServers {
         // `CONFIG GET` does not show a password that only an ACL rule gives to the default user.
         let hides_password = deployment.shows_replication()
             && self.nodes.iter().all(|node| {
-                !node.settings.server_config.contains_key("requirepass")
+                !node.settings.has_server_config("requirepass")
                     && (node.replica_of.is_none() || login(&node.settings).is_some())
             });
 
@@ -205,11 +207,10 @@ impl DrillServers {
             .collect();
 
         for node in &mut self.nodes {
-            let config = &mut node.settings.server_config;
-            let hides_users = node.settings.has_hidden_users && !config.contains_key("user");
-            if !has_no_server_input && !hides_users {
+            if !has_no_server_input && !hides_users(&node.settings) {
                 continue;
             }
+            let config = &mut node.settings.server_config;
 
             for (user, password) in &logins {
                 if let Some(user) = user {
@@ -243,10 +244,8 @@ impl DrillServers {
 
     /// Returns whether the inputs show no ACL user, and cannot show one.
     pub(super) fn hides_all_users(&self, deployment: &ImportedDeployment) -> bool {
-        let hides = |settings: &ImportedSettings| {
-            settings.has_hidden_users && !settings.server_config.contains_key("user")
-        };
-        deployment.servers().next().is_none() || self.nodes.iter().all(|node| hides(&node.settings))
+        let mut nodes = self.nodes.iter();
+        deployment.servers().next().is_none() || nodes.all(|node| hides_users(&node.settings))
     }
 
     /// Replaces the logins of assumed users with that of the default user. Both have all permissions,
@@ -270,14 +269,10 @@ impl DrillServers {
                 if !matches!(login(settings), Some((Some(_), _))) {
                     return;
                 }
-                let config = &mut settings.server_config;
-                config.remove(user_key);
-                config.remove(password_key);
+                settings.server_config.remove(user_key);
+                settings.server_config.remove(password_key);
                 if let Some(password) = &password {
-                    config.insert(
-                        password_key.to_owned(),
-                        format!("{prefix}{password}").into(),
-                    );
+                    settings.set_server_config(password_key, &format!("{prefix}{password}"));
                 }
             };
 
@@ -310,18 +305,15 @@ impl DrillServers {
         };
 
         for sentinel in &mut self.sentinels {
-            let has_user = sentinel
-                .settings
-                .server_config
-                .contains_key("sentinel auth-user");
-            let is_guessed = sentinel.settings.is_uncertain() && !has_user;
+            let settings = &mut sentinel.settings;
+            let has_user = settings.has_server_config("sentinel auth-user");
+            let is_guessed = settings.is_uncertain() && !has_user;
             if sentinel.shows_credentials && !is_guessed {
                 continue;
             }
 
             let line = format!("{} {password}", quote_config_word(&deployment.service.name));
-            let config = &mut sentinel.settings.server_config;
-            config.insert("sentinel auth-pass".to_owned(), line.into());
+            settings.set_server_config("sentinel auth-pass", &line);
             notes.assume(
                 "The Sentinels have the servers' password as auth-pass. Pass \
                 sentinel.conf to check that.",
@@ -330,22 +322,18 @@ impl DrillServers {
 
         for node in &mut self.nodes {
             let settings = &mut node.settings;
-            if settings.is_uncertain() && !settings.server_config.contains_key("masteruser") {
-                for key in ["requirepass", "masterauth"] {
-                    settings
-                        .server_config
-                        .insert(key.to_owned(), password.as_str().into());
-                }
+            if settings.is_uncertain() && !settings.has_server_config("masteruser") {
+                settings.set_server_config("requirepass", &password);
+                settings.set_server_config("masterauth", &password);
             }
         }
 
         // With the input of only one server, the replicas' settings are not their own.
         if deployment.shows_replication() && deployment.servers().count() == 1 {
             for node in &mut self.nodes {
-                let config = &mut node.settings.server_config;
-                if node.replica_of.is_some() && !config.contains_key("masterauth") {
+                if node.replica_of.is_some() && !node.settings.has_server_config("masterauth") {
                     notes.assume("The replicas have masterauth, because they are connected.");
-                    config.insert("masterauth".to_owned(), password.as_str().into());
+                    node.settings.set_server_config("masterauth", &password);
                 }
             }
         }

@@ -27,15 +27,13 @@ use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::{self, ImportedNode};
 use crate::drill::versions;
 use crate::files::InfoOutput;
-use crate::files::containers::DEFAULT_GRACE;
 use crate::notes::ImportNotes;
 use crate::options::{DeploymentMode, FailoverKind, HostPlacement, ImportOptions};
-use crate::process::{ContainerFacts, SigtermReceiver, UpdateStrategy};
+use crate::process::{ContainerFacts, UpdateStrategy};
 use crate::variation::{AssumedSubject, Variation};
 pub(crate) use sections::ServerSections;
 use sections::{
-    ClusterSection, DnsSection, NodeEntry, ProcessLocation, SentinelEntry, SentinelSection,
-    take_shared_settings,
+    ClusterSection, DnsSection, NodeEntry, SentinelEntry, SentinelSection, take_shared_settings,
 };
 pub use traits::{ServerTraits, TraitDifference, TraitName};
 
@@ -209,23 +207,6 @@ impl DrillServers {
             .collect()
     }
 
-    /// Returns the seconds that each process has for its shutdown, by its name.
-    pub(crate) fn grace_periods(&self) -> BTreeMap<String, u64> {
-        let grace = |facts: &ContainerFacts| {
-            if facts.sigterm == SigtermReceiver::Nobody && facts.pre_stop_hook.is_none() {
-                0
-            } else {
-                facts.grace
-            }
-        };
-        self.named()
-            .map(|(name, settings)| {
-                let container = settings.container.as_ref();
-                (name, container.map_or(DEFAULT_GRACE, grace))
-            })
-            .collect()
-    }
-
     /// Returns the sections of a scenario that describe the processes in `drill`.
     pub(crate) fn sections(
         &self,
@@ -295,10 +276,7 @@ impl DrillServers {
             config: take_shared_settings(&mut entries, |entry| &mut entry.config),
             server_config: take_shared_settings(&mut entries, |entry| &mut entry.server_config),
             nodes: entries,
-            cluster: None,
-            sentinel: None,
-            dns: None,
-            proxies: Vec::new(),
+            ..ServerSections::default()
         };
 
         if self.mode == DeploymentMode::Cluster {
@@ -328,18 +306,16 @@ impl DrillServers {
     }
 
     fn cluster_section(&self, notes: &mut ImportNotes) -> ClusterSection {
-        let mut section = ClusterSection::default();
-        if self
-            .settings()
-            .all(|settings| settings.network.get("cluster-announce-ip").is_some())
-        {
-            section.announce_ip = Some(true);
-        }
-        if topology::leaves_slots_uncovered(&self.nodes) {
-            section.uncovered = Some(true);
+        let mut networks = self.settings().map(|settings| &settings.network);
+        let announce_ip = networks.all(|network| network.get("cluster-announce-ip").is_some());
+        let uncovered = topology::leaves_slots_uncovered(&self.nodes);
+        if uncovered {
             notes.assume("Some slots have no owner, as in CLUSTER NODES.");
         }
-        section
+        ClusterSection {
+            announce_ip,
+            uncovered,
+        }
     }
 
     /// The drill's zones hold a third of each shard, and a third of the primaries.
@@ -511,11 +487,9 @@ fn node_entry(node: &ImportedNode) -> NodeEntry {
     NodeEntry {
         name: node.name.clone(),
         replica_of: node.replica_of.clone(),
-        restarts_as: None,
         slots: slots.map(|ranges| ranges.iter().map(format_range).collect()),
-        version: None,
         config: node.settings.config.clone(),
         server_config: node.settings.server_config.clone(),
-        location: ProcessLocation::default(),
+        ..NodeEntry::default()
     }
 }

@@ -38,10 +38,7 @@ impl DrillServers {
         let traits = self.traits(drill, options);
 
         // Each pod is a position in a drill that stops all pods, if the primary's is unknown.
-        let has_pods = self.settings().any(|settings| {
-            let facts = settings.container.as_ref();
-            facts.is_some_and(|facts| facts.is_pod)
-        });
+        let has_pods = self.settings().any(|settings| settings.pod().is_some());
         // Start scripts choose the first primary themselves.
         let is_fixed =
             is_observed || options.has_scripts || self.mode == DeploymentMode::Standalone;

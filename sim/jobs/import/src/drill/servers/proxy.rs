@@ -347,17 +347,22 @@ mod tests {
     use crate::process::ContainerFacts;
     use crate::source::InputPlace;
 
-    #[test]
-    fn an_address_needs_the_domain_and_port_of_its_server() {
-        let facts = ContainerFacts {
-            host: "db-1".to_owned(),
+    fn pod_with(host: &str, namespace: Option<&str>, aliases: Vec<String>) -> ImportedSettings {
+        let mut pod = ImportedSettings::default();
+        pod.container = Some(ContainerFacts {
+            host: host.to_owned(),
             subdomain: Some("db".to_owned()),
-            namespace: Some("shop".to_owned()),
+            namespace: namespace.map(str::to_owned),
+            aliases,
             is_pod: true,
             ..ContainerFacts::default()
-        };
-        let mut pod = ImportedSettings::default();
-        pod.container = Some(facts);
+        });
+        pod
+    }
+
+    #[test]
+    fn an_address_needs_the_domain_and_port_of_its_server() {
+        let pod = pod_with("db-1", Some("shop"), Vec::new());
         for (host, port, fits) in [
             ("db-1.db", "6379", true),
             ("db-1.db.shop.svc.cluster.local", "6379", true),
@@ -378,18 +383,7 @@ mod tests {
 
     #[test]
     fn a_server_line_names_one_pod_in_a_plausible_domain() {
-        let pods = ["db-0", "db-1"].map(|host| {
-            let facts = ContainerFacts {
-                host: host.to_owned(),
-                subdomain: Some("db".to_owned()),
-                aliases: vec!["db".to_owned()],
-                is_pod: true,
-                ..ContainerFacts::default()
-            };
-            let mut pod = ImportedSettings::default();
-            pod.container = Some(facts);
-            pod
-        });
+        let pods = ["db-0", "db-1"].map(|host| pod_with(host, None, vec!["db".to_owned()]));
         for (line, unknowns) in [
             ("server a db-1.db.shop.svc", 0),
             ("server a db-1.db.shop.svc.Cluster.Local.", 0),

@@ -11,7 +11,9 @@ use crate::deployment::settings::ImportedSettings;
 use crate::deployment::topology::ImportedNode;
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
-use crate::process::{ContainerFacts, DataStorage, SecondStart, SigtermReceiver, UpdateStrategy};
+use crate::process::{
+    ContainerFacts, SecondStart, SigtermReceiver, UpdateStrategy, VolumeLifetime,
+};
 
 impl DrillServers {
     /// Returns whether `drill` can restart each process. The nodes come first.
@@ -69,7 +71,7 @@ impl DrillServers {
         };
 
         for (index, settings) in self.settings().enumerate() {
-            let Some(facts) = settings.container.as_ref().filter(|facts| facts.is_pod) else {
+            let Some(facts) = settings.pod() else {
                 continue;
             };
             if !facts.readiness.ports.iter().all(listens) {
@@ -215,7 +217,7 @@ pub(super) fn loses_data(
     let Some(facts) = settings
         .container
         .as_ref()
-        .filter(|facts| facts.storage != DataStorage::Persistent)
+        .filter(|facts| facts.storage != VolumeLifetime::Persistent)
     else {
         return false;
     };
@@ -254,7 +256,7 @@ pub(super) fn loses_data(
         }
     }
 
-    let survives = facts.storage == DataStorage::Pod && drill.properties().is_single_crash();
+    let survives = facts.storage == VolumeLifetime::Pod && drill.properties().is_single_crash();
     if survives {
         notes.assume("A crash restarts only the container, which keeps its emptyDir.");
     }
@@ -323,7 +325,7 @@ pub(super) fn loses_identity(
     let Some(facts) = settings
         .container
         .as_ref()
-        .filter(|facts| facts.storage != DataStorage::Persistent || facts.resets_config)
+        .filter(|facts| facts.storage != VolumeLifetime::Persistent || facts.resets_config)
     else {
         return false;
     };

@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 pub type Settings = Map<String, Value>;
 
 /// The top level of the scenario, without its clients and its timeline.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub(crate) struct ServerSections {
     #[serde(rename = "behaviour")]
     pub version: String,
@@ -60,7 +60,7 @@ pub struct ProcessLocation {
 }
 
 /// An entry of `nodes`.
-#[derive(Serialize)]
+#[derive(Default, Serialize)]
 pub(crate) struct NodeEntry {
     pub name: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -82,12 +82,12 @@ pub(crate) struct NodeEntry {
 }
 
 /// The section `cluster`.
-#[derive(Default, Serialize)]
+#[derive(Serialize)]
 pub struct ClusterSection {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub announce_ip: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub uncovered: Option<bool>,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub announce_ip: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uncovered: bool,
 }
 
 /// The section `sentinel`.

@@ -4,18 +4,10 @@
 use super::DrillServers;
 use crate::defect::DefectKind;
 use crate::deployment::ImportedDeployment;
-use crate::deployment::topology::ImportedNode;
 use crate::notes::ImportNotes;
 use crate::options::DeploymentMode;
 use crate::process::ContainerFacts;
 use crate::source::InputPlace;
-
-fn pod_of(node: &ImportedNode) -> Option<&ContainerFacts> {
-    node.settings
-        .container
-        .as_ref()
-        .filter(|facts| facts.is_pod)
-}
 
 /// A Service's name and its definition.
 type PodService = (String, InputPlace);
@@ -74,10 +66,11 @@ impl DrillServers {
         if self.mode == DeploymentMode::Cluster || deployment.proxy.is_some() {
             return false;
         }
-        let Some(primary) = pod_of(&self.nodes[0]) else {
+        let Some(primary) = self.nodes[0].settings.pod() else {
             return false;
         };
-        let replicas: Vec<&ContainerFacts> = self.nodes[1..].iter().filter_map(pod_of).collect();
+        let others = self.nodes[1..].iter();
+        let replicas: Vec<_> = others.filter_map(|node| node.settings.pod()).collect();
 
         if replicas.is_empty() {
             return false;

@@ -51,19 +51,11 @@ impl SuccessorValues for ImportedSettings {
 }
 
 impl DrillServers {
-    fn promotion_mode(&self) -> PromotionMode {
-        match self.mode {
-            DeploymentMode::Standalone => PromotionMode::Manual,
-            DeploymentMode::Sentinel => PromotionMode::Sentinel,
-            DeploymentMode::Cluster => PromotionMode::Cluster,
-        }
-    }
-
     /// Returns whether `node` may become a primary. An operator respects a priority of 0 too.
     pub(super) fn is_promotable(&self, node: &ImportedNode) -> bool {
-        let mode = match self.promotion_mode() {
-            PromotionMode::Manual | PromotionMode::Sentinel => PromotionMode::Sentinel,
-            PromotionMode::Cluster => PromotionMode::Cluster,
+        let mode = match self.mode {
+            DeploymentMode::Standalone | DeploymentMode::Sentinel => PromotionMode::Sentinel,
+            DeploymentMode::Cluster => PromotionMode::Cluster,
         };
         promotion_bar(&node.settings, mode).is_none()
     }
@@ -71,8 +63,14 @@ impl DrillServers {
     /// Returns a defect for each setting that makes some server unfit to take over. The nodes must
     /// not have been rearranged yet.
     pub(crate) fn check_successors(&self, options: &ImportOptions) -> Vec<ImportWarning> {
+        let mode = match self.mode {
+            DeploymentMode::Standalone => PromotionMode::Manual,
+            DeploymentMode::Sentinel => PromotionMode::Sentinel,
+            DeploymentMode::Cluster => PromotionMode::Cluster,
+        };
+
         let mut warnings = Vec::new();
-        for setting in SuccessorSetting::of(self.promotion_mode()) {
+        for setting in SuccessorSetting::of(mode) {
             if LOGIN_SETTINGS.contains(&setting.name) || options.overrides_key(setting.name) {
                 continue;
             }

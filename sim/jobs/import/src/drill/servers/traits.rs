@@ -11,7 +11,7 @@ use super::DrillServers;
 use super::successors::{quote_setting, setting_text};
 use crate::deployment::topology::ImportedNode;
 use crate::options::{DeploymentMode, FailoverKind, ImportOptions};
-use crate::process::{DataStorage, RestartPolicy};
+use crate::process::{RestartPolicy, VolumeLifetime};
 
 /// A property that can change a drill.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -186,9 +186,9 @@ impl DrillServers {
         let storage = self.column(TraitName::Storage, |node| {
             let facts = node.settings.container.as_ref();
             TraitValue::of_phrase(match facts.map(|facts| facts.storage).unwrap_or_default() {
-                DataStorage::Persistent => "a persistent volume",
-                DataStorage::Pod => "an emptyDir",
-                DataStorage::Container => "no volume",
+                VolumeLifetime::Persistent => "a persistent volume",
+                VolumeLifetime::Pod => "an emptyDir",
+                VolumeLifetime::Container => "no volume",
             })
         });
         let restart = self.column(TraitName::RestartPolicy, |node| {

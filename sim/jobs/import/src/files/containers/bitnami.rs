@@ -9,7 +9,7 @@ use crate::notes::{ImportNotes, UnreadKind};
 use crate::source::{InputLine, is_listed};
 
 /// The variables that cannot matter, without the product's prefix. The drill forms a cluster itself.
-/// They form the cluster, which Rebound does itself, or name addresses and certificates.
+/// The others name addresses and certificates.
 const HARMLESS: &str = "CLUSTER_CREATOR CLUSTER_REPLICAS CLUSTER_DYNAMIC_IPS \
     CLUSTER_ANNOUNCE_*PORT *DNS_LOOKUP* DNS_RETRIES NODES DATABASE PORT *TLS_*_FILE \
     *TLS_AUTH_CLIENTS";
@@ -160,19 +160,18 @@ impl BitnamiSetup<'_> {
 
         if is_cluster {
             self.add(&["--cluster-enabled", "yes"]);
-            self.add_variable(&["--requirepass"], "PASSWORD", "");
-            self.add_variable(&["--masterauth"], "PASSWORD", "");
-            self.add_variable(&["--cluster-announce-ip"], "CLUSTER_ANNOUNCE_IP", "");
-            self.add_variable(
-                &["--cluster-announce-hostname"],
-                "CLUSTER_ANNOUNCE_HOSTNAME",
-                "",
-            );
-            self.add_variable(
-                &["--cluster-preferred-endpoint-type"],
-                "CLUSTER_PREFERRED_ENDPOINT_TYPE",
-                "",
-            );
+            for (option, variable) in [
+                ("--requirepass", "PASSWORD"),
+                ("--masterauth", "PASSWORD"),
+                ("--cluster-announce-ip", "CLUSTER_ANNOUNCE_IP"),
+                ("--cluster-announce-hostname", "CLUSTER_ANNOUNCE_HOSTNAME"),
+                (
+                    "--cluster-preferred-endpoint-type",
+                    "CLUSTER_PREFERRED_ENDPOINT_TYPE",
+                ),
+            ] {
+                self.add_variable(&[option], variable, "");
+            }
         }
 
         // The `run.sh` of the cluster's images has read this variable since April 2025
@@ -300,8 +299,7 @@ pub(crate) fn updates_peer_addresses(spec: &ContainerSpec) -> bool {
     let setting = spec
         .variables
         .get(&format!("{product}_CLUSTER_DYNAMIC_IPS"));
-    let is_enabled =
-        setting.is_none_or(|value| is_listed(&value.to_ascii_lowercase(), "yes true 1"));
+    let is_enabled = setting.is_none_or(|value| is_yes(&value));
 
     spec.image.is_bitnami && spec.image.name.contains("cluster") && is_enabled
 }

@@ -8,7 +8,7 @@ use itertools::Itertools;
 use super::external::ExternalFiles;
 use super::file_text::FileText;
 use super::image::ContainerImage;
-use crate::process::DataStorage;
+use crate::process::VolumeLifetime;
 use crate::source::{is_listed, matches_glob};
 use crate::template::unknown_value;
 
@@ -30,7 +30,7 @@ pub struct ContainerMount {
     /// `volume/NAME`, `ConfigMap/NAME`, `Secret/NAME` or `host:PATH`, and then any subpath.
     pub source: String,
     pub kind: MountKind,
-    pub storage: DataStorage,
+    pub storage: VolumeLifetime,
     pub is_read_only: bool,
 }
 
@@ -115,10 +115,8 @@ impl<'t> ContainerFiles<'t> {
 
     /// Returns the name by which the user knows the file.
     pub(crate) fn origin(&self, path: &str) -> String {
-        self.resolve(path)
-            .1
-            .trim_start_matches(HOST_PREFIX)
-            .to_owned()
+        let (_, source) = self.resolve(path);
+        source.trim_start_matches(HOST_PREFIX).to_owned()
     }
 
     /// Returns a path that has the origin of `path` in every container, and that cannot be read.
@@ -127,9 +125,8 @@ impl<'t> ContainerFiles<'t> {
     }
 
     pub(crate) fn is_external(&self, path: &str) -> bool {
-        self.resolve(path)
-            .0
-            .is_some_and(|mount| mount.kind == MountKind::External)
+        let (mount, _) = self.resolve(path);
+        mount.is_some_and(|mount| mount.kind == MountKind::External)
     }
 
     pub(crate) fn is_read_only(&self, path: &str) -> bool {
@@ -143,9 +140,8 @@ impl<'t> ContainerFiles<'t> {
     }
 
     pub(crate) fn is_mount_point(&self, path: &str) -> bool {
-        self.resolve(path)
-            .0
-            .is_some_and(|mount| mount.target == self.absolute(path))
+        let (mount, _) = self.resolve(path);
+        mount.is_some_and(|mount| mount.target == self.absolute(path))
     }
 
     /// Returns the known names in a directory.

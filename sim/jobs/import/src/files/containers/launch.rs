@@ -11,7 +11,9 @@ use super::spec::{ContainerSpec, PodSpec};
 use crate::directive::{ConfigDirective, is_name};
 use crate::files::include;
 use crate::notes::{ImportNotes, UnreadKind};
-use crate::process::{ContainerFacts, DataStorage, ProcessConfig, RestartPolicy, SigtermReceiver};
+use crate::process::{
+    ContainerFacts, ProcessConfig, RestartPolicy, SigtermReceiver, VolumeLifetime,
+};
 use crate::report::SettingSource;
 use crate::source::{InputLine, is_listed};
 use crate::template::{UNKNOWN_OUTPUT, is_unknown};
@@ -356,11 +358,11 @@ impl ContainerLaunch<'_> {
         let origin = files.origin(path);
         facts.storage = mount.map_or(facts.storage, |mount| mount.storage);
         facts.has_unnamed_volume = !facts.is_pod
-            && facts.storage == DataStorage::Persistent
+            && facts.storage == VolumeLifetime::Persistent
             && mount.is_none_or(|mount| mount.kind == MountKind::Private);
         let mut storages = files.mounts.iter().map(|mount| mount.storage);
         facts.lacks_any_volume =
-            facts.is_pod && storages.all(|storage| storage != DataStorage::Persistent);
+            facts.is_pod && storages.all(|storage| storage != VolumeLifetime::Persistent);
         let is_in_place = process.is_sentinel && self.spec.image.rewrites_config_in_place();
         let is_append_only = setting("appendonly", "no") == "yes";
 
@@ -429,7 +431,7 @@ impl ContainerLaunch<'_> {
             let (mount, _) = files.resolve(path);
             // Files outside the mounts survive a restart under Docker, but not in a pod.
             mount.map_or(!facts.is_pod, |mount| {
-                mount.storage == DataStorage::Persistent
+                mount.storage == VolumeLifetime::Persistent
             })
         };
         let saved = facts

@@ -24,9 +24,9 @@ mod startup;
 use itertools::Itertools;
 
 use crate::defect::DefectKind;
-use crate::files::ImportedProxy;
+use crate::files::InitInputs;
 use crate::notes::{ImportNotes, UnknownScope};
-use crate::process::{ContainerFacts, ProcessConfig};
+use crate::process::ContainerFacts;
 use crate::source::InputText;
 pub(crate) use files::path_below;
 pub use files::{ContainerEntry, ContainerMount};
@@ -37,36 +37,27 @@ pub use requests::ClusterCreation;
 pub(crate) use shell::patterns::compile_glob;
 pub use spec::{ContainerSpec, PodAlias, PodSpec};
 
-/// The pods that run a server or a Sentinel.
-#[derive(Default)]
-pub struct ServerPods {
-    pub pods: Vec<PodSpec>,
-    pub proxy: Option<ImportedProxy>,
-    pub processes: Vec<ProcessConfig>,
-    pub cluster_creation: Option<ClusterCreation>,
-}
-
-impl ServerPods {
-    /// Starts the containers of `manifests`, which may read `texts`.
-    pub fn read(
+impl InitInputs {
+    /// Starts the containers of `manifests`, which may read `texts`, and adds the pods that run a
+    /// server or a Sentinel.
+    pub(super) fn read_containers(
+        &mut self,
         manifests: &[Manifest],
         texts: &[InputText],
         notes: &mut ImportNotes,
-    ) -> ServerPods {
-        let mut found = ServerPods::default();
-        kubernetes::read(manifests, texts, &mut found, notes);
-        compose::read(manifests, texts, &mut found, notes);
+    ) {
+        kubernetes::read(manifests, texts, self, notes);
+        compose::read(manifests, texts, self, notes);
         notes.report_bystanders();
-        for pod in found.pods.iter().duplicates_by(|pod| &pod.facts.host) {
+        for pod in self.pods.iter().duplicates_by(|pod| &pod.facts.host) {
             notes.unknown(format!(
                 "{}: {} is defined twice. Pass the objects of one namespace.",
                 pod.containers[0].place, pod.facts.workload
             ));
         }
-        found.remove_cluster_creators(notes);
-        found.report_shared_files(notes);
-        found.warn_of_saved_modules(notes);
-        found
+        self.remove_cluster_creators(notes);
+        self.report_shared_files(notes);
+        self.warn_of_saved_modules(notes);
     }
 
     /// Removes each container that creates a cluster of other containers, and so is no node of it.

@@ -85,10 +85,7 @@ impl CliRequest {
 /// Returns whether a call in `pod` may connect to `process`. An unknown value may be the right one.
 pub(crate) fn may_reach(command: &[InputLine], pod: &PodSpec, process: &ProcessConfig) -> bool {
     let network = NetworkSettings::of(process);
-    let is_uncertain = process
-        .container
-        .as_ref()
-        .is_some_and(|facts| facts.is_uncertain);
+    let is_uncertain = process.is_uncertain();
 
     let mut host = "localhost";
     let mut port = "6379";

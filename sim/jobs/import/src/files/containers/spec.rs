@@ -99,10 +99,7 @@ pub struct ContainerProbe {
 impl ContainerSpec {
     /// Sets the image. The variables must be set already, because they identify a mirror.
     pub(crate) fn set_image(&mut self, reference: &str) {
-        let has_mode = self
-            .variables
-            .exported()
-            .any(|(name, _)| name.ends_with("_REPLICATION_MODE"));
+        let has_mode = self.variables.exports_suffix("_REPLICATION_MODE");
         self.image = ContainerImage::new(reference, has_mode);
     }
 

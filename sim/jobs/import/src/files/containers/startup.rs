@@ -6,7 +6,6 @@ use std::mem::take;
 
 use itertools::Itertools;
 
-use super::ServerPods;
 use super::application::{influence, sidecar_influence};
 use super::external::ExternalFiles;
 use super::files::{ContainerEntries, ContainerEntry, ContainerFiles, path_below};
@@ -14,9 +13,9 @@ use super::launch::ContainerLaunch;
 use super::requests::{CliRequest, may_reach};
 use super::shell::{self, ScriptOutcome};
 use super::spec::{ContainerSpec, PodSpec};
-use crate::files::ProxyFile;
+use crate::files::{InitInputs, ProxyFile};
 use crate::notes::{ImportNotes, RUN_SCRIPTS, UnknownScope, UnreadKind};
-use crate::process::{DataStorage, ProcessConfig, SecondStart};
+use crate::process::{ProcessConfig, SecondStart, VolumeLifetime};
 use crate::report::SettingSource;
 use crate::source::InputLine;
 
@@ -49,7 +48,7 @@ impl PodDisk {
             .containers
             .iter()
             .flat_map(|container| &container.mounts);
-        let persistent = mounts.filter(|mount| mount.storage == DataStorage::Persistent);
+        let persistent = mounts.filter(|mount| mount.storage == VolumeLifetime::Persistent);
         self.volumes.retain(|path, _| {
             persistent
                 .clone()
@@ -57,16 +56,16 @@ impl PodDisk {
         });
         let mut next = PodDisk::new(pod);
         next.volumes.extend(self.volumes);
-        if pod.facts.storage == DataStorage::Persistent {
+        if pod.facts.storage == VolumeLifetime::Persistent {
             next.roots = self.roots;
         }
         next
     }
 }
 
-impl ServerPods {
+impl InitInputs {
     /// Adds `pod` if it runs a server or a Sentinel, and returns whether it does.
-    pub(super) fn add(
+    pub(super) fn add_pod(
         &mut self,
         mut pod: PodSpec,
         external: &ExternalFiles<'_>,

@@ -7,7 +7,7 @@ use crate::files::containers::files::{ContainerFiles, ContainerMount, HOST_PREFI
 use crate::files::containers::image::ContainerImage;
 use crate::files::containers::shell::{self, split_words};
 use crate::files::containers::spec::ContainerSpec;
-use crate::process::DataStorage;
+use crate::process::VolumeLifetime;
 use crate::source::{InputLine, is_listed};
 
 /// The path at which `COPY` sees the build context.
@@ -30,7 +30,7 @@ pub fn build(
         target: CONTEXT.to_owned(),
         source: format!("{HOST_PREFIX}{context}"),
         kind: MountKind::External,
-        storage: DataStorage::Container,
+        storage: VolumeLifetime::Container,
         is_read_only: true,
     });
 

@@ -9,10 +9,10 @@ use std::path::Path;
 
 use itertools::Itertools;
 
-use super::ServerPods;
 use super::external::ExternalFiles;
 use super::field::ManifestField;
 use super::manifest::Manifest;
+use crate::files::InitInputs;
 use crate::notes::ImportNotes;
 use crate::report::InitInputFormat;
 use crate::source::{InputText, is_listed};
@@ -37,7 +37,7 @@ struct ComposeProject<'m> {
 pub fn read(
     manifests: &[Manifest],
     texts: &[InputText],
-    found: &mut ServerPods,
+    found: &mut InitInputs,
     notes: &mut ImportNotes,
 ) {
     let Some(project) = ComposeProject::new(manifests, texts) else {

@@ -7,11 +7,11 @@ use crate::files::containers::files::{
     ContainerEntry, ContainerMount, HOST_PREFIX, MountKind, normalize,
 };
 use crate::files::containers::spec::ContainerSpec;
-use crate::process::DataStorage;
+use crate::process::VolumeLifetime;
 use crate::template::is_unknown;
 
 /// Returns a volume without a name.
-fn private_mount(target: &str, storage: DataStorage) -> ContainerMount {
+fn private_mount(target: &str, storage: VolumeLifetime) -> ContainerMount {
     ContainerMount {
         target: normalize(target),
         source: format!("volume/{}", target.replace('/', "_")),
@@ -25,7 +25,7 @@ fn host_mount(source: &str, target: &str) -> ContainerMount {
     ContainerMount {
         source: format!("{HOST_PREFIX}{}", source.trim_end_matches('/')),
         kind: MountKind::External,
-        ..private_mount(target, DataStorage::Persistent)
+        ..private_mount(target, VolumeLifetime::Persistent)
     }
 }
 
@@ -39,7 +39,7 @@ impl ComposeService<'_> {
         for entry in self.texts("tmpfs") {
             let target = entry.split(':').next().unwrap_or_default();
             spec.mounts
-                .push(private_mount(target, DataStorage::Container));
+                .push(private_mount(target, VolumeLifetime::Container));
         }
         for (section, folder) in [("configs", ""), ("secrets", "/run/secrets")] {
             for entry in self.items(section) {
@@ -117,9 +117,9 @@ impl ComposeService<'_> {
         let options = self.project.resource("volumes", source).at("driver_opts");
         let is_tmpfs = kind == "tmpfs" || options.text_at("type") == "tmpfs";
         let storage = if is_tmpfs {
-            DataStorage::Container
+            VolumeLifetime::Container
         } else {
-            DataStorage::Persistent
+            VolumeLifetime::Persistent
         };
         let mut mount = private_mount(target, storage);
         if kind == "bind" || source.starts_with(['.', '/', '~', '\\']) || is_unknown(source) {

@@ -6,7 +6,7 @@ use rebound_sim::scenario::quoted;
 
 use super::interpolation::ComposeEnvironment;
 use super::{ComposeProject, RESOLVE, dockerfile};
-use crate::files::containers::ServerPods;
+use crate::files::InitInputs;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::files::{MountKind, path_below};
 use crate::files::containers::shell::split_words;
@@ -174,7 +174,7 @@ impl<'m> ComposeService<'m> {
     }
 
     /// Adds its instances to `found`, and returns whether they run a server or a Sentinel.
-    pub(crate) fn add_instances(&self, found: &mut ServerPods, notes: &mut ImportNotes) -> bool {
+    pub(crate) fn add_instances(&self, found: &mut InitInputs, notes: &mut ImportNotes) -> bool {
         if self
             .layers
             .last()
@@ -195,7 +195,7 @@ impl<'m> ComposeService<'m> {
                     self.name.to_owned()
                 };
                 pod.host_name = self.scalar("hostname").unwrap_or(pod.facts.host.clone());
-                found.add(pod, &self.project.external, notes)
+                found.add_pod(pod, &self.project.external, notes)
             });
         has_servers && notes.accept(count).is_some()
     }
@@ -525,30 +525,25 @@ impl<'m> ComposeService<'m> {
 
     /// Reports the unread fields of the service, its networks and volumes, except harmless ones.
     fn report_unread_fields(&self, notes: &mut ImportNotes) {
-        let layers = self.layers.iter().map(|layer| (*layer, HARMLESS_FIELDS));
-        let networks = self.networks().into_iter().flatten().map(|name| {
-            (
-                self.project.resource("networks", &name),
-                HARMLESS_NETWORK_FIELDS,
-            )
-        });
-        let volumes = self.items("volumes").into_iter().filter_map(|entry| {
-            entry
-                .text()
-                .unwrap_or(entry.text_at("source"))
-                .split(':')
-                .next()
-        });
-        let volumes = volumes.map(|name| {
-            (
-                self.project.resource("volumes", name),
-                HARMLESS_VOLUME_FIELDS,
-            )
-        });
-
-        for (section, harmless) in layers.chain(networks).chain(volumes) {
+        let networks = self.networks().unwrap_or_default();
+        let volumes = self.items("volumes");
+        let mut report = |section: ManifestField<'_>, harmless| {
             section.ignore(harmless);
             section.report_unread(notes);
+        };
+
+        for layer in &self.layers {
+            report(*layer, HARMLESS_FIELDS);
+        }
+        for name in networks {
+            let network = self.project.resource("networks", &name);
+            report(network, HARMLESS_NETWORK_FIELDS);
+        }
+        for entry in volumes {
+            let source = entry.text().unwrap_or(entry.text_at("source"));
+            let name = source.split(':').next().unwrap_or_default();
+            let volume = self.project.resource("volumes", name);
+            report(volume, HARMLESS_VOLUME_FIELDS);
         }
     }
 }

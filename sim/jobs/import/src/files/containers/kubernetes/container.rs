@@ -11,7 +11,7 @@ use crate::files::containers::files::{
 };
 use crate::files::containers::shell::ShellVariables;
 use crate::files::containers::spec::{ContainerProbe, ContainerSpec, PodSpec};
-use crate::process::DataStorage;
+use crate::process::VolumeLifetime;
 use crate::source::{InputLine, is_listed};
 use crate::template::{address_of, unknown_value};
 
@@ -234,7 +234,7 @@ impl<'m> ContainerReader<'_, 'm> {
             target: normalize(entry.text_at("mountPath")),
             source: format!("volume/{name}"),
             kind: MountKind::Private,
-            storage: DataStorage::Persistent,
+            storage: VolumeLifetime::Persistent,
             is_read_only: entry.text_at("readOnly") == "true",
         };
 
@@ -251,7 +251,7 @@ impl<'m> ContainerReader<'_, 'm> {
                 .map(|(key, _)| key)
                 .find(|key| *key != "name");
             match volume_type {
-                None | Some("emptyDir" | "ephemeral") => mount.storage = DataStorage::Pod,
+                None | Some("emptyDir" | "ephemeral") => mount.storage = VolumeLifetime::Pod,
                 Some("configMap" | "secret" | "projected") => self.project(volume, &mut mount),
                 Some("persistentVolumeClaim") => {
                     let claim = volume.text_at("persistentVolumeClaim.claimName");
@@ -264,7 +264,7 @@ impl<'m> ContainerReader<'_, 'm> {
                 }
                 Some("downwardAPI") => {
                     mount.kind = MountKind::External;
-                    mount.storage = DataStorage::Pod;
+                    mount.storage = VolumeLifetime::Pod;
                 }
                 Some(_) => mount.kind = MountKind::External,
             }
@@ -278,7 +278,7 @@ impl<'m> ContainerReader<'_, 'm> {
 
     /// Fills a volume from its ConfigMaps and Secrets.
     fn project(&mut self, volume: ManifestField<'m>, mount: &mut ContainerMount) {
-        mount.storage = DataStorage::Pod;
+        mount.storage = VolumeLifetime::Pod;
         mount.is_read_only = true;
 
         for source in volume.at("projected.sources").items().chain([volume]) {

@@ -5,17 +5,16 @@ mod documents;
 mod network_policy;
 mod workload;
 
-use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 
-use super::ServerPods;
 use super::external::ExternalFiles;
 use super::field::ManifestField;
 use super::file_text::FileText;
 use super::manifest::Manifest;
+use crate::files::InitInputs;
 use crate::notes::{ImportNotes, UnreadKind};
 use crate::source::{InputText, is_listed};
 use workload::KubernetesWorkload;
@@ -105,12 +104,11 @@ pub(crate) fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
     for object in objects(manifests) {
         let kind = object.text_at("kind");
         let name = object.text_at("metadata.name");
-        files.extend(entries_of(object).into_iter().map(|(key, text)| InputText {
-            path: format!("{kind}/{name}/{key}").into(),
-            lines: text.lines(),
-            is_embedded: true,
-            is_used: Cell::new(false),
-        }));
+        for (key, text) in entries_of(object) {
+            let mut file = InputText::new(format!("{kind}/{name}/{key}").into(), text.lines());
+            file.is_embedded = true;
+            files.push(file);
+        }
     }
     files
 }
@@ -119,7 +117,7 @@ pub(crate) fn embedded_files(manifests: &[Manifest]) -> Vec<InputText> {
 pub fn read(
     manifests: &[Manifest],
     texts: &[InputText],
-    found: &mut ServerPods,
+    found: &mut InitInputs,
     notes: &mut ImportNotes,
 ) {
     let objects = objects(manifests);
@@ -191,13 +189,11 @@ pub fn read(
 }
 
 fn report_object(object: ManifestField<'_>, notes: &mut ImportNotes) {
+    let kind = object.text_at("kind");
+    let name = object.text_at("metadata.name");
     notes.unread(
         UnreadKind::Object,
         object.place(),
-        &format!(
-            "{}/{}",
-            object.text_at("kind"),
-            object.text_at("metadata.name")
-        ),
+        &format!("{kind}/{name}"),
     );
 }

@@ -4,14 +4,14 @@ use itertools::Itertools;
 
 use super::container::ContainerReader;
 use super::{DEFAULT_GRACE, ObjectIndex, report_object};
-use crate::files::containers::ServerPods;
+use crate::files::InitInputs;
 use crate::files::containers::external::ExternalFiles;
 use crate::files::containers::field::{ManifestField, parse_count};
 use crate::files::containers::image::ContainerImage;
 use crate::files::containers::spec::{PodAlias, PodSpec};
 use crate::notes::{ImportNotes, UnknownScope, UnreadKind};
 use crate::options::HostPlacement;
-use crate::process::{ContainerFacts, DataStorage, PodReadiness, RestartPolicy, UpdateStrategy};
+use crate::process::{ContainerFacts, PodReadiness, RestartPolicy, UpdateStrategy, VolumeLifetime};
 use crate::source::is_listed;
 
 /// The fields that cannot change a drill. The retention policy applies only to scaling and deletion,
@@ -119,7 +119,7 @@ impl<'m> KubernetesWorkload<'m> {
     pub(crate) fn add_pods(
         &self,
         external: &ExternalFiles<'_>,
-        found: &mut ServerPods,
+        found: &mut InitInputs,
         notes: &mut ImportNotes,
     ) -> bool {
         let mut errors = Vec::new();
@@ -135,7 +135,7 @@ impl<'m> KubernetesWorkload<'m> {
 
         let mut has_servers = false;
         for ordinal in first..first + count {
-            has_servers |= found.add(self.pod(ordinal, grace), external, notes);
+            has_servers |= found.add_pod(self.pod(ordinal, grace), external, notes);
         }
 
         // Mistakes in a workload without servers do not matter.
@@ -215,17 +215,19 @@ impl<'m> KubernetesWorkload<'m> {
                 self.namespace().unwrap_or("default")
             )
         };
-        let service_places: Vec<_> = self
-            .services(&name)
-            .map(|service| {
-                let name = service.text_at("metadata.name");
-                (name.to_owned(), service.place().clone())
-            })
-            .collect();
-        let aliases: Vec<String> = service_places
-            .iter()
-            .map(|(name, _)| name.clone())
-            .collect();
+        let mut aliases = Vec::new();
+        let mut service_places = Vec::new();
+        let mut service_names = Vec::new();
+        for service in self.services(&name) {
+            let alias = service.text_at("metadata.name");
+            aliases.push(alias.to_owned());
+            service_places.push((alias.to_owned(), service.place().clone()));
+            service_names.push(PodAlias {
+                name: domain(alias),
+                needs_readiness: service.text_at("spec.publishNotReadyAddresses") != "true",
+                has_cluster_ip: service.text_at("spec.clusterIP") != "None",
+            });
+        }
         let governing = self
             .object
             .at("spec.serviceName")
@@ -246,14 +248,7 @@ impl<'m> KubernetesWorkload<'m> {
             is_updated_on_delete: self.object.text_at("spec.updateStrategy.type") == "OnDelete",
             host_name: name.clone(),
             dns_name: governing.map(|service| format!("{name}.{}", domain(service))),
-            service_names: self
-                .services(&name)
-                .map(|service| PodAlias {
-                    name: domain(service.text_at("metadata.name")),
-                    needs_readiness: service.text_at("spec.publishNotReadyAddresses") != "true",
-                    has_cluster_ip: service.text_at("spec.clusterIP") != "None",
-                })
-                .collect(),
+            service_names,
             facts: ContainerFacts {
                 starts_in_order: kind == "StatefulSet" && !is_parallel,
                 update: self.update_strategy().unwrap_or(UpdateStrategy::Rolling),
@@ -272,7 +267,7 @@ impl<'m> KubernetesWorkload<'m> {
                 aliases,
                 service_places,
                 workload: self.name().to_owned(),
-                storage: DataStorage::Container,
+                storage: VolumeLifetime::Container,
                 unmounted_claim: self.unmounted_claim().map(str::to_owned),
                 readiness: PodReadiness {
                     min_ready,

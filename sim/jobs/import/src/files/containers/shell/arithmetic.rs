@@ -24,8 +24,7 @@ impl ScriptTracer<'_, '_> {
         // The expression may assign to any variable that it names.
         for name in text.split(|char: char| !char.is_ascii_alphanumeric() && char != '_') {
             if name.starts_with(|char: char| !char.is_ascii_digit()) {
-                let variables = &mut self.shell.variables.values;
-                variables.entry(name.to_owned()).or_default().is_guess = true;
+                self.shell.variables.entry(name).is_guess = true;
             }
         }
         None

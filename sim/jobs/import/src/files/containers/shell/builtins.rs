@@ -133,12 +133,7 @@ impl ScriptTracer<'_, '_> {
 
         self.assign(word);
         let may_be_skipped = self.may_be_skipped();
-        let variable = self
-            .shell
-            .variables
-            .values
-            .entry(name.to_owned())
-            .or_default();
+        let variable = self.shell.variables.entry(name);
         variable.is_exported |= keyword == "export";
         variable.is_guess |= may_be_skipped;
     }
@@ -216,12 +211,7 @@ impl ScriptTracer<'_, '_> {
                 for name in names {
                     self.set_variable(name, Vec::new());
                     // If the real shell may skip this `unset`, the variable may still be exported.
-                    self.shell
-                        .variables
-                        .values
-                        .entry((*name).to_owned())
-                        .or_default()
-                        .is_exported = self.may_be_skipped();
+                    self.shell.variables.entry(name).is_exported = self.may_be_skipped();
                 }
             }
             ("trap", _) => self.outcome.has_trap = true,

@@ -245,12 +245,7 @@ impl ScriptTracer<'_, '_> {
             return;
         }
 
-        let variable = self
-            .shell
-            .variables
-            .values
-            .entry(name.to_owned())
-            .or_default();
+        let variable = self.shell.variables.entry(name);
         variable.is_guess = is_guess;
         variable.is_exported |= self.shell.options.contains('a');
         // A branch that clears a variable usually handles a failed lookup, so it is the worse guess.

@@ -54,6 +54,16 @@ impl ShellVariables {
         exported.filter_map(|(name, _)| Some((name.clone(), self.get(name)?)))
     }
 
+    /// Returns whether a program sees a variable whose name ends with `suffix`.
+    pub(crate) fn exports_suffix(&self, suffix: &str) -> bool {
+        self.exported().any(|(name, _)| name.ends_with(suffix))
+    }
+
+    /// Returns the variable `name`, which is added without a value if it is new.
+    pub(super) fn entry(&mut self, name: &str) -> &mut ShellVariable {
+        self.values.entry(name.to_owned()).or_default()
+    }
+
     /// Puts back variables that a function or a command has shadowed.
     pub(super) fn restore(&mut self, saved: Vec<(String, Option<ShellVariable>)>) {
         for (name, variable) in saved.into_iter().rev() {
