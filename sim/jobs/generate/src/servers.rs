@@ -77,8 +77,7 @@ impl GeneratedDeployment {
 
     /// Returns the first primary's name.
     pub(crate) fn first_primary(&self) -> &str {
-        let first = self.nodes.iter().find(|node| node.replica_of.is_none());
-        first.map_or("", |node| &node.name)
+        &self.nodes[0].name
     }
 
     /// Returns the name of a random replica, if there is one.

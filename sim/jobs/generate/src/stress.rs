@@ -76,7 +76,7 @@ fn lengthen_run(scenario: &mut Value, by: u64) -> u64 {
     start
 }
 
-fn push_step(scenario: &mut Value, at: u64, action: Value) {
+pub(crate) fn push_step(scenario: &mut Value, at: u64, action: Value) {
     let mut step = json!({"at": format!("{at}ms"), "may_fail": true});
     step["do"] = action;
     if let Some(timeline) = scenario["timeline"].as_array_mut() {

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use rebound_sim::scenario::{Plan, parse};
+use serde_json::Value;
+
 use super::scenario;
 
 /// Returns the number of seeds whose scenarios are parsed. `.ci/full` asks for all cases.
@@ -15,24 +18,24 @@ pub(crate) fn seed_count() -> u64 {
     }
 }
 
+/// Loads a generated scenario, which must be valid.
+pub(crate) fn plan_of(scenario: &Value) -> Plan {
+    let text = scenario.to_string();
+    parse(&text, "random.json").unwrap_or_else(|error| panic!("{error}\n{text}"))
+}
+
 #[test]
 fn every_seed_is_a_valid_scenario() {
     for seed in 0..seed_count() {
-        let text = scenario(seed).to_string();
-        if let Err(error) = rebound_sim::scenario::parse(&text, "random.json") {
-            panic!("seed {seed}: {error}\n{text}");
-        }
+        plan_of(&scenario(seed));
     }
 }
 
 #[test]
 fn drivable_scenarios_are_supported_by_real_servers() {
     for seed in 0..seed_count() {
-        let text = super::drivable(seed).to_string();
-        let plan = match rebound_sim::scenario::parse(&text, "random.json") {
-            Ok(plan) => plan,
-            Err(error) => panic!("seed {seed}: {error}\n{text}"),
-        };
+        let text = super::drivable(seed);
+        let plan = plan_of(&text);
         let cannot = rebound_sim::scenario::live_obstacles(&plan);
         assert!(cannot.is_empty(), "seed {seed}: {cannot:?}\n{text}");
     }
@@ -44,10 +47,8 @@ fn hosted_scenarios_are_valid_and_have_every_stress() {
     let mut texts = String::new();
     for seed in 0..1_000 {
         let hosted = super::hosted(seed);
+        plan_of(&hosted);
         let text = hosted.to_string();
-        if let Err(error) = rebound_sim::scenario::parse(&text, "random.json") {
-            panic!("seed {seed}: {error}\n{text}");
-        }
         // Fails if the parameter is set in a place that `sets_parameter` does not read.
         if text.contains("repl-diskless-load") {
             assert_eq!(hosted["config"]["snapshot-load"], "0ms", "seed {seed}");

@@ -23,8 +23,8 @@ use rebound_sim::scenario::{Plan, validate_document};
 use serde_json::{Value, json};
 
 use crate::draw::Draw;
-pub use inputs::BuildInputs;
-pub use inputs::LearnedSequence;
+use crate::stress::push_step;
+pub use inputs::{BuildInputs, LearnedSequence};
 pub use reduce::without_unneeded_groups;
 use script::SetupScript;
 
@@ -137,9 +137,7 @@ fn rewrite_aof(scenario: &mut Value, millis: u64) {
     }
 
     let send = json!({"send": {"node": "b", "run": ["BGREWRITEAOF"]}});
-    if let Some(timeline) = scenario["timeline"].as_array_mut() {
-        timeline.push(json!({"at": format!("{millis}ms"), "may_fail": true, "do": send}));
-    }
+    push_step(scenario, millis, send);
 }
 
 fn client_groups(policy: &str) -> Value {
@@ -237,8 +235,7 @@ mod tests {
         let mut names = BTreeSet::new();
         for number in 0..crate::tests::seed_count() {
             for release in [(6, 2), (9, 1)] {
-                let text = generated(number, release).to_string();
-                let plan = parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
+                let plan = crate::tests::plan_of(&generated(number, release));
                 assert!(!names.insert(plan.name) || number < 57, "{number}");
             }
         }

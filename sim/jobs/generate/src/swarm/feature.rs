@@ -1,13 +1,14 @@
 //! The kinds of fault and operator command that the fault search injects.
 
 use rebound_sim::scenario::Plan;
-use strum::{EnumIter, IntoEnumIterator};
+use strum::{EnumIter, IntoEnumIterator, IntoStaticStr};
 
 use crate::actions::modelled_faults;
 
 /// A kind of fault or operator action. Swarm testing calls it a feature, which a test may include
 /// or omit.
-#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter)]
+#[derive(Copy, Clone, Debug, PartialEq, Eq, PartialOrd, Ord, EnumIter, IntoStaticStr)]
+#[strum(serialize_all = "kebab-case")]
 pub enum Feature {
     /// A fault, as scenarios name it.
     #[strum(disabled)]
@@ -23,6 +24,7 @@ pub enum Feature {
     /// `FAILOVER ABORT`.
     Abort,
     /// One `REPLICAOF`.
+    #[strum(serialize = "replicaof")]
     ReplicaOf,
     /// A manual switch-over: `REPLICAOF` promotes a replica and points the other nodes at it.
     SwitchOver,
@@ -70,34 +72,11 @@ impl Feature {
     }
 
     /// Returns the name that reports and files use.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Feature::Fault(kind) => kind,
-            Feature::Partition => "partition",
-            Feature::Newcomers => "newcomers",
-            Feature::Failover => "failover",
-            Feature::Force => "force",
-            Feature::Abort => "abort",
-            Feature::ReplicaOf => "replicaof",
-            Feature::SwitchOver => "switch-over",
-            Feature::Takeover => "takeover",
-            Feature::Resharding => "resharding",
-            Feature::Membership => "membership",
-            Feature::ClientPause => "client-pause",
-            Feature::ClientKill => "client-kill",
-            Feature::ConfigSet => "config-set",
-            Feature::Shutdown => "shutdown",
-            Feature::SentinelFault => "sentinel-fault",
-            Feature::SentinelFailover => "sentinel-failover",
-            Feature::SentinelReset => "sentinel-reset",
-            Feature::KillAtWrite => "kill-at-write",
-            Feature::ClockJump => "clock-jump",
-            Feature::BusFault => "bus-fault",
-            Feature::NewAddress => "new-address",
-            Feature::OperatorWrite => "operator-write",
-            Feature::FullDisk => "full-disk",
-            Feature::SlowDisk => "slow-disk",
+    pub fn name(self) -> &'static str {
+        if let Feature::Fault(kind) = self {
+            return kind;
         }
+        self.into()
     }
 
     /// Returns whether the feature promotes a replica.

@@ -1,11 +1,11 @@
 //! An injected fault or command, and its conversion to timeline items and client groups.
 
-use rebound_engine::Time;
+use rebound_engine::{Duration, Time};
 use rebound_sim::valkey::NodeId;
 use serde_json::{Value, json};
 
 use super::Feature;
-use super::start::{FaultStartCondition, format_duration};
+use super::start::FaultStartCondition;
 use crate::actions::set_duration;
 
 /// One addition to a scenario: a fault, some clients, or a sequence of operator commands.
@@ -81,9 +81,8 @@ impl InjectedAction {
     }
 
     pub(super) fn with_duration(self, nanos: u64) -> InjectedAction {
-        let lasts = Some(nanos);
         InjectedAction {
-            duration_ns: lasts,
+            duration_ns: Some(nanos),
             ..self
         }
     }
@@ -105,15 +104,12 @@ impl FaultInjection {
     /// Returns the timeline items. All start before `end`, unless what they wait for comes late.
     pub(super) fn timeline_items(&self, end: u64) -> impl Iterator<Item = Value> {
         self.steps.iter().map(move |step| {
-            let delay = || format_duration(step.later.min((end - 1).saturating_sub(self.start.at)));
+            let delay = || Duration(step.later.min((end - 1).saturating_sub(self.start.at)));
             let (mut item, at) = match &step.timing {
                 ActionTiming::Start => self.start.timeline_item(step.later, end),
                 ActionTiming::Trigger(when) => {
                     let from = self.start.at.saturating_sub(TRIGGER_LEAD).min(end - 1);
-                    (
-                        json!({"when": when, "not_before": format_duration(from)}),
-                        None,
-                    )
+                    (json!({"when": when, "not_before": Duration(from)}), None)
                 }
                 ActionTiming::Previous(state) => (
                     json!({"then": true, "after": delay(), "wait_for": state}),
@@ -126,7 +122,7 @@ impl FaultInjection {
             if let Some(lasts) = step.duration_ns {
                 // A timed fault must end before the healing phase.
                 let most = end - at.unwrap_or(0);
-                set_duration(&mut item["do"], format_duration(lasts.min(most)));
+                set_duration(&mut item["do"], json!(Duration(lasts.min(most))));
             }
             item
         })
@@ -138,7 +134,7 @@ impl FaultInjection {
         self.steps.iter().map(move |step| {
             let at = (self.start.at + step.later).saturating_sub(CONNECTING);
             let mut group = step.action.clone();
-            group["arrive"] = format_duration(at.min(end - 1));
+            group["arrive"] = json!(Duration(at.min(end - 1)));
             group
         })
     }

@@ -48,8 +48,10 @@ pub struct FaultInjectionGenerator {
     written: Value,
     /// The times of the scenario's own steps, in nanoseconds.
     steps: Vec<u64>,
-    features: Vec<Feature>,
-    budget: usize,
+    /// The features that apply to the scenario.
+    pub features: Vec<Feature>,
+    /// The maximum number of injections per run.
+    pub budget: usize,
     real_servers: bool,
 }
 
@@ -108,16 +110,6 @@ impl FaultInjectionGenerator {
         let mut scenario = self.written.clone();
         self.add_groups(&mut scenario, newcomers);
         validate_document(&scenario, &self.plan.path).is_ok()
-    }
-
-    /// Returns the maximum number of injections per run.
-    pub fn budget(&self) -> usize {
-        self.budget
-    }
-
-    /// Returns the features that apply to the scenario.
-    pub fn features(&self) -> &[Feature] {
-        &self.features
     }
 
     /// Returns a full budget of injections, placed without feedback.

@@ -1,11 +1,12 @@
 //! Builds the scenario actions for each kind of fault or command that the fault search injects.
 
+use rebound_engine::Duration;
 use rebound_sim::scenario::Plan;
 use rebound_sim::valkey::{AddressBook, NodeId, Persistence};
 use serde_json::{Value, json};
 
 use super::injection::InjectedAction;
-use super::start::{format_duration, long_duration, short_delay};
+use super::start::{long_duration, short_delay};
 use super::{Feature, StableRoleInterval};
 use crate::actions::fault_of;
 use crate::draw::Draw;
@@ -128,7 +129,7 @@ impl FaultTargetContext<'_> {
                 } else {
                     self.length(draw)
                 };
-                let jump = json!({"node": process, direction: format_duration(by)});
+                let jump = json!({"node": process, direction: Duration(by)});
                 vec![InjectedAction::new(json!({"jump_clock": jump}))]
             }
         }
@@ -302,8 +303,7 @@ impl FaultTargetContext<'_> {
             } else {
                 4 * short_delay(draw)
             };
-            group["workload"]["pace"] =
-                json!({"closed": {"workers": 1, "think": format_duration(think)}});
+            group["workload"]["pace"] = json!({"closed": {"workers": 1, "think": Duration(think)}});
             InjectedAction::new(group).delayed_by(draw.between(0, 2) * think)
         };
         places.map(newcomer).collect()

@@ -1,5 +1,6 @@
 //! The start of an injected fault: a time, or a trigger such as a promotion.
 
+use rebound_engine::Duration;
 use rebound_sim::scenario::{Plan, StepTiming, Trigger, TriggerMessage};
 use rebound_sim::sentinel::SentinelEvent;
 use rebound_sim::valkey::{FailoverState, NodeId};
@@ -114,7 +115,7 @@ impl FaultStartCondition {
             } => {
                 let mut item = json!({"when": format_trigger(plan, trigger)});
                 if not_before.nanos() > 0 {
-                    item["not_before"] = format_duration(not_before.nanos().min(end - 1));
+                    item["not_before"] = json!(Duration(not_before.nanos().min(end - 1)));
                 }
                 FaultStartCondition {
                     at: from + after,
@@ -129,12 +130,12 @@ impl FaultStartCondition {
     pub(super) fn timeline_item(&self, later: u64, end: u64) -> (Value, Option<u64>) {
         let Some((item, after)) = &self.trigger_item else {
             let at = (self.at + later).min(end - 1);
-            return (json!({"at": format_duration(at)}), Some(at));
+            return (json!({"at": Duration(at)}), Some(at));
         };
         let mut item = item.clone();
         let after = (after + later).min((end - 1).saturating_sub(self.at - after));
         if after > 0 {
-            item["after"] = format_duration(after);
+            item["after"] = json!(Duration(after));
         }
         (item, None)
     }
@@ -142,17 +143,12 @@ impl FaultStartCondition {
 
 /// Returns a trigger in scenario syntax.
 fn format_trigger(plan: &Plan, trigger: Trigger) -> Value {
-    let name = |message| match message {
-        TriggerMessage::HandshakePing => "handshake-ping",
-        TriggerMessage::PsyncFailover => "psync-failover",
-        TriggerMessage::PsyncFailoverReply => "psync-failover-reply",
-    };
     let (node, field, value) = match trigger {
-        Trigger::FailoverState(node, state) => (node, "failover_state", state.name()),
-        Trigger::Promoted(node) => (node, "becomes", "primary"),
-        Trigger::Demoted(node) => (node, "becomes", "replica"),
-        Trigger::Sends(node, message) => (node, "sends", name(message)),
-        Trigger::Receives(node, message) => (node, "receives", name(message)),
+        Trigger::FailoverState(node, state) => (node, "failover_state", json!(state.name())),
+        Trigger::Promoted(node) => (node, "becomes", json!("primary")),
+        Trigger::Demoted(node) => (node, "becomes", json!("replica")),
+        Trigger::Sends(node, message) => (node, "sends", json!(message)),
+        Trigger::Receives(node, message) => (node, "receives", json!(message)),
         Trigger::Real(_) | Trigger::Request(_) => {
             unreachable!("a search does not add triggers for real servers or programs")
         }
@@ -189,17 +185,4 @@ fn log_uniform(least: u64, times: u64, draw: &mut Draw) -> u64 {
     let least = least << draw.between(0, times);
     // Round values keep the scenario readable.
     least / 4 * draw.between(4, 7)
-}
-
-/// Returns a duration in scenario syntax, in the largest unit that keeps it a whole number.
-pub(super) fn format_duration(nanos: u64) -> Value {
-    let units = [
-        (1_000_000_000, "s"),
-        (1_000_000, "ms"),
-        (1_000, "us"),
-        (1, "ns"),
-    ];
-    let fits = units.iter().find(|(scale, _)| nanos.is_multiple_of(*scale));
-    let (scale, unit) = fits.unwrap_or(&(1, "ns"));
-    json!(format!("{}{unit}", nanos / scale))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use rebound_sim::scenario::{Plan, StepTiming, Trigger, load, parse};
+use rebound_sim::scenario::{Plan, StepTiming, Trigger, load};
 use rebound_sim::valkey::{HashSlot, NodeId};
 use serde_json::{Value, json};
 
@@ -12,6 +12,7 @@ use super::{
     FaultInjectionGenerator, FaultTargetSelector, FaultTimingStrategy, Feature, StableRoleInterval,
 };
 use crate::Draw;
+use crate::tests::plan_of;
 
 const AIMS: [FaultTimingStrategy; 2] =
     [FaultTimingStrategy::Anywhere, FaultTimingStrategy::Moments];
@@ -23,18 +24,14 @@ fn plans() -> Vec<Arc<Plan>> {
     let files = files.map(|file| file.expect("a file").path());
     let library = files.filter(|path| !path.ends_with("regressions.json"));
     let library = library.map(|path| load(&path).expect("a scenario"));
-    let random = (0..200).map(|seed| {
-        let text = crate::scenario(seed).to_string();
-        parse(&text, "random.json").expect("a scenario")
-    });
+    let random = (0..200).map(|seed| plan_of(&crate::scenario(seed)));
     let plans: Vec<Arc<Plan>> = library.chain(random).map(Arc::new).collect();
     assert!(plans.len() > 300);
     plans
 }
 
 fn plan(scenario: &Value) -> Arc<Plan> {
-    let plan = parse(&scenario.to_string(), "swarm.json");
-    Arc::new(plan.unwrap_or_else(|error| panic!("{error}\n{scenario}")))
+    Arc::new(plan_of(scenario))
 }
 
 #[test]
@@ -56,7 +53,7 @@ fn injections_keep_the_scenario_valid() {
             ..StableRoleInterval::opening(&own)
         };
         let scenes = [StableRoleInterval::opening(&own), late];
-        for feature in swarm.features() {
+        for feature in &swarm.features {
             let scene = draw.entry(&scenes);
             let injection = swarm.aimed(
                 (*feature, *draw.entry(&FaultTargetSelector::BOTH)),
@@ -114,7 +111,7 @@ fn newcomers_use_the_scenarios_libraries_and_come_only_if_there_is_room() {
     assert_eq!(more.groups[1].policy, own.groups[0].policy);
     let may_come = |own| {
         FaultInjectionGenerator::new(own, 1)
-            .features()
+            .features
             .contains(&Feature::Newcomers)
     };
     assert!(may_come(&own));
@@ -134,7 +131,7 @@ fn only_real_servers_get_kills_at_writes_clock_jumps_and_disk_faults() {
         Feature::FullDisk,
         Feature::SlowDisk,
     ] {
-        assert!(!model.features().contains(&feature) && real.features().contains(&feature));
+        assert!(!model.features.contains(&feature) && real.features.contains(&feature));
         let scene = StableRoleInterval::opening(&own);
         let what = (feature, FaultTargetSelector::First);
         let scenario = real.scenario(&[real.aimed(what, &scene, &mut Draw::of(0, "test"))]);
@@ -308,5 +305,5 @@ fn a_real_cluster_changes_during_bus_faults() {
         assert!((first.start.at..=own.limits.heal_at.nanos()).contains(&second.start.at));
     }
     let model = FaultInjectionGenerator::new(&own, 6);
-    assert!(!model.features().contains(&Feature::BusFault));
+    assert!(!model.features.contains(&Feature::BusFault));
 }

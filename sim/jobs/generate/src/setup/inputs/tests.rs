@@ -1,10 +1,10 @@
 //! Tests of the drawn inputs, with the catalog of an invented build.
 
 use rebound_sim::real::catalog::DocumentedArgument;
-use rebound_sim::scenario::parse;
 
 use super::*;
 use crate::setup::{GeneratedSetup, generate};
+use crate::tests::plan_of;
 
 fn catalog() -> BuildCatalog {
     let mut catalog = BuildCatalog::default();
@@ -60,8 +60,7 @@ fn count(setups: &[GeneratedSetup], text: &str) -> usize {
 fn unknown_inputs_are_drawn_in_the_contexts_that_the_build_allows() {
     let setups = setups(&catalog(), &catalog());
     for setup in &setups {
-        let text = setup.scenario.to_string();
-        parse(&text, "setup.json").unwrap_or_else(|why| panic!("{why}: {text}"));
+        plan_of(&setup.scenario);
     }
     for (text, occurs) in [
         (r#""frob-size":"7""#, true),
@@ -119,6 +118,6 @@ fn a_build_with_many_reads_has_valid_setups() {
     let setups = Vec::from_iter((0..6).map(|number| generate(number, (9, 1), &inputs)));
     assert!(count(&setups, "HREAD149") > 0);
     for setup in setups {
-        parse(&setup.scenario.to_string(), "setup.json").unwrap();
+        plan_of(&setup.scenario);
     }
 }
