@@ -6,7 +6,6 @@ use serde::{Deserialize, Serialize};
 /// Upper bounds on clients and faults. Within them, every interleaving is explored.
 #[derive(Copy, Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "Bounds")]
 pub struct ExplorationBounds {
     /// The number of clients.
     pub clients: u8,
@@ -49,8 +48,7 @@ impl RequestedSearchBounds {
                 && commands.is_none_or(|commands| commands == *default_commands)
         };
         let mut sizes: Vec<(u8, u8)> = DEFAULT_BOUNDS.into_iter().filter(fits).collect();
-        let is_fully_specified = clients.is_some() && commands.is_some();
-        if sizes.is_empty() || is_fully_specified {
+        if sizes.is_empty() {
             sizes = vec![(clients.unwrap_or(2), commands.unwrap_or(1))];
         }
 

@@ -9,31 +9,26 @@ use rebound_sim::scenario::QuotedName;
 use rebound_sim::trace::{Event, Record};
 use rebound_view::{RunState, render_line};
 
-use crate::model::ScenarioStateSpace;
 use crate::scenario::{UntimedScenario, UntimedTimelineStep};
 use crate::state::ModelCheckerState;
 use crate::step::SearchStep;
+use crate::timed_run::InterleavingWithNetEvents;
 use crate::wire::{ConnectionDirection, ConnectionOpener, ExploredConnection, InFlightPayload};
 
-impl ScenarioStateSpace {
+impl UntimedScenario {
     /// Describes each step in one line, skipping handshake messages.
-    pub(crate) fn describe_steps(&self, steps: &[SearchStep]) -> Vec<String> {
-        let mut state = self.initial_state();
+    pub(crate) fn describe_steps(&self, path: &InterleavingWithNetEvents) -> Vec<String> {
         let mut words = Vec::new();
-        for step in steps {
-            let next = self.state_after(&state, *step);
+        for (step, states) in path.steps.iter().zip(path.states.windows(2)) {
             if !matches!(*step, SearchStep::Deliver(wire, direction)
-                if state.wires[usize::from(wire)].is_handshake_next(direction))
+                if states[0].wires[usize::from(wire)].is_handshake_next(direction))
             {
-                words.push(self.scenario.describe_step(&state, *step, next.now));
+                words.push(self.describe_step(&states[0], *step, states[1].now));
             }
-            state = next;
         }
         words
     }
-}
 
-impl UntimedScenario {
     /// Describes a step that leads from the state `before` to one at `now`.
     pub(crate) fn describe_step(
         &self,

@@ -9,10 +9,10 @@ use xxhash_rust::xxh3::Xxh3Default;
 
 /// A copy-on-write value with a cached hash. States share it, because most steps leave it
 /// unchanged.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Interned<T>(Arc<FingerprintedValue<T>>);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct FingerprintedValue<T> {
     value: T,
     /// The hash, or `None` if the value has changed since it was computed.

@@ -1,10 +1,11 @@
 //! The [`stateright::Model`] of a scenario.
 
+use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rebound_sim::client::Client;
-use rebound_sim::client::ClientId;
+use rebound_engine::Time;
+use rebound_sim::client::{Client, ClientId};
 use rebound_sim::results::CheckId;
 use rebound_sim::valkey::{NodeId, Server, WriteId};
 use stateright::{Model, Property};
@@ -74,7 +75,6 @@ impl ScenarioStateSpace {
                 up: true,
             }
         };
-        let nodes = plan.nodes.iter().enumerate().map(node).collect();
 
         // Each client gets its own range of write IDs.
         let writes_per_client = MAX_WRITES / self.scenario.clients.len().max(1) as u32;
@@ -85,14 +85,18 @@ impl ScenarioStateSpace {
             program: 0,
             next_write: WriteId(index as u32 * writes_per_client),
         };
-        let clients = (0..self.scenario.clients.len()).map(explored).collect();
 
-        let faults = FaultBudget {
-            losses: bounds.losses,
-            crashes: bounds.crashes,
-            waits: bounds.waits,
+        let mut state = ModelCheckerState {
+            nodes: plan.nodes.iter().enumerate().map(node).collect(),
+            clients: (0..self.scenario.clients.len()).map(explored).collect(),
+            remaining_faults: FaultBudget {
+                losses: bounds.losses,
+                crashes: bounds.crashes,
+                waits: bounds.waits,
+            },
+            until: Time::NEVER,
+            ..ModelCheckerState::default()
         };
-        let mut state = ModelCheckerState::new(nodes, clients, faults);
         self.apply_transition(&mut state, |transition| transition.start(START_TIME));
         state
     }
@@ -143,11 +147,14 @@ impl ScenarioStateSpace {
         state: &mut ModelCheckerState,
         act: impl FnOnce(&mut TransitionExecutor<'_>),
     ) {
-        act(&mut TransitionExecutor::new(
-            &self.scenario,
-            &mut self.scratch(),
+        act(&mut TransitionExecutor {
+            scenario: &self.scenario,
+            scratch: &mut self.scratch(),
             state,
-        ));
+            client_inputs: VecDeque::new(),
+            sent_this_turn: Vec::new(),
+            busy: false,
+        });
     }
 
     /// Adds the steps that start a client. By symmetry, only the first waiting client of a group

@@ -43,7 +43,7 @@ impl ExploreReport {
 
 /// The circumstances of a search that was stopped early.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Stopped", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct EarlyStopDetails {
     /// The limit that stopped it.
     pub by: ExploreStopReason,
@@ -55,7 +55,7 @@ pub struct EarlyStopDetails {
 
 /// The reason that a search was stopped.
 #[derive(Copy, Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Limit", rename_all = "kebab-case")]
+#[serde(rename_all = "kebab-case")]
 pub enum ExploreStopReason {
     /// The number of states.
     States,
@@ -87,7 +87,7 @@ impl EarlyStopDetails {
 
 /// The result of one check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename = "Explored", deny_unknown_fields)]
+#[serde(deny_unknown_fields)]
 pub struct CheckVerdict {
     /// The check.
     pub check: CheckId,

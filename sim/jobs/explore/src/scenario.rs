@@ -38,7 +38,6 @@ pub(crate) enum UntimedTimelineStep {
 pub(crate) struct UntimedScenario {
     pub plan: Arc<Plan>,
     pub version: &'static Behaviour,
-    pub versions: Vec<&'static Behaviour>,
     pub clients: Vec<ExploredClientSpec>,
     /// The scripted steps, each with its index in the timeline.
     pub steps: Vec<(usize, UntimedTimelineStep)>,
@@ -79,11 +78,6 @@ impl UntimedScenario {
 
         Ok(UntimedScenario {
             version,
-            versions: plan
-                .nodes
-                .iter()
-                .map(|node| node.version.unwrap_or(version))
-                .collect(),
             clients,
             steps: untimed_steps(plan),
             stuck_after: plan.checks.stuck_client.within + Duration::secs(1),
@@ -220,30 +214,28 @@ fn check_supported(plan: &Plan) -> Result<(), String> {
         ))
     };
 
-    if plan.cluster.is_some() {
-        return refuse("a cluster", plain);
-    }
-    if plan.sentinel.is_some() {
-        return refuse("Sentinels", plain);
-    }
-    if plan
+    let has_zone_step = plan
         .timeline
         .iter()
-        .any(|item| matches!(item.action, Action::Zone(..)))
-    {
-        return refuse("a step on a zone or a machine", plain);
-    }
-    if plan.describe_unknowns(plan.version).is_some() {
-        return refuse("\"unknowns\"", plain);
-    }
-    if !plan.proxies.is_empty() {
-        return refuse("\"health_check\"", plain);
-    }
-    if !plan.restart_roles.is_empty() {
-        return refuse("\"restarts_as\"", plain);
-    }
-    if plan.describe_known_problems().is_some() {
-        return refuse("\"known_problems\"", plain);
+        .any(|item| matches!(item.action, Action::Zone(..)));
+    for (is_used, feature) in [
+        (plan.cluster.is_some(), "a cluster"),
+        (plan.sentinel.is_some(), "Sentinels"),
+        (has_zone_step, "a step on a zone or a machine"),
+        (
+            plan.describe_unknowns(plan.version).is_some(),
+            "\"unknowns\"",
+        ),
+        (!plan.proxies.is_empty(), "\"health_check\""),
+        (!plan.restart_roles.is_empty(), "\"restarts_as\""),
+        (
+            plan.describe_known_problems().is_some(),
+            "\"known_problems\"",
+        ),
+    ] {
+        if is_used {
+            return refuse(feature, plain);
+        }
     }
     if let Some(setting) = plan.unsimulated_setting() {
         return refuse(

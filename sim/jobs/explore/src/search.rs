@@ -63,15 +63,6 @@ pub struct ExploreProgress {
 /// The interval between progress reports.
 const TICK: Duration = Duration::from_millis(50);
 
-/// The result of a search within one set of bounds.
-struct BoundedSearchResult {
-    bounds: ExplorationBounds,
-    states: u64,
-    depth: u64,
-    stopped: Option<EarlyStopDetails>,
-    broken: Vec<(CheckId, Counterexample)>,
-}
-
 /// Explores a scenario. The result does not depend on the machine unless the observer or the memory
 /// limit ends the search.
 ///
@@ -81,7 +72,7 @@ pub fn explore(
     options: &ExploreOptions,
     observer: &mut dyn ProgressListener<ExploreProgress>,
 ) -> Result<ExploreReport, Error> {
-    // This supplies the checks and the ignored parts, which do not depend on the bounds.
+    // This supplies the checks, which do not depend on the bounds.
     let first = options.untimed_scenario(ExplorationBounds::default())?;
     let mut wanted: Vec<CheckId> = first.enabled_checks().collect();
     if let Some(check) = options.check {
@@ -109,12 +100,16 @@ pub fn explore(
         }
 
         let searched = search(options, scenario, &open, observer)?;
-        let complete = searched.stopped.is_none();
+        let complete = searched.complete;
         // A complete search of smaller bounds says more than a partial search of larger ones.
         if !complete && last.is_some() {
             break;
         }
-        found.extend(searched.broken.iter().cloned());
+        for verdict in &searched.checks {
+            if let Some(counterexample) = &verdict.broken {
+                found.insert(verdict.check, counterexample.clone());
+            }
+        }
         last = Some(searched);
         if !complete {
             break;
@@ -127,16 +122,8 @@ pub fn explore(
         broken: found.remove(&check),
     };
     Ok(ExploreReport {
-        schema: ExploreReport::SCHEMA.to_owned(),
-        scenario: options.plan.name.clone(),
-        version: options.version.name.to_owned(),
-        bounds: last.bounds,
-        states: last.states,
-        depth: last.depth,
-        complete: last.stopped.is_none(),
-        stopped: last.stopped,
         checks: wanted.into_iter().map(verdict_of).collect(),
-        left_out: first.left_out(),
+        ..last
     })
 }
 
@@ -176,7 +163,7 @@ fn search(
     scenario: UntimedScenario,
     checks: &[CheckId],
     observer: &mut dyn ProgressListener<ExploreProgress>,
-) -> Result<BoundedSearchResult, Error> {
+) -> Result<ExploreReport, Error> {
     let bounds = scenario.bounds;
     let halt = Arc::new(AtomicBool::new(false));
     let exploration = ScenarioStateSpace::new(scenario, checks, &halt, options.most_states);
@@ -218,30 +205,37 @@ fn search(
     // Reading a discovery replays its path through the model, so no limit may be left in force.
     let halted = halt.swap(false, Ordering::Relaxed);
     let model = checker.model();
-    let stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));
+    let mut stopped = halted.then(|| EarlyStopDetails::new(limit, &model.widths()));
     model.lift_limit();
 
     let discoveries = checker.discoveries();
-    let mut broken = Vec::new();
-    for check in checks {
-        if let Some(path) = discoveries.get(check.name()) {
-            let steps = path.clone().into_actions();
-            let counterexample = Counterexample {
+    let mut verdicts = Vec::new();
+    for &check in checks {
+        let broken = discoveries.get(check.name()).map(|path| {
+            let path = model.path(&path.clone().into_actions());
+            Counterexample {
                 bounds,
-                steps: model.describe_steps(&steps),
-                run: confirm(model, &steps, *check),
-            };
-            broken.push((*check, counterexample));
-        }
+                steps: model.scenario.describe_steps(&path),
+                run: confirm(&model.scenario, &path, check),
+            }
+        });
+        verdicts.push(CheckVerdict { check, broken });
     }
 
     // A search that has broken every check had nothing left to find.
-    let all_found = broken.len() == checks.len();
-    Ok(BoundedSearchResult {
+    if verdicts.iter().all(|verdict| verdict.broken.is_some()) {
+        stopped = None;
+    }
+    Ok(ExploreReport {
+        schema: ExploreReport::SCHEMA.to_owned(),
+        scenario: options.plan.name.clone(),
+        version: options.version.name.to_owned(),
         bounds,
         states: checker.unique_state_count() as u64,
         depth: checker.max_depth() as u64,
-        stopped: if all_found { None } else { stopped },
-        broken,
+        complete: stopped.is_none(),
+        stopped,
+        checks: verdicts,
+        left_out: model.scenario.left_out(),
     })
 }

@@ -67,7 +67,7 @@ impl FaultBudget {
 }
 
 /// One state of the whole system.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct ModelCheckerState {
     pub(crate) now: Time,
     pub(crate) nodes: Vec<ExploredNodeState>,
@@ -87,35 +87,12 @@ pub(crate) struct ModelCheckerState {
     pub(crate) acknowledged_writes: u64,
     pub(crate) broken: ViolatedChecks,
     /// The hash of all fields above.
-    fingerprint: u64,
+    pub(crate) fingerprint: u64,
     /// The number of steps that led here. It is not part of the state's identity.
     pub(crate) depth: u32,
 }
 
 impl ModelCheckerState {
-    pub(crate) fn new(
-        nodes: Vec<ExploredNodeState>,
-        clients: Vec<ExploredClientState>,
-        left: FaultBudget,
-    ) -> ModelCheckerState {
-        ModelCheckerState {
-            now: Time::ZERO,
-            nodes,
-            clients,
-            wires: Vec::new(),
-            failing_attempts: Vec::new(),
-            snapshots: Interned::new(RdbSnapshotStore::default()),
-            steps: 0,
-            remaining_faults: left,
-            until: Time::NEVER,
-            several_since: None,
-            acknowledged_writes: 0,
-            broken: ViolatedChecks::default(),
-            fingerprint: 0,
-            depth: 0,
-        }
-    }
-
     /// Sorts the connections into canonical order and computes the state's hash.
     pub(crate) fn sort_and_hash(&mut self, interned: &mut InternTables) {
         self.wires.retain(|wire| !wire.is_over());

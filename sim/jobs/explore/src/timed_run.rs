@@ -42,24 +42,23 @@ const LATE_ARRIVAL: Duration = Duration::millis(300);
 /// An interleaving, with the connection events of each step and of the start-up.
 pub(crate) struct InterleavingWithNetEvents {
     pub steps: Vec<SearchStep>,
+    /// The events that led to each of `states`.
     events: Vec<Vec<ExploredNetworkEvent>>,
-    initial_events: Vec<ExploredNetworkEvent>,
     /// The state before each step, and the final state.
     pub states: Vec<ModelCheckerState>,
     /// The clients, in the order in which they start.
     begun: Vec<u8>,
 }
 
-/// Returns a seed-independent scenario whose run takes `steps` and violates `check`, if one is
+/// Returns a seed-independent scenario whose run takes `path` and violates `check`, if one is
 /// found.
 pub(crate) fn confirm(
-    exploration: &ScenarioStateSpace,
-    steps: &[SearchStep],
+    untimed: &UntimedScenario,
+    path: &InterleavingWithNetEvents,
     check: CheckId,
 ) -> Option<Value> {
-    let path = exploration.path(steps);
     GAPS.iter().find_map(|gap| {
-        let timing = TimedInterleaving::new(&exploration.scenario, &path, *gap);
+        let timing = TimedInterleaving::new(untimed, path, *gap);
         let mut scenario = timing.timed_scenario(check);
         let choices = timing.delay_choices(&scenario)?;
         let (report, _) = run_with_choices(&mut limited_runner(&scenario, MAX_EVENTS)?, &choices)?;
@@ -161,20 +160,18 @@ impl<'t> TimedInterleaving<'t> {
 
         // The first client of a group has the group's name, and the others are numbered from 2.
         let mut names = vec![None; scenario.clients.len()];
-        for step in &path.steps {
-            if let SearchStep::Begin { client, .. } = *step {
-                let client = usize::from(client);
-                let group = scenario.clients[client].group;
-                let name = &scenario.plan.groups[group].name;
-                let first = scenario
-                    .clients
-                    .iter()
-                    .position(|other| other.group == group);
-                names[client] = Some(match client - first.unwrap_or(client) {
-                    0 => name.clone(),
-                    more => format!("{name}-{}", more + 1),
-                });
-            }
+        for &client in &path.begun {
+            let client = usize::from(client);
+            let group = scenario.clients[client].group;
+            let name = &scenario.plan.groups[group].name;
+            let first = scenario
+                .clients
+                .iter()
+                .position(|other| other.group == group);
+            names[client] = Some(match client - first.unwrap_or(client) {
+                0 => name.clone(),
+                more => format!("{name}-{}", more + 1),
+            });
         }
 
         TimedInterleaving {
@@ -238,17 +235,11 @@ impl<'t> TimedInterleaving<'t> {
         let mut arrivals = Vec::new();
         let end = self.times.last().map_or(START_TIME, |last| *last) + LATE_ARRIVAL;
 
-        let initial = self
-            .path
-            .initial_events
+        let path = self.path;
+        let initial = path.events[0]
             .iter()
             .map(|event| (Time::ZERO, false, event));
-        let steps = self
-            .path
-            .steps
-            .iter()
-            .zip(&self.times)
-            .zip(&self.path.events);
+        let steps = path.steps.iter().zip(&self.times).zip(&path.events[1..]);
         let steps = steps.flat_map(|((step, at), events)| {
             let delivers = matches!(step, SearchStep::Deliver(..));
             // Further arrivals within the same step need no delay of their own.
@@ -317,11 +308,8 @@ impl<'t> TimedInterleaving<'t> {
         log: &SentMessageLog,
     ) -> Option<(RandomChoiceName, Time)> {
         // The run's connection is the one with the same position among those of the same two hosts.
-        let connections: Vec<_> = self
-            .path
-            .initial_events
-            .iter()
-            .chain(self.path.events.iter().flatten())
+        let events = self.path.events.iter().flatten();
+        let connections: Vec<_> = events
             .filter_map(|event| match event {
                 ExploredNetworkEvent::Made(number, opener, to) => {
                     Some((*number, self.host_of(*opener), *to))
@@ -405,12 +393,11 @@ impl<'t> TimedInterleaving<'t> {
 
 impl ScenarioStateSpace {
     /// Replays `steps` and records their connection events.
-    fn path(&self, steps: &[SearchStep]) -> InterleavingWithNetEvents {
+    pub(crate) fn path(&self, steps: &[SearchStep]) -> InterleavingWithNetEvents {
         let (mut state, first) = self.with_recorded_events(|| self.initial_state());
         let mut path = InterleavingWithNetEvents {
             steps: steps.to_vec(),
-            events: Vec::new(),
-            initial_events: first,
+            events: vec![first],
             states: vec![state.clone()],
             begun: Vec::new(),
         };

@@ -17,7 +17,7 @@ use crate::state::{ExploredNodeState, InternTables, ModelCheckerState, ServerWit
 use crate::step::SearchStep;
 use crate::wire::{
     ConnectionDirection, ConnectionOpener, ExploredConnection, ExploredConnectionState,
-    InFlightPayload,
+    InFlightPayload, QueuedPayload,
 };
 
 /// Scratch space for transitions. It is not part of any state.
@@ -82,27 +82,12 @@ pub(crate) struct TransitionExecutor<'m> {
     /// Inputs that clients receive within this step.
     pub client_inputs: VecDeque<(u8, client::Input)>,
     /// The connections on which the current process has already sent, in this turn.
-    sent_this_turn: Vec<(usize, ConnectionDirection)>,
+    pub sent_this_turn: Vec<(usize, ConnectionDirection)>,
     /// Set if anything happened besides the passing of time.
     pub busy: bool,
 }
 
-impl<'m> TransitionExecutor<'m> {
-    pub(crate) fn new(
-        scenario: &'m UntimedScenario,
-        scratch: &'m mut TransitionBuffers,
-        state: &'m mut ModelCheckerState,
-    ) -> TransitionExecutor<'m> {
-        TransitionExecutor {
-            scenario,
-            scratch,
-            state,
-            client_inputs: VecDeque::new(),
-            sent_this_turn: Vec::new(),
-            busy: false,
-        }
-    }
-
+impl TransitionExecutor<'_> {
     /// Takes a step, with all its immediate consequences.
     pub(crate) fn take(&mut self, step: SearchStep) {
         // Work that is unfinished at the deadline `until` counts as stuck. Each step moves that
@@ -221,11 +206,12 @@ impl<'m> TransitionExecutor<'m> {
         // them only during the turn.
         let snapshots = self.state.snapshots.make_mut();
         std::mem::swap(&mut scratch.payloads.snapshots, snapshots);
+        let own_version = self.scenario.plan.nodes[usize::from(node.0)].version;
         let mut random = DefaultOnlyRandomSource;
         let mut turn = scratch.payloads.turn(
             self.state.now,
             config,
-            self.scenario.versions[usize::from(node.0)],
+            own_version.unwrap_or(self.scenario.version),
             &self.scenario.plan.addresses,
             &mut random,
             &mut scratch.node_effects,
@@ -334,17 +320,22 @@ impl<'m> TransitionExecutor<'m> {
         self.put(wire, direction, InFlightPayload::Message(message), first);
     }
 
+    /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
     fn put(
         &mut self,
         wire: usize,
         direction: ConnectionDirection,
-        what: InFlightPayload,
+        payload: InFlightPayload,
         first: bool,
     ) {
         let wire = &mut self.state.wires[wire];
-        wire.send(direction, what, first);
-        let number = wire.number;
-        self.record_event(ExploredNetworkEvent::Sent(number, direction, what, first));
+        if wire.has[1 - direction as usize] && !wire.cut {
+            let joined = !first;
+            wire.direction(direction)
+                .push(QueuedPayload { payload, joined });
+        }
+        let event = ExploredNetworkEvent::Sent(wire.number, direction, payload, first);
+        self.record_event(event);
     }
 
     /// Sends the end of the stream, in a segment of its own.
@@ -469,8 +460,7 @@ impl<'m> TransitionExecutor<'m> {
             ];
             for (direction, own) in ends {
                 if own && self.state.wires[index].has[direction as usize] {
-                    self.put_end(index, direction, CloseReason::Fin);
-                    self.state.wires[index].leave(direction);
+                    self.close(index, direction);
                 }
             }
         }

@@ -149,22 +149,6 @@ impl ExploredConnectionState {
         }
     }
 
-    /// Queues a payload, unless it cannot arrive. `first` starts a new segment.
-    pub(crate) fn send(
-        &mut self,
-        direction: ConnectionDirection,
-        what: InFlightPayload,
-        first: bool,
-    ) {
-        let is_open = self.has[1 - direction as usize] && !self.cut;
-        if is_open {
-            self.direction(direction).push(QueuedPayload {
-                payload: what,
-                joined: !first,
-            });
-        }
-    }
-
     /// Removes and returns the next segment.
     pub(crate) fn take(&mut self, direction: ConnectionDirection) -> Vec<InFlightPayload> {
         let items = self.direction(direction);
