@@ -253,7 +253,6 @@ fn a_finding_has_the_remedy_of_its_cause_or_of_its_outage() {
                 client: None,
                 command: None,
                 period: None,
-                events: Vec::new(),
                 details: Vec::new(),
                 fate: None,
                 harm: None,

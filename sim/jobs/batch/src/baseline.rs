@@ -28,7 +28,7 @@ const UNRECORDED: &str = "an unrecorded cause";
 /// The findings of one report, with the frequency of each.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FindingsOfReport {
-    scenario: String,
+    pub scenario: String,
     runs: u64,
     findings: BTreeMap<FindingIdentity, FindingFrequency>,
     /// Findings whose cause cannot be compared with a current one.
@@ -88,14 +88,12 @@ impl FindingsOfReport {
             scenario: scenario.to_owned(),
             runs,
             unclassified: unclassified.cloned().collect(),
-            owners: Vec::new(),
-            harm: HarmFigures::default(),
-            is_incomplete: false,
             is_of_other_model: model != MODEL,
             findings: found
                 .into_iter()
                 .map(|(same, seen)| (same.into(), seen))
                 .collect(),
+            ..FindingsOfReport::default()
         }
     }
 
@@ -182,11 +180,6 @@ impl FindingsOfReport {
             Some(affected) if harm != Harm::LongOutage => affected,
             Some(_) | None => self.runs,
         }
-    }
-
-    /// Returns the scenario's name.
-    pub fn scenario(&self) -> &str {
-        &self.scenario
     }
 }
 

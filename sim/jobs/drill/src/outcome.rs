@@ -356,13 +356,9 @@ impl DrillOutcome {
         };
         let judgement = judge(&facts, &settings.policy(drill));
 
+        let description = measured.runs[0].plan.document.description.as_deref();
         let mut row = DrillOutcome {
-            description: measured.runs[0]
-                .plan
-                .document
-                .description
-                .as_deref()
-                .map(Into::into),
+            description: description.map(Into::into),
             verdict: Some(report.verdict),
             judgement: Some(RowJudgement::from(&judgement)),
             reason: caveat.or(doubts(&judgement).next().map(TrialReason::why)),

@@ -12,7 +12,6 @@ mod early_unblock;
 mod elections;
 mod error_surfaced;
 mod event_kind;
-mod failover_log;
 mod false_quorum;
 mod history;
 mod inconsistent_slots;
@@ -65,7 +64,6 @@ use self::duplicate_write::DuplicateWriteCheck;
 use self::early_unblock::EarlyUnblockCheck;
 use self::error_surfaced::ErrorSurfacedCheck;
 use self::event_kind::EventKinds;
-use self::failover_log::FailoverLog;
 use self::false_quorum::FalseQuorumCheck;
 use self::inconsistent_slots::InconsistentSlotsCheck;
 use self::linearizability::LinearizabilityCheck;
@@ -96,8 +94,8 @@ use rebound_diagnosis::state::service::ServiceHistory;
 use rebound_engine::Time;
 
 use rebound_scenario::results::{
-    BounceCounts, BouncedClient, Cause, CauseCount, Causes, CheckId, CommandFate, FailoverEvent,
-    Finding, FindingDetail, HarmfulOutage, Owner, RedirectChainHop,
+    BounceCounts, BouncedClient, Cause, CauseCount, Causes, CheckId, CommandFate, Finding,
+    FindingDetail, HarmfulOutage, Owner, RedirectChainHop,
 };
 use rebound_scenario::scenario::Plan;
 use rebound_server::valkey::{
@@ -123,8 +121,6 @@ pub struct RawFinding {
     pub node: Option<NodeId>,
     /// The period that the finding covers.
     pub period: (Time, Time),
-    /// The failover events of that period, filled in by [`Checks::take_findings`].
-    pub events: Vec<FailoverEvent>,
     /// The facts that are more specific than the cause.
     pub details: Vec<FindingDetail>,
     /// The party that is responsible, filled in when the finding is counted.
@@ -154,7 +150,6 @@ impl RawFinding {
             why,
             node: None,
             period: (at, at),
-            events: Vec::new(),
             details: Vec::new(),
             owner: Owner::Unknown,
             fate: None,
@@ -358,8 +353,9 @@ impl Findings {
         self.of_check(check).map(|by_cause| by_cause.total).sum()
     }
 
-    /// Returns the number of distinct clients that a check's findings affect.
-    fn affected_client_count(&self, check: CheckId) -> u64 {
+    /// Returns the number of distinct clients that a check's findings affect. It is zero for checks
+    /// of nodes.
+    pub(crate) fn affected_client_count(&self, check: CheckId) -> u64 {
         let mut all: Vec<u64> = Vec::new();
         for by_cause in self.of_check(check) {
             all.resize(all.len().max(by_cause.affected_clients.len()), 0);
@@ -369,7 +365,8 @@ impl Findings {
         count_set_bits(&all)
     }
 
-    fn counts_by_cause(&self) -> Causes<CauseCount> {
+    /// Returns the number of findings and of affected clients for each cause.
+    pub(crate) fn counts_by_cause(&self) -> Causes<CauseCount> {
         let mut causes = Causes::new();
         for by_cause in &self.by_cause {
             let check = by_cause.cause.check().name().to_owned();
@@ -438,11 +435,13 @@ pub struct RunEnd<'a> {
 }
 
 /// A check. One value is reused for all runs of a plan.
-trait Check: Sized {
+trait Check: Default {
     /// The events that `observe` receives.
-    const SUBSCRIPTIONS: EventKinds;
+    const SUBSCRIPTIONS: EventKinds = EventKinds::of(&[]);
 
-    fn new(plan: &Arc<Plan>) -> Self;
+    fn new(_plan: &Plan) -> Self {
+        Self::default()
+    }
 
     /// Returns whether the check can find anything in runs of `plan`.
     fn applies_to(_plan: &Plan) -> bool {
@@ -450,13 +449,13 @@ trait Check: Sized {
     }
 
     /// Processes an event. `state` has seen it already.
-    fn observe(&mut self, now: Time, event: &Event, state: &CheckState, findings: &mut Findings);
+    fn observe(&mut self, _now: Time, _event: &Event, _state: &CheckState, _: &mut Findings) {}
 
     /// Judges the final state of the run.
     fn end(&mut self, _ending: &RunEnd<'_>, _state: &CheckState, _findings: &mut Findings) {}
 
     /// Prepares for a new run. A check with large buffers overrides this to reuse them.
-    fn reset(&mut self, plan: &Arc<Plan>) {
+    fn reset(&mut self, plan: &Plan) {
         *self = Self::new(plan);
     }
 
@@ -474,7 +473,6 @@ struct CheckState {
     role_log: RoleLog,
     chains: RedirectChains,
     transactions: RedirectedTransactions,
-    failovers: FailoverLog,
     /// By node. The entries stay empty if the source of the events cannot inspect its nodes.
     inspections: Vec<InspectedNodeState>,
     /// The addresses that restarts have given to nodes, oldest first.
@@ -508,7 +506,6 @@ impl CheckState {
             role_log: RoleLog::default(),
             chains: RedirectChains::new(plan),
             transactions: RedirectedTransactions::default(),
-            failovers: FailoverLog::new(plan),
             moves: Vec::new(),
             harmful_outages: Vec::new(),
             inspections: vec![InspectedNodeState::default(); plan.nodes.len()],
@@ -516,14 +513,14 @@ impl CheckState {
     }
 
     /// Returns the last node to have had `address` by the time `at`.
-    fn node_at(&self, plan: &Plan, address: Addr, at: Time) -> Option<NodeId> {
+    fn node_at(&self, address: Addr, at: Time) -> Option<NodeId> {
         let latest = self
             .moves
             .iter()
             .rfind(|(since, to, _)| *to == address && *since <= at);
         latest
             .map(|(.., node)| *node)
-            .or(plan.addresses.node(address))
+            .or(self.plan.addresses.node(address))
     }
 
     fn inspections(&self) -> impl Iterator<Item = (NodeId, &InspectedNodeState)> {
@@ -551,10 +548,8 @@ impl CheckState {
                 }
                 self.primaries.observe(now, event);
                 self.role_log.observe(now, event);
-                self.failovers.observe(now, event, &self.primaries);
             }
             EventKind::Process => self.role_log.observe(now, event),
-            EventKind::Control => self.failovers.observe(now, event, &self.primaries),
             EventKind::RedirectGate => self.transactions.on_redirect(&self.plan, event),
             EventKind::Hop => {
                 self.chains.observe(now, event);
@@ -566,6 +561,7 @@ impl CheckState {
                 self.observe_outcome(now, event);
             }
             EventKind::Delivered
+            | EventKind::Control
             | EventKind::Gate
             | EventKind::ErrorGate
             | EventKind::ReadOnlyGate
@@ -588,7 +584,6 @@ impl CheckState {
         self.moves.clear();
         self.harmful_outages.clear();
         self.inspections.fill_with(InspectedNodeState::default);
-        self.failovers = FailoverLog::new(plan);
     }
 }
 
@@ -658,7 +653,6 @@ macro_rules! checks {
             pub(crate) fn memory(&self) -> u64 {
                 let mut bytes = self.state.chains.memory()
                     + self.state.role_log.memory()
-                    + self.state.failovers.memory()
                     + self.state.primaries.shards().memory();
                 $(if let Some(check) = &self.$field {
                     bytes += check.memory();
@@ -769,15 +763,6 @@ impl Checks {
         self.findings.max_kept = findings;
     }
 
-    /// Replaces all findings with the statement that the model does not simulate `what`. They are
-    /// about a different deployment than the scenario's.
-    pub(crate) fn report_unsimulated(&mut self, cause: Cause, what: &str) {
-        let why = format!(
-            "{what}, which the model does not simulate. Run the scenario with --server PATH."
-        );
-        self.replace_findings(cause, why);
-    }
-
     /// Replaces all findings with one that says `why` the run cannot be judged.
     pub(crate) fn replace_findings(&mut self, cause: Cause, why: String) {
         if self.findings.is_disabled(cause) {
@@ -793,24 +778,9 @@ impl Checks {
         self.findings.total_count(check)
     }
 
-    /// Returns the number of clients that the findings of `check` affect. It is zero for checks of
-    /// nodes.
-    pub fn clients(&self, check: CheckId) -> u64 {
-        self.findings.affected_client_count(check)
-    }
-
-    /// Returns the number of findings and of affected clients for each cause.
-    pub(crate) fn causes(&self) -> Causes<CauseCount> {
-        self.findings.counts_by_cause()
-    }
-
     /// Removes and returns the first few findings of each cause, the most severe check first.
     pub fn take_findings(&mut self) -> Vec<RawFinding> {
-        let mut kept = self.findings.take();
-        for found in &mut kept {
-            found.events = self.state.failovers.explain(found, &self.state.primaries);
-        }
-        kept
+        self.findings.take()
     }
 
     /// Returns the number of hops of each redirected command that is still open.
@@ -834,6 +804,6 @@ impl Checks {
 
     /// Returns the clients that the `bounce` check has flagged, or `None` if it is off.
     pub(crate) fn bounced_clients(&self) -> Option<Vec<BouncedClient>> {
-        self.bounce.as_ref().map(BounceCheck::bounced_clients)
+        Some(self.bounce.as_ref()?.bounced_clients(&self.state.plan))
     }
 }

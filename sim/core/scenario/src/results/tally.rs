@@ -78,7 +78,6 @@ pub struct SweepTally {
 /// A seed and the hash of its run's trace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "SeedTrace")]
 pub struct SeedTraceHash {
     /// The seed.
     pub seed: u64,
@@ -89,7 +88,6 @@ pub struct SeedTraceHash {
 /// A seed with the longest chain of its run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[serde(rename = "RankedSeed")]
 pub struct SeedByChainLength {
     /// The longest chain.
     pub max_chain: u64,
@@ -296,11 +294,6 @@ impl SweepTally {
     /// Returns the number of runs with each verdict.
     pub fn verdicts(&self) -> &VerdictCounts {
         &self.verdicts
-    }
-
-    /// Returns the number of events in all runs.
-    pub fn events(&self) -> u64 {
-        self.events
     }
 
     /// Returns the ten lowest flagged seeds.

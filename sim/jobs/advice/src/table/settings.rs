@@ -5,7 +5,7 @@ use rebound_engine::Duration;
 use rebound_sim::results::Cause;
 use rebound_sim::scenario::Plan;
 use rebound_sim::scenario::steps::ActionSpec;
-use rebound_sim::valkey::{Base, Config, Persistence};
+use rebound_sim::valkey::{Base, Config};
 use rebound_trial::features::{has_shutdown_failover, oldest_version};
 
 use super::ROW;
