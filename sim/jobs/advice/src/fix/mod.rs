@@ -31,9 +31,9 @@ use crate::symptom::HarmSymptoms;
 use crate::table::PROGRAM_CHANGE;
 use diagnosis::DiagnosedRun;
 
-/// The events that the reruns of one search may have together, which take under two processor
+/// The events that the reruns of one search may have together, which take about two processor
 /// seconds. A limit on time would make the report depend on the machine.
-pub const EVENT_BUDGET: u64 = 3_600_000;
+pub const EVENT_BUDGET: u64 = 4_400_000;
 
 /// The fewest runs that a search needs. Half of its budget is for the screening, which runs a seed
 /// without and with a change.
